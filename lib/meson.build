@@ -12,12 +12,17 @@ http_lib = static_library('http', 'http/backup.cpp', 'http/batch.cpp', 'http/cal
   'http/value.cpp', 'http/watch.cpp', http_api, http_page, include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
   # GCC 12 warns wrongly about Asio's coroutines, and clang 14 cannot compile them with sanitizers.
   cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
+# The data types of the Redis server. They need no Asio, so sanitizers check them.
+redis_types_lib = static_library('redis_types',
+  'redis/call.cpp', 'redis/catalogue.cpp', 'redis/catalogue_replies.cpp', 'redis/elements.cpp', 'redis/space.cpp', 'redis/text.cpp',
+  'redis/writer.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp', 'redis/scans.cpp', 'redis/sets.cpp',
+  'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, xxhash_dep, openssl_dep])
+flotilla_parts += redis_types_lib
 # The Redis server, also on the public headers alone.
-redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/call.cpp', 'redis/channels.cpp', 'redis/commands.cpp', 'redis/connection_commands.cpp',
-  'redis/elements.cpp', 'redis/entry.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp',
-  'redis/member_commands.cpp', 'redis/parser.cpp', 'redis/scans.cpp', 'redis/server.cpp', 'redis/session.cpp', 'redis/sets.cpp', 'redis/shared_calls.cpp',
-  'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/space.cpp', 'redis/string_edits.cpp',
-  'redis/strings.cpp', 'redis/subscriptions.cpp', 'redis/text.cpp', 'redis/transactions.cpp', 'redis/waiters.cpp', 'redis/writer.cpp',
+redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp',
+  'redis/session.cpp', 'redis/shared_calls.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp',
+  'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/parser.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
 flotilla_parts += [standard_lib, http_lib, redis_lib]

@@ -67,10 +67,6 @@ struct Command {
   int arity = 0;     ///< counts the name, too; see fits()
   Kind kind = reads;
   std::function<void(Call&)> run;
-  // Positions of the keys. The name has position 0, and a negative `last_key` counts from the end.
-  int first_key = 1;
-  int last_key = 1;
-  int step = 1;
   /// The command of the database in whose entries it runs. One of the application has its own, because the cluster checks
   /// for each command of the database whether all members have it, and in which version.
   std::string entry = std::string(common_entry);
@@ -113,6 +109,10 @@ void add_sorted_set_unions(CommandTable& table);
 
 // Shared by several types:
 
+/// Returns the first argument in small letters. Refuses it unless it is a subcommand with that many arguments.
+std::string subcommand_of(std::string_view command, const Args& args);
+/// Answers the subcommand HELP.
+void write_help(Writer& out, std::string_view command);
 /// Reads `[MATCH pattern] [COUNT n]`, and for keys `[TYPE type]`.
 struct ScanOptions {
   std::uint64_t cursor = 0;

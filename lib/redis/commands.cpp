@@ -82,11 +82,11 @@ void add_connection(CommandTable& table) {
     call.out.integer(0);  // within a transaction, it is not known who listens
   };
   table.add({
-      {"ping", -1, answers, ping, 0, 0, 0},
-      {"echo", 2, answers, [](Call& call) { call.out.bulk(call.args[0]); }, 0, 0, 0},
-      {"select", 2, answers, select, 0, 0, 0},
-      {"time", 1, answers, time, 0, 0, 0},
-      {"publish", 3, writes, send, 0, 0, 0},
+      {"ping", -1, answers, ping},
+      {"echo", 2, answers, [](Call& call) { call.out.bulk(call.args[0]); }},
+      {"select", 2, answers, select},
+      {"time", 1, answers, time},
+      {"publish", 3, writes, send},
   });
 }
 
@@ -103,13 +103,8 @@ struct Commands::Own {
 };
 
 Commands& Commands::write(std::string_view name, unsigned version, Arguments arguments, WriteFn run) {
-  Command added{lower(name),
-                arguments.words,
-                Command::writes,
-                [run = std::move(run)](Call& call) { call.out.append(run(*call.txn, call.args).encoded()); },
-                0,
-                0,
-                0};
+  Command added{lower(name), arguments.words, Command::writes,
+                [run = std::move(run)](Call& call) { call.out.append(run(*call.txn, call.args).encoded()); }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
   own_.push_back(std::make_shared<const Own>(Own{added, version}));
   table_->add(std::move(added));
@@ -117,16 +112,10 @@ Commands& Commands::write(std::string_view name, unsigned version, Arguments arg
 }
 
 Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run) {
-  Command added{lower(name),
-                arguments.words,
-                Command::reads,
-                [run = std::move(run)](Call& call) {
+  Command added{lower(name), arguments.words, Command::reads, [run = std::move(run)](Call& call) {
                   const View view = call.txn != nullptr ? View(*call.txn) : View(*call.read);
                   call.out.append(run(view, call.args).encoded());
-                },
-                0,
-                0,
-                0};
+                }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
   own_.push_back(std::make_shared<const Own>(Own{added, 1}));
   table_->add(std::move(added));

@@ -1,7 +1,7 @@
 // Commands for keys of any type.
 #include <string>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/call.hpp"
 #include "redis/text.hpp"
@@ -205,10 +205,10 @@ void add_keys(CommandTable& table) {
   using namespace keys;
   using enum Command::Kind;
   table.add({
-      {"del", -2, writes, remove, 1, -1},
-      {"unlink", -2, writes, remove, 1, -1},
-      {"exists", -2, peeks, exists, 1, -1},
-      {"touch", -2, peeks, exists, 1, -1},
+      {"del", -2, writes, remove},
+      {"unlink", -2, writes, remove},
+      {"exists", -2, peeks, exists},
+      {"touch", -2, peeks, exists},
       {"type", 2, peeks, type},
       {"expire", -3, writes, [](Call& call) { expire(call, true, true, "expire"); }},
       {"pexpire", -3, writes, [](Call& call) { expire(call, false, true, "pexpire"); }},
@@ -219,16 +219,16 @@ void add_keys(CommandTable& table) {
       {"expiretime", 2, peeks, [](Call& call) { time_left(call, true, false); }},
       {"pexpiretime", 2, peeks, [](Call& call) { time_left(call, false, false); }},
       {"persist", 2, writes, persist},
-      {"rename", 3, writes, [](Call& call) { rename(call, false); }, 1, 2},
-      {"renamenx", 3, writes, [](Call& call) { rename(call, true); }, 1, 2},
-      {"copy", -3, writes, copy, 1, 2},
+      {"rename", 3, writes, [](Call& call) { rename(call, false); }},
+      {"renamenx", 3, writes, [](Call& call) { rename(call, true); }},
+      {"copy", -3, writes, copy},
       {"move", 3, writes, move},
-      {"swapdb", 3, writes, swap, 0, 0, 0},
-      {"flushdb", -1, writes, [](Call& call) { clear(call, false); }, 0, 0, 0},
-      {"flushall", -1, writes, [](Call& call) { clear(call, true); }, 0, 0, 0},
-      {"object", -2, reads, object, 2, 2},
-      {"memory", -2, reads, memory, 2, 2},
-      {"dbsize", 1, peeks, [](Call& call) { call.out.integer(static_cast<std::int64_t>(call.space.size())); }, 0, 0, 0},
+      {"swapdb", 3, writes, swap},
+      {"flushdb", -1, writes, [](Call& call) { clear(call, false); }},
+      {"flushall", -1, writes, [](Call& call) { clear(call, true); }},
+      {"object", -2, reads, object},
+      {"memory", -2, reads, memory},
+      {"dbsize", 1, peeks, [](Call& call) { call.out.integer(static_cast<std::int64_t>(call.space.size())); }},
   });
 }
 

@@ -70,14 +70,14 @@ void add_list_moves(CommandTable& table) {
   const auto move_between = [](Call& call) { move(call, end_of(call, 2), end_of(call, 3)); };
   const auto move_over = [](Call& call) { move(call, End::right, End::left); };
   table.add({
-      {"lmove", 5, writes, move_between, 1, 2},
-      {"rpoplpush", 3, writes, move_over, 1, 2},
-      {"lmpop", -4, writes, [](Call& call) { pop_many(call, 0); }, 0, 0, 0},
-      {"blmove", 6, blocks, move_between, 1, 2},
-      {"brpoplpush", 4, blocks, move_over, 1, 2},
-      {"blpop", -3, blocks, [](Call& call) { wait_and_pop(call, End::left); }, 1, -2},
-      {"brpop", -3, blocks, [](Call& call) { wait_and_pop(call, End::right); }, 1, -2},
-      {"blmpop", -5, blocks, [](Call& call) { pop_many(call, 1); }, 0, 0, 0},
+      {"lmove", 5, writes, move_between},
+      {"rpoplpush", 3, writes, move_over},
+      {"lmpop", -4, writes, [](Call& call) { pop_many(call, 0); }},
+      {"blmove", 6, blocks, move_between},
+      {"brpoplpush", 4, blocks, move_over},
+      {"blpop", -3, blocks, [](Call& call) { wait_and_pop(call, End::left); }},
+      {"brpop", -3, blocks, [](Call& call) { wait_and_pop(call, End::right); }},
+      {"blmpop", -5, blocks, [](Call& call) { pop_many(call, 1); }},
   });
 }
 

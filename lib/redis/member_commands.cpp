@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "redis/catalogue.hpp"
 #include "redis/session.hpp"
 #include "redis/text.hpp"
 
@@ -15,17 +16,6 @@ namespace {
 std::pair<std::string, std::string> host_and_port(const Address& address) {
   const std::size_t colon = address.rfind(':');
   return {address.substr(0, colon), colon == std::string::npos ? "0" : address.substr(colon + 1)};
-}
-
-void write_command(Writer& out, const Command& command) {
-  out.array(6);
-  out.bulk(command.name);
-  out.integer(command.arity);
-  out.set(1);
-  out.status(command.kind < Command::writes ? "readonly" : command.kind == Command::writes ? "write" : "blocking");
-  out.integer(command.first_key);
-  out.integer(command.last_key);
-  out.integer(command.step);
 }
 
 void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, std::string_view>> fields) {
@@ -45,26 +35,10 @@ void write_lines(Writer& out, std::initializer_list<std::string_view> lines) {
 
 asio::awaitable<void> Session::command(const Words& words) {
   Writer out;
-  const auto& all = server_->table->all();
-  if (words.size() == 1) {
-    out.array(all.size());
-    for (const auto& [name, one] : all) write_command(out, one);
-  } else if (is(words[1], "COUNT")) {
-    out.integer(static_cast<std::int64_t>(all.size() + own_commands().size()));
-  } else if (is(words[1], "INFO")) {
-    out.array(words.size() - 2);
-    for (std::size_t i = 2; i < words.size(); ++i) {
-      const Command* const known = server_->table->find(words[i]);
-      known != nullptr ? write_command(out, *known) : out.null_array();
-    }
-  } else if (is(words[1], "LIST")) {
-    out.array(all.size());
-    for (const auto& [name, one] : all) out.bulk(name);
-  } else if (is(words[1], "DOCS")) {
-    out.map(0);
-  } else {
-    out.error(fmt::format("ERR unknown subcommand '{}'. Try COMMAND HELP.", words[1]));
-  }
+  std::map<std::string_view, int> arities;
+  for (const auto& [name, one] : server_->table->all()) arities.emplace(name, one.arity);
+  for (const auto& [name, one] : own_commands()) arities.emplace(name, one.arity);
+  answer_command(out, words, arities);
   append(out);
   co_return;
 }

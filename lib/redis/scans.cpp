@@ -154,9 +154,9 @@ void add_scans(CommandTable& table) {
   using enum Command::Kind;
   const auto places = std::make_shared<Places>();
   table.add({
-      {"keys", 2, reads, list_keys, 0, 0, 0},
-      {"scan", -2, reads, [places](Call& call) { scan(call, *places); }, 0, 0, 0},
-      {"randomkey", 1, reads, random_key, 0, 0, 0},
+      {"keys", 2, reads, list_keys},
+      {"scan", -2, reads, [places](Call& call) { scan(call, *places); }},
+      {"randomkey", 1, reads, random_key},
   });
 }
 

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/call.hpp"
 #include "redis/text.hpp"
@@ -175,7 +175,7 @@ void add_sets(CommandTable& table) {
   table.add({
       {"sadd", -3, writes, add},
       {"srem", -3, writes, remove},
-      {"smove", 4, writes, move, 1, 2},
+      {"smove", 4, writes, move},
       {"scard", 2, peeks,
        [](Call& call) { call.out.integer(static_cast<std::int64_t>(call.open(call.key(), Type::set).size())); }},
       {"sismember", 3, peeks, [](Call& call) { are_members(call, false); }},
@@ -183,13 +183,13 @@ void add_sets(CommandTable& table) {
       {"smembers", 2, reads, members},
       {"spop", -2, writes, pop},
       {"srandmember", -2, reads, random_members},
-      {"sinter", -2, reads, [](Call& call) { combined(call, all); }, 1, -1},
-      {"sunion", -2, reads, [](Call& call) { combined(call, any); }, 1, -1},
-      {"sdiff", -2, reads, [](Call& call) { combined(call, difference); }, 1, -1},
-      {"sinterstore", -3, writes, [](Call& call) { store_combined(call, all); }, 1, -1},
-      {"sunionstore", -3, writes, [](Call& call) { store_combined(call, any); }, 1, -1},
-      {"sdiffstore", -3, writes, [](Call& call) { store_combined(call, difference); }, 1, -1},
-      {"sintercard", -3, reads, count_common, 0, 0, 0},
+      {"sinter", -2, reads, [](Call& call) { combined(call, all); }},
+      {"sunion", -2, reads, [](Call& call) { combined(call, any); }},
+      {"sdiff", -2, reads, [](Call& call) { combined(call, difference); }},
+      {"sinterstore", -3, writes, [](Call& call) { store_combined(call, all); }},
+      {"sunionstore", -3, writes, [](Call& call) { store_combined(call, any); }},
+      {"sdiffstore", -3, writes, [](Call& call) { store_combined(call, difference); }},
+      {"sintercard", -3, reads, count_common},
       {"sscan", -3, reads, [](Call& call) { scan_elements(call, call.open(call.key(), Type::set), {}, false); }},
   });
 }

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/sorted_set.hpp"
 
@@ -213,7 +213,7 @@ void add_sorted_set_ranges(CommandTable& table) {
   ranges("zrevrangebylex", By::text, true);
   table.add({
       {"zrange", -4, reads, [](Call& call) { range(call, {.name = "zrange"}); }},
-      {"zrangestore", -5, writes, [](Call& call) { range(call, {.name = "zrangestore", .stores = true}); }, 1, 2},
+      {"zrangestore", -5, writes, [](Call& call) { range(call, {.name = "zrangestore", .stores = true}); }},
       {"zcount", 4, reads, [](Call& call) { count(call, By::score); }},
       {"zlexcount", 4, reads, [](Call& call) { count(call, By::text); }},
       {"zremrangebyrank", 4, writes, [](Call& call) { remove_range(call, By::rank); }},

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/sorted_set.hpp"
 
@@ -139,13 +139,13 @@ void add_sorted_set_unions(CommandTable& table) {
   using enum Command::Kind;
   using enum Operation;
   table.add({
-      {"zunion", -3, reads, [](Call& call) { combined(call, any, "zunion"); }, 0, 0, 0},
-      {"zinter", -3, reads, [](Call& call) { combined(call, all, "zinter"); }, 0, 0, 0},
-      {"zdiff", -3, reads, [](Call& call) { combined(call, difference, "zdiff"); }, 0, 0, 0},
+      {"zunion", -3, reads, [](Call& call) { combined(call, any, "zunion"); }},
+      {"zinter", -3, reads, [](Call& call) { combined(call, all, "zinter"); }},
+      {"zdiff", -3, reads, [](Call& call) { combined(call, difference, "zdiff"); }},
       {"zunionstore", -4, writes, [](Call& call) { store_combined(call, any, "zunionstore"); }},
       {"zinterstore", -4, writes, [](Call& call) { store_combined(call, all, "zinterstore"); }},
       {"zdiffstore", -4, writes, [](Call& call) { store_combined(call, difference, "zdiffstore"); }},
-      {"zintercard", -3, reads, count_common, 0, 0, 0},
+      {"zintercard", -3, reads, count_common},
   });
 }
 

@@ -2,7 +2,7 @@
 #include <cmath>
 #include <string>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/sorted_set.hpp"
 
@@ -272,10 +272,10 @@ void add_sorted_sets(CommandTable& table) {
       {"zrevrank", 3, reads, [](Call& call) { rank(call, true); }},
       {"zpopmin", -2, writes, [](Call& call) { pop(call, From::lowest); }},
       {"zpopmax", -2, writes, [](Call& call) { pop(call, From::highest); }},
-      {"zmpop", -4, writes, [](Call& call) { pop_many(call, 0); }, 0, 0, 0},
-      {"bzpopmin", -3, blocks, [](Call& call) { wait_and_pop(call, From::lowest); }, 1, -2},
-      {"bzpopmax", -3, blocks, [](Call& call) { wait_and_pop(call, From::highest); }, 1, -2},
-      {"bzmpop", -5, blocks, [](Call& call) { pop_many(call, 1); }, 0, 0, 0},
+      {"zmpop", -4, writes, [](Call& call) { pop_many(call, 0); }},
+      {"bzpopmin", -3, blocks, [](Call& call) { wait_and_pop(call, From::lowest); }},
+      {"bzpopmax", -3, blocks, [](Call& call) { wait_and_pop(call, From::highest); }},
+      {"bzmpop", -5, blocks, [](Call& call) { pop_many(call, 1); }},
       {"zrandmember", -2, reads, random_members},
       {"zscan", -3, reads,
        [](Call& call) { scan_elements(call, SortedSet(call, call.key()).elements(), SortedSet::by_name, true); }},

@@ -7,7 +7,7 @@
 #include <random>
 #include <stdexcept>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/text.hpp"
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/call.hpp"
 #include "redis/text.hpp"
@@ -235,7 +235,7 @@ void add_string_edits(CommandTable& table) {
       {"setrange", 4, writes, set_range},
       {"getbit", 3, peeks, get_bit},
       {"setbit", 4, writes, set_bit},
-      {"lcs", -3, reads, lcs, 1, 2},
+      {"lcs", -3, reads, lcs},
   });
 }
 

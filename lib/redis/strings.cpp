@@ -2,7 +2,7 @@
 #include <optional>
 #include <string>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 #include "redis/call.hpp"
 #include "redis/expiry.hpp"
@@ -153,9 +153,9 @@ void add_strings(CommandTable& table) {
       {"getset", 3, writes, get_and_set},
       {"getdel", 2, writes, get_and_remove},
       {"getex", -2, writes, get_and_expire},
-      {"mget", -2, reads, get_many, 1, -1},
-      {"mset", -3, writes, [](Call& call) { set_many(call, false); }, 1, -1, 2},
-      {"msetnx", -3, writes, [](Call& call) { set_many(call, true); }, 1, -1, 2},
+      {"mget", -2, reads, get_many},
+      {"mset", -3, writes, [](Call& call) { set_many(call, false); }},
+      {"msetnx", -3, writes, [](Call& call) { set_many(call, true); }},
   });
 }
 

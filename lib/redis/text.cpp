@@ -5,7 +5,7 @@
 #include <charconv>
 #include <cmath>
 
-#include <fmt/format.h>
+#include <fmt/core.h>
 
 namespace flotilla::redis {
 namespace {
@@ -88,6 +88,20 @@ std::string lower(std::string_view text) {
   std::string copy(text);
   std::transform(copy.begin(), copy.end(), copy.begin(), small);
   return copy;
+}
+
+std::string upper(std::string_view text) {
+  std::string copy(text);
+  for (char& c : copy) c = c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+  return copy;
+}
+
+std::vector<std::string_view> split(std::string_view text) {
+  std::vector<std::string_view> words;
+  for (std::size_t at = 0; at < text.size(); at += words.back().size() + 1) {
+    words.push_back(text.substr(at, text.find(' ', at) - at));
+  }
+  return words;
 }
 
 bool is(std::string_view text, std::string_view word) {

@@ -5,6 +5,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace flotilla::redis {
 
@@ -19,6 +20,9 @@ std::string text_of(double value);
 std::string plain_text_of(long double value);
 
 std::string lower(std::string_view text);
+std::string upper(std::string_view text);
+/// Returns the words between single spaces.
+std::vector<std::string_view> split(std::string_view text);
 /// Compares without regard to case. `word` is in capitals.
 bool is(std::string_view text, std::string_view word);
 

@@ -32,6 +32,15 @@ TEST_CASE("each type of value can be written and read") {
   CHECK(client.ask({"GET"}) == "-ERR wrong number of arguments for 'get' command");
 }
 
+TEST_CASE("the keys of a command are found, also if other words look like options") {
+  const RedisServer server;
+  RedisClient client = server.client();
+  CHECK(client.ask({"COMMAND", "GETKEYS", "MSET", "a", "1", "b", "2"}) == "[a b]");
+  CHECK(client.ask({"COMMAND", "GETKEYS", "ZUNIONSTORE", "to", "2", "a", "b", "WEIGHTS", "1", "2"}) == "[to a b]");
+  CHECK(client.ask({"COMMAND", "GETKEYSANDFLAGS", "SET", "a", "GET"}) == "[[a [OW update]]]");
+  CHECK(client.ask({"COMMAND", "GETKEYSANDFLAGS", "SET", "a", "1", "GET"}) == "[[a [RW access update]]]");
+}
+
 TEST_CASE("large collections behave like small ones") {
   const RedisServer server;
   RedisClient client = server.client();
