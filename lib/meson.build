@@ -19,6 +19,15 @@ redis_types_lib = static_library('redis_types',
   'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, xxhash_dep, openssl_dep])
 flotilla_parts += redis_types_lib
+# The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
+lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', version: '==5.1.5', required: get_option('lua'), include_type: 'system')
+script_sources = files('redis/lua/bit.cpp', 'redis/lua/costs.cpp', 'redis/lua/eval.cpp', 'redis/lua/functions.cpp', 'redis/lua/heap.cpp',
+  'redis/lua/json.cpp', 'redis/lua/library.cpp', 'redis/lua/machine.cpp', 'redis/lua/msgpack.cpp', 'redis/lua/patterns.cpp',
+  'redis/lua/redis.cpp', 'redis/lua/registration.cpp', 'redis/lua/replies.cpp', 'redis/lua/script.cpp', 'redis/lua/standard.cpp',
+  'redis/lua/struct.cpp')
+redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sources : 'redis/no_scripts.cpp',
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, lua_dep, openssl_dep])
+flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
 redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp',
   'redis/session.cpp', 'redis/shared_calls.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp',

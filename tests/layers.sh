@@ -40,6 +40,7 @@ declare -A home=(
   ['msgpack']='src/state/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
+  ['lua\.h']='lib/redis/lua/'
   ['CLI/']='src/cli/'
 )
 # What the pure core must not know: threads, clocks, chance, files, streams.

@@ -6,6 +6,7 @@
 #include <limits>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -29,6 +30,15 @@ inline constexpr std::string_view not_a_number = "ERR value is not a valid float
 
 [[noreturn]] void refuse(std::string_view text);
 
+class CommandTable;
+
+/// What the commands of one log entry, or of one read, share.
+struct Context {
+  const CommandTable& table;
+  std::uint64_t steps = 0;                          ///< that their scripts have used
+  std::set<std::string, std::less<>> scripts = {};  ///< whose compilation is included in `steps`
+};
+
 /// `args` do not include the name of the command.
 struct Call {
   Space& space;
@@ -36,6 +46,8 @@ struct Call {
   Writer& out;
   WriteTxn* txn = nullptr;        ///< within a log entry
   const ReadTxn* read = nullptr;  ///< otherwise
+  Context* context = nullptr;     ///< scripts need it
+  bool in_script = false;
 
   std::string_view key() const { return args[0]; }
   /// What the key has; nullopt if there is no such key. Refuses another type.

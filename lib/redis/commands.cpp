@@ -5,6 +5,7 @@
 #include "redis/call.hpp"
 #include "redis/channels.hpp"
 #include "redis/entry.hpp"
+#include "redis/scripts.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -142,10 +143,22 @@ Result<Bytes> plain_result(std::string_view replies) {
 flotilla::Commands Commands::for_database() const {
   flotilla::Commands commands;
   const auto entries_of = [](std::shared_ptr<const CommandTable> table) {
-    return [table = std::move(table)](WriteTxn& txn, const Args& args) { return run_entry(*table, txn, args); };
+    return [table = std::move(table)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+      try {
+        return run_entry(*table, txn, args);
+      } catch (const Exceeded& exceeded) {
+        return tl::unexpected(Error(Errc::command_failed, exceeded.what()));
+      }
+    };
   };
   CommandTable common = *table_;
   for (const auto& own : own_) common.remove(own->command.name);
+  const auto with_scripts = std::make_shared<const CommandTable>(common);
+  for (const auto& [name, command] : with_scripts->all()) {
+    if (command.entry == scripts_entry) common.remove(name);
+  }
+  if (common.all().size() < with_scripts->all().size())
+    commands.add(std::string(scripts_entry), entries_of(with_scripts));
   commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
   for (const std::shared_ptr<const Own>& own : own_) {
     const Command& command = own->command;
@@ -171,6 +184,7 @@ flotilla::Commands Commands::for_database() const {
 Commands data_types() {
   Commands commands;
   CommandTable& table = *commands.table();
+  add_scripts(table);
   add_strings(table);
   add_string_edits(table);
   add_keys(table);

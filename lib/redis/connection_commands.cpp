@@ -38,8 +38,6 @@ const std::map<std::string_view, Session::Own>& Session::own_commands() {
       {"bgrewriteaof", {1, &Session::save, Own::at_exec}},
       {"raftsnapshot", {-1, &Session::save}},
       {"wait", {3, &Session::wait, Own::at_exec}},
-      {"function", {-2, &Session::libraries}},
-      {"script", {-2, &Session::libraries}},
       {"slowlog", {-2, &Session::slow_log, Own::at_exec}},
       {"latency", {-2, &Session::slow_log, Own::at_exec}},
       {"sentinel", {-2, &Session::sentinel}},

@@ -100,6 +100,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   const std::size_t begin = out.size();
   std::size_t count = 0;
   Words words;
+  Context context{.table = table};
   for (Reader in(args[1]); in.more(); ++count) {
     words.clear();
     for (std::uint64_t left = in.number(); left > 0; --left) words.push_back(in.word());
@@ -115,7 +116,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
       }
     }
     const Args rest(std::span<const std::string_view>(words).subspan(1));
-    Call call{.space = space, .args = rest, .out = out, .txn = &txn};
+    Call call{.space = space, .args = rest, .out = out, .txn = &txn, .context = &context};
     run(*command, call);
   }
   if (exec) out.insert_array(begin, count);

@@ -224,11 +224,6 @@ asio::awaitable<void> Session::refuse_to(const Words& words) {
   co_return;
 }
 
-asio::awaitable<void> Session::libraries(const Words& words) {
-  is(words[1], "FLUSH") ? status("OK") : refuse("ERR scripts are not supported yet");
-  co_return;
-}
-
 asio::awaitable<void> Session::slow_log(const Words& words) {
   Writer out;
   if (is(words[1], "GET") || is(words[1], "LATEST") || is(words[1], "HISTORY")) {

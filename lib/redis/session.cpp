@@ -336,7 +336,8 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       for (; next < group_.size() && !met_due && out.size() < out_bytes_max; ++next) {
         const std::size_t begin = out.size();
         const Args args(group_.words(next).subspan(1));
-        Call call{.space = space, .args = args, .out = out, .read = &*txn};
+        Context context{.table = *server_->table};
+        Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
         run_read(group_.command(next), call);
         if (!space.met_due()) continue;
         out.cut(begin);

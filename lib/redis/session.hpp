@@ -120,7 +120,6 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> save(const Words& words);
   asio::awaitable<void> wait(const Words& words);
   asio::awaitable<void> refuse_to(const Words& words);
-  asio::awaitable<void> libraries(const Words& words);
   asio::awaitable<void> slow_log(const Words& words);
   asio::awaitable<void> sentinel(const Words& words);
   asio::awaitable<void> raft(const Words& words);

@@ -37,6 +37,11 @@ void SharedCalls::send(const std::shared_ptr<Writes>& writes) {
 
 void SharedCalls::reply(DB& db, Writes& writes, Result<Bytes> replies) {
   if (replies) replies = whole_replies(db, std::move(*replies));
+  if (!replies && replies.error() == Errc::command_failed && writes.entry.size() == 1) {
+    Writer out;  // no other command can be the reason, so this one need not run again
+    out.error("ERR " + replies.error().message());
+    replies = out.take();
+  }
   if (!replies || writes.all.size() == 1) {
     for (const Write& write : writes.all) write.replied(replies);
     return;

@@ -166,7 +166,9 @@ void convert(std::string_view replies, int protocol, std::string& out) {
       append_count(out, '*', count_of(text) * (protocol == 2 ? 2 : 1));
     } else if (protocol == 3) {
       out += line == "*-1\r\n" ? "_\r\n" : line;
-    } else if (type == ',') {
+    } else if (type == '#') {
+      append_count(out, ':', text == "t" ? 1 : 0);
+    } else if (type == ',' || type == '(') {
       append_count(out, '$', static_cast<std::int64_t>(text.size()));
       out.append(text).append(line_end);
     } else if (type == '%' || type == '~') {

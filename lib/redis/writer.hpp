@@ -4,6 +4,7 @@
 // written in a form of its own, and converted when it is sent:
 //
 //   ,1.5          a number; version 2 has it as a string
+//   #t, (123      a truth value, a big number; version 2 has an integer, a string
 //   $-1, *-1      nothing; version 3 has one form for both
 //   %2, ~2        a map of 2 pairs, a set of 2 elements; version 2 has arrays
 //   @2 ^ a b ^ c d   2 pairs in an array; version 2 has one array of 4 elements
@@ -30,6 +31,8 @@ class Writer {
   void bulk(std::string_view bytes);
   void number(double value);
   void verbatim(std::string_view text);
+  void boolean(bool value) { differs_in_2(), line('#', value ? "t" : "f"); }
+  void big_number(std::string_view digits) { differs_in_2(), line('(', digits); }
   void null();
   /// Where a list was expected.
   void null_array();

@@ -7,6 +7,10 @@ test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program
 test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
   args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol'])
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
+if lua_dep.found()
+  test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)
+  test('redis_script_fuzz', find_program('script_fuzz.py'), args: [flotilla_program, '500', '3'], suite: 'release', timeout: 300)
+endif
 if get_option('examples')
   test('redis_bank', find_program('../../examples/redis/three_members.sh'), args: bank_example, suite: 'release', timeout: 120)
 endif
