@@ -1,0 +1,23 @@
+#!/usr/bin/env bash
+# Runs a compiler with precompiled.hpp, which it precompiles once for each set of flags. usage: precompiled.sh COMPILER...
+#
+# ./dev lets ccache run this for what is not in its cache. Meson would precompile the header again for each target, and
+# ccache could then share nothing between clones. Only unity builds by g++ use it, so the others find missing includes.
+[[ $1 == */g++ && " $* " == *" -c "* && " $* " == *" -I../.. "* && $* == *-unity*.cpp* ]] || exec "$@"
+header=tests/support/precompiled.hpp
+libraries=(/usr/include/fmt/format.h /usr/include/tl/expected.hpp)
+[ -f ../../$header ] && versions=$(stat -L -c %Y "$1" ../../$header "${libraries[@]}" 2>/dev/null) || exec "$@"
+
+flags=(-pthread)
+for word in "$@"; do
+  case $word in -O* | -g* | -std=* | -fPIC | -fvisibility* | -Wpedantic | -D_* | -DFMT_*) flags+=("$word") ;; esac
+done
+folder=precompiled/$(cksum <<<"${flags[*]} $versions" | cut -d ' ' -f 1)
+made=$folder/$header.gch
+mkdir -p "${made%/*}"
+(
+  flock 3
+  [ -f "$made" ] || { "$1" "${flags[@]}" -MD -MF /dev/null -x c++-header ../../$header -o "$made.new" && mv "$made.new" "$made"; }
+) 3>"$folder/lock"
+# With a larger heap, the compiler collects its garbage less often.
+exec "$1" -I"$folder" -include $header -fpch-deps -pthread --param ggc-min-heapsize=524288 "${@:2}" -Wno-invalid-pch
