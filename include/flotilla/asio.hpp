@@ -217,17 +217,22 @@ auto async_command(DB& db, Call call, Token&& token) {
 }
 
 /// Calls a typed command (typed.hpp), and completes with its Result: `async_command(db, place_order(order), token)`.
-template <class R, class Token>
-auto async_command(DB& db, CallOf<R> call, Token&& token, CallOptions options = CallOptions()) {
-  return detail::initiate<Result<R>>(
-      [&db, call = std::move(call), options = std::move(options)](auto done) {
-        const std::vector<std::string_view> args(call.args.begin(), call.args.end());
-        db.command(
-            call.name, std::span(args), [done](const Result<Bytes>& result) { done(CallOf<R>::result(result)); },
-            options);
-      },
-      std::forward<Token>(token));
+/// `db` is a DB or a Client.
+template <class Database, class R, class Token>
+auto async_command(TypedCalls<Database>& db, CallOf<R> call, Token&& token, CallOptions options = CallOptions()) {
+  return detail::initiate<Result<R>>([&db, call = std::move(call), options = std::move(options)](
+                                         auto done) { db.command(call, std::move(done), options); },
+                                     std::forward<Token>(token));
 }
+
+/// Implements DB::async_call().
+template <class R, class... P>
+struct detail::AsyncCall<R(P...)> {
+  template <class Database, class Token>
+  static auto start(Database& db, const Command<R(P...)>& command, const P&... args, Token&& token) {
+    return async_command(db, command(args...), std::forward<Token>(token));
+  }
+};
 
 /// Waits until local reads see everything that was committed before, and completes with a Result<Index>: see
 /// DB::barrier().

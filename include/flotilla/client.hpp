@@ -123,7 +123,7 @@ class Client : public TypedCalls<Client> {
   using TypedCalls::get;
 
   /// Starts to connect, but does not wait for a member. Error: invalid_argument.
-  static Result<Client> open(ClientOptions options);
+  [[nodiscard]] static Result<Client> open(ClientOptions options);
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
   /// Ends all outstanding calls.

@@ -55,7 +55,7 @@ class Args {
 
   /// Checks the number of arguments: exactly `count`, or from `least` to `most`. Error: invalid_argument, with a
   /// message that says how many were given and how many are needed.
-  [[nodiscard]] Result<void> expect(std::size_t count) const { return expect(count, count); }
+  [[nodiscard]] Result<void> expect(std::size_t count) const;
   [[nodiscard]] Result<void> expect(std::size_t least, std::size_t most) const;
 
  private:
@@ -122,11 +122,18 @@ class Commands {
   static constexpr std::size_t commands_max = 4096;
   static constexpr unsigned version_max = 65'535;
 
+  Commands();
+  Commands(const Commands& other);
+  Commands(Commands&& other) noexcept;
+  Commands& operator=(const Commands& other);
+  Commands& operator=(Commands&& other) noexcept;
+  ~Commands();
+
   /// Registers `run` as version 1 of the command `name`, which has 1 to 128 bytes and does not end like "@2". If the
   /// same version is registered twice, the last function is used. In this way, an application can replace a standard
   /// command. DB::open() logs a warning about it. If the name or the version is invalid, or if `run` is empty,
   /// DB::open() fails.
-  Commands& add(std::string name, CommandFn run) { return add(std::move(name), 1, std::move(run)); }
+  Commands& add(std::string name, CommandFn run);
   /// Registers one version of a command. Versions are numbered from 1 to version_max. All get the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);
   /// Registers a typed command (typed.hpp). `run` takes a WriteTxn& and the declared parameters, and returns the declared
@@ -141,11 +148,15 @@ class Commands {
   }
   /// Registers a command that only removes data, or writes nothing. Such commands are accepted even if the database has
   /// no room for others (Errc::map_full, Options::state_bytes_max), so that an application can always make room.
-  Commands& add_removing(std::string name, CommandFn run) { return add_removing(std::move(name), 1, std::move(run)); }
+  Commands& add_removing(std::string name, CommandFn run);
   Commands& add_removing(std::string name, unsigned version, CommandFn run);
   template <class Signature, class F>
   Commands& add_removing(const Command<Signature>& command, F run) {
-    return insert(std::string(command.name()), 1, {command.function(std::move(run)), true, command.types()});
+    return add_removing(command, 1, std::move(run));
+  }
+  template <class Signature, class F>
+  Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
+    return insert(std::string(command.name()), version, {command.function(std::move(run)), true, command.types()});
   }
   /// Registers all commands of `other`. For versions in both, the function of `other` is used.
   Commands& add(const Commands& other);

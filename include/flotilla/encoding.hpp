@@ -366,7 +366,7 @@ Bytes encode_value(const T& value) {
 
 /// Decodes one value. Returns false if the bytes are not exactly one T. Views in `value` are parts of `bytes`.
 template <class T>
-bool decode_value(std::string_view bytes, T& value) {
+[[nodiscard]] bool decode_value(std::string_view bytes, T& value) {
   ValueReader in(bytes);
   return detail::decode(in, value) && in.at_end();
 }

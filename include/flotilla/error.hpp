@@ -22,12 +22,16 @@
 #pragma once
 
 #include <cstdint>
+#include <exception>
+#include <iosfwd>
 #include <string>
 #include <string_view>
 #include <system_error>
 #include <utility>
 
 #include <tl/expected.hpp>
+
+#include "flotilla/types.hpp"
 
 namespace flotilla {
 
@@ -175,17 +179,32 @@ class Error {
   std::string message_;
 };
 
+/// Prints the name of the code and the message.
+std::ostream& operator<<(std::ostream& out, const Error& error);
+
 /// A value or an Error. Test it with `if (result)`, then use `*result` or result.error(). value() throws if there is no
 /// value; a Result<void> has no value(). This library uses only functions that tl::expected shares with std::expected.
 template <class T>
 using Result = tl::expected<T, Error>;
 
 /// Makes an error to return from a function whose type is a Result: `return fail(Errc::invalid_argument, "...");`.
-inline tl::unexpected<Error> fail(Errc code, std::string message) {
+[[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message) {
   return tl::unexpected<Error>(Error(code, std::move(message)));
 }
-inline tl::unexpected<Error> fail(Error error) {
+[[nodiscard]] inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));
 }
 
 }  // namespace flotilla
+
+/// What Result::value() throws if there is no value. A program that does not catch it ends with the error's message.
+template <>
+class tl::bad_expected_access<flotilla::Error> : public std::exception {
+ public:
+  explicit bad_expected_access(flotilla::Error error) : error_(std::move(error)) {}
+  const char* what() const noexcept override { return error_.message().c_str(); }
+  const flotilla::Error& error() const noexcept { return error_; }
+
+ private:
+  flotilla::Error error_;
+};

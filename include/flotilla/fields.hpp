@@ -90,7 +90,7 @@ constexpr auto names_of_fields() {
   constexpr std::size_t count = count_fields<T>();
   static_assert(T::field_names.size() == count, "field_names must have a name for each field");
   std::array<std::string_view, count> names;
-  for (std::size_t i = 0; i < count; ++i) names[i] = T::field_names[i];
+  for (std::size_t i = 0; i < count && i < T::field_names.size(); ++i) names[i] = T::field_names[i];
   return names;
 }
 

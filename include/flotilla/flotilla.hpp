@@ -13,4 +13,5 @@
 #include "flotilla/stream.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
+#include "flotilla/version.h"
 #include "flotilla/write.hpp"

@@ -143,7 +143,7 @@ Bytes encode_key(const T& value) {
 
 /// Returns false if the key is not exactly one T.
 template <class T>
-bool decode_key(std::string_view key, T& value) {
+[[nodiscard]] bool decode_key(std::string_view key, T& value) {
   KeyReader in(key);
   return detail::read_key(in, value, true) && in.at_end();
 }

@@ -29,6 +29,7 @@
 #include <string>
 #include <string_view>
 
+#include "flotilla/completion.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/types.hpp"
@@ -55,8 +56,8 @@ class Stream {
  public:
   /// Completions run exactly once, on the thread that serves this stream (Options::service_threads). They may wait for
   /// the database, but other streams of that thread then wait, too.
-  using ReadDone = std::function<void(Result<Bytes>)>;
-  using WriteDone = std::function<void(Result<void>)>;
+  using ReadDone = CompletionOf<Bytes>;
+  using WriteDone = CompletionOf<void>;
 
   Stream() = default;
   Stream(Stream&&) noexcept;
@@ -153,7 +154,7 @@ class StreamMux {
 
   /// Starts a thread and listens. Errors: address_in_use; invalid_argument, if the address is malformed or its host is
   /// unknown; io_error.
-  static Result<StreamMux> open(StreamMuxOptions options);
+  [[nodiscard]] static Result<StreamMux> open(StreamMuxOptions options);
   StreamMux(StreamMux&&) noexcept;
   StreamMux& operator=(StreamMux&&) noexcept;
   ~StreamMux();
@@ -176,7 +177,7 @@ class StreamMux {
   void remove_service(Tag tag);
   /// Registers a tag, and returns a listener whose accept() returns the streams of this tag. At most `backlog` streams
   /// wait for accept(). Beyond this number, new ones are closed. Errors: as for service().
-  Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default);
+  [[nodiscard]] Result<StreamListener> listen(Tag tag, std::size_t backlog = backlog_default);
   /// Connects to an address, which may be a "unix:PATH", and sends the tag. Blocks at most for `deadline`. Errors:
   /// timeout; not_found, if nothing listens at the address; io_error, with the operating system's reason; closed;
   /// would_deadlock, inside a handler or completion.
@@ -184,8 +185,7 @@ class StreamMux {
                                     std::chrono::milliseconds deadline = std::chrono::seconds(5));
   /// Connects as dial() does, but returns immediately and passes the stream to `done`. The completion runs exactly
   /// once, on the thread that serves the stream.
-  void async_dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-                  std::function<void(Result<Stream>)> done);
+  void async_dial(const Address& address, Tag tag, std::chrono::milliseconds deadline, CompletionOf<Stream> done);
 
   /// The address on which the mux listens, with the real port; empty if it can only dial.
   Address address() const;

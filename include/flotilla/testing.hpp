@@ -42,6 +42,7 @@
 #include <optional>
 #include <span>
 #include <string_view>
+#include <type_traits>
 #include <vector>
 
 #include "flotilla/command.hpp"
@@ -66,14 +67,19 @@ class Scratch {
   Scratch& operator=(Scratch&&) noexcept;
 
   /// Runs the newest version of a command. Returns what DB::command() would return.
-  Result<Bytes> command(std::string_view name, std::initializer_list<std::string_view> args);
-  Result<Bytes> command(std::string_view name, std::span<const std::string_view> args);
+  [[nodiscard]] Result<Bytes> command(std::string_view name, std::initializer_list<std::string_view> args);
+  [[nodiscard]] Result<Bytes> command(std::string_view name, std::span<const std::string_view> args);
+  /// Runs a typed command (typed.hpp). Returns what DB::call() would return.
+  template <class R, class... P>
+  [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const std::type_identity_t<P>&... args) {
+    return typed.result(command(typed.name(), typed.arguments(args...)));
+  }
   /// What the last command changed, in order. Empty if it failed. After pass_time(): what the timers changed.
   const std::vector<Write>& writes() const;
   /// Moves WriteTxn::time() forward, and runs the commands of timers that become due. The time starts at 2020-01-01 00:00
   /// UTC, and also moves by 1 ms with each command. Returns the error of the first timer whose command failed or is not
   /// registered.
-  Result<void> pass_time(std::chrono::microseconds span);
+  [[nodiscard]] Result<void> pass_time(std::chrono::microseconds span);
 
   ReadTxn read() const;
   std::optional<Bytes> get(std::string_view table, std::string_view key) const;
@@ -81,7 +87,7 @@ class Scratch {
   /// Runs all commands again, in an empty database and in transactions of other sizes, and compares what each of them
   /// does. Takes a second longer than that, so that a command that uses the clock sees another time. Error: diverged,
   /// if a command did something else. The message names the first one and the difference.
-  Result<void> run_again() const;
+  [[nodiscard]] Result<void> run_again() const;
 
  private:
   struct Parts;
@@ -126,10 +132,20 @@ class Cluster {
   void command(std::size_t member, std::string_view name, std::span<const std::string_view> args, Completion done,
                const CallOptions& call = {});
   /// Calls a command, and lets time pass until its result is there.
-  Result<Bytes> command(std::size_t member, std::string_view name, std::initializer_list<std::string_view> args);
+  [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
+                                      std::initializer_list<std::string_view> args);
+  [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
+                                      std::span<const std::string_view> args);
+  /// Does the same for a typed command (typed.hpp).
+  template <class R, class... P>
+  [[nodiscard]] Result<R> call(std::size_t member, const Command<R(P...)>& typed,
+                               const std::type_identity_t<P>&... args) {
+    return typed.result(command(member, typed.name(), typed.arguments(args...)));
+  }
   /// Reads what the member has applied.
   ReadResult read(std::size_t member) const;
-  Result<std::optional<Bytes>> get(std::size_t member, std::string_view table, std::string_view key) const;
+  [[nodiscard]] Result<std::optional<Bytes>> get(std::size_t member, std::string_view table,
+                                                 std::string_view key) const;
   /// Subscribes as DB::subscribe() does. The handler runs while time passes, until the member ends. Requires: it runs.
   Subscription subscribe(std::size_t member, Subscribe what, FeedHandler handler);
 
@@ -154,7 +170,7 @@ class Cluster {
   /// Closes the member as DB::close() does. This lets time pass.
   void close(std::size_t member);
   /// Starts the member again, as DB::open() does. Requires: it does not run.
-  Result<void> start(std::size_t member);
+  [[nodiscard]] Result<void> start(std::size_t member);
   /// Gives the member another program from its next start on.
   void set_program(std::size_t member, const Commands& commands);
   /// Erases the disk of the member. Requires: it does not run.
@@ -177,7 +193,7 @@ class Cluster {
   ///   message names the first such command and the difference.
   /// - timeout: the members do not come to the same state within ten simulated minutes. The message says why.
   /// - the error of a start.
-  Result<void> settle();
+  [[nodiscard]] Result<void> settle();
 
  private:
   struct Parts;

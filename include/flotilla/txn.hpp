@@ -88,6 +88,9 @@ struct EndRead {
 using ReadTxnStateOwner = std::unique_ptr<ReadTxnState, EndRead>;
 }  // namespace detail
 
+template <class R>
+struct CallOf;  // typed.hpp
+
 using KeyValue = std::pair<std::string_view, std::string_view>;
 
 /// Moves through one table in both directions. Every move returns whether the cursor is then on a pair. If it is not,
@@ -338,6 +341,11 @@ class WriteTxn {
   /// than timer_bytes_max bytes together, this throws, and the command fails with invalid_argument.
   Bytes schedule(LogTime time, std::string_view command, std::initializer_list<std::string_view> args);
   Bytes schedule(LogTime time, std::string_view command, std::span<const std::string_view> args);
+  /// Does the same for a typed command (typed.hpp): `txn.schedule(time, expire(id))`.
+  template <class R>
+  Bytes schedule(LogTime time, const CallOf<R>& call) {
+    return schedule(time, call.name, call.views());
+  }
   /// Ends a timer. Returns false if its command has run, or if it was cancelled before.
   bool cancel(std::string_view timer);
 

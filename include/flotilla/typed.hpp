@@ -140,7 +140,9 @@ template <class R>
 struct CallOf {
   std::string_view name;
   std::vector<Bytes> args;
-  static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
+  /// The views are valid as long as this object.
+  std::vector<std::string_view> views() const { return {args.begin(), args.end()}; }
+  [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 };
 
 /// The name of a command, with the types of its parameters and of its result:
@@ -149,7 +151,7 @@ template <class R, class... P>
 class Command<R(P...)> {
   static_assert(((std::is_same_v<P, std::remove_cvref_t<P>>)&&...),
                 "the parameters of a Command are values: write Order, not const Order&");
-  static_assert((detail::is_value<P>() && ...),
+  static_assert((detail::is_value<std::remove_cvref_t<P>>() && ...),
                 "a parameter of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
   static_assert(std::is_void_v<R> || detail::is_value<std::conditional_t<std::is_void_v<R>, int, R>>(),
                 "the result of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
@@ -164,7 +166,7 @@ class Command<R(P...)> {
   /// For functions that take the name and the arguments of any command, such as those of testing.hpp.
   static Arguments arguments(const P&... values) { return Arguments({encode_value(values)...}); }
   /// Decodes what such a function returns. Error: invalid_argument, if the result is of another type.
-  static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
+  [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
   static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>()}; }
   /// Makes a command function of `run`. If a call has the wrong number of arguments, or one of another type, it fails with
@@ -172,24 +174,46 @@ class Command<R(P...)> {
   template <class F>
   static CommandFn function(F run) {
     static_assert(
-        std::is_invocable_r_v<Result<R>, F&, WriteTxn&, P&...>,
+        fits<F>(),
         "the function of a Command takes a WriteTxn& and the declared parameters, and returns the declared result "
         "or a Result of it");
-    return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable -> Result<Bytes> {
-      std::tuple<P...> values{};
-      if (auto decoded = decode_all(args, values, std::index_sequence_for<P...>()); !decoded)
-        return fail(decoded.error());
-      Result<R> returned = std::apply([&](P&... value) -> Result<R> { return run(txn, value...); }, values);
-      if (!returned) return fail(std::move(returned.error()));
-      if constexpr (std::is_void_v<R>) {
-        return Bytes();
-      } else {
-        return encode_value(*returned);
-      }
-    };
+    static_assert(std::is_copy_constructible_v<F>,
+                  "the function of a Command must be copyable, because DB::open() copies it");
+    if constexpr (fits<F>() && std::is_copy_constructible_v<F>) {
+      return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable -> Result<Bytes> {
+        std::tuple<P...> values{};
+        if (auto decoded = decode_all(args, values, std::index_sequence_for<P...>()); !decoded)
+          return fail(decoded.error());
+        return std::apply([&](P&... value) { return run_and_encode(run, txn, value...); }, values);
+      };
+    } else {
+      return {};  // so that the assertion is the only error
+    }
   }
 
  private:
+  template <class F>
+  static constexpr bool fits() {
+    if constexpr (std::is_invocable_v<F&, WriteTxn&, P&...>) {
+      using Returned = std::invoke_result_t<F&, WriteTxn&, P&...>;
+      return std::is_same_v<Returned, R> || std::is_convertible_v<Returned, Result<R>>;
+    } else {
+      return false;
+    }
+  }
+
+  template <class F>
+  static Result<Bytes> run_and_encode(F& run, WriteTxn& txn, P&... values) {
+    if constexpr (std::is_void_v<decltype(run(txn, values...))>) {
+      run(txn, values...);
+    } else {
+      Result<R> returned = run(txn, values...);
+      if (!returned) return fail(std::move(returned.error()));
+      if constexpr (!std::is_void_v<R>) return encode_value(*returned);
+    }
+    return Bytes();
+  }
+
   template <std::size_t... I>
   static Result<void> decode_all(const Args& args, std::tuple<P...>& values, std::index_sequence<I...>) {
     if (auto count = args.expect(sizeof...(P)); !count) return count;
@@ -208,7 +232,7 @@ class [[nodiscard]] FutureOf {
  public:
   explicit FutureOf(std::future<Result<Bytes>> called) : called_(std::move(called)) {}
 
-  Result<R> get() { return detail::decode_result<R>(called_.get()); }
+  [[nodiscard]] Result<R> get() { return detail::decode_result<R>(called_.get()); }
   bool valid() const noexcept { return called_.valid(); }
   void wait() const { called_.wait(); }
   template <class Rep, class Period>
@@ -220,7 +244,7 @@ class [[nodiscard]] FutureOf {
   std::future<Result<Bytes>> called_;
 };
 
-/// RowsOf of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. See Range.
+/// Rows of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. See Range.
 template <class K, class V>
 class RangeOf {
  public:
@@ -251,8 +275,6 @@ class RangeOf {
 /// of the declared types, reading it throws std::runtime_error. A command that does not catch this fails on every member.
 template <class K, class V, class Base>
 class RowsOf {
-  static constexpr bool writable = std::is_same_v<Base, WriteTable>;
-
  public:
   explicit RowsOf(Base table) : table_(table) {}
 
@@ -280,17 +302,21 @@ class RowsOf {
     return RangeOf<K, V>(table_.prefix(detail::key_prefix<K>(parts...)));
   }
 
-  void put(const K& key, const V& value) requires writable {
-    static_cast<void>(table_.put(encode_key(key), detail::encode_row_value(value)));  // the command fails by itself
+  void put(const K& key, const V& value) {
+    static_cast<void>(writable().put(encode_key(key), detail::encode_row_value(value)));  // the command fails by itself
   }
   /// Returns whether the key is new. Otherwise, nothing changes.
-  bool insert(const K& key, const V& value) requires writable {
-    return table_.insert(encode_key(key), detail::encode_row_value(value));
+  bool insert(const K& key, const V& value) {
+    return writable().insert(encode_key(key), detail::encode_row_value(value));
   }
-  bool remove(const K& key) requires writable { return table_.remove(encode_key(key)); }
-  void clear() requires writable { static_cast<void>(table_.clear()); }
+  bool remove(const K& key) { return writable().remove(encode_key(key)); }
+  void clear() { static_cast<void>(writable().clear()); }
 
  private:
+  WriteTable& writable() {
+    static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
+    return static_cast<WriteTable&>(table_);
+  }
   static std::optional<std::pair<K, V>> first_of(RangeOf<K, V> rows) {
     for (auto row : rows) return row;
     return std::nullopt;
@@ -320,7 +346,7 @@ class TableOf {
 
   /// For functions that take the name of any table, and bytes.
   static Bytes key(const K& key) { return encode_key(key); }
-  static Result<std::optional<V>> value(const Result<std::optional<Bytes>>& found) {
+  [[nodiscard]] static Result<std::optional<V>> value(const Result<std::optional<Bytes>>& found) {
     if (!found) return fail(found.error());
     if (!*found) return std::optional<V>();
     V decoded{};

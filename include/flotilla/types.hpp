@@ -68,6 +68,8 @@ struct NodeId {
 /// The id as `flotilla members` shows it: 16 hexadecimal digits.
 std::string to_string(NodeId id);
 std::ostream& operator<<(std::ostream& out, NodeId id);
+std::ostream& operator<<(std::ostream& out, Index index);
+std::ostream& operator<<(std::ostream& out, Term term);
 
 /// The id of a cluster. It is drawn at random when the cluster is bootstrapped. Members store it and check it when they
 /// connect to each other.

@@ -23,7 +23,7 @@ namespace flotilla {
 
 /// Returns the arguments in a JSON array. `typed`: encodes them for a typed command (typed.hpp). Otherwise, everything but
 /// text is passed as JSON writes it. Error: invalid_argument, if it is no such array, or is nested too deeply.
-Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed);
+[[nodiscard]] Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed);
 
 /// Encodes a word of a command line for a typed command: as the JSON value that it is, or else as text.
 Bytes typed_argument(std::string_view word);

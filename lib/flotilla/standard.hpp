@@ -135,8 +135,8 @@ class [[nodiscard]] Changed : private Result<bool> {
 /// decode_batch() for batches, and decode_flag() for the commands that return 0x01 or 0x00. If the call failed, they return its error. If the bytes
 /// are not such a result, for example because the application replaced the command, they return command_failed.
 Changed decode_flag(Result<Bytes> result);
-Result<Swap> decode_swap(Result<Bytes> result);
-Result<BatchResult> decode_batch(Result<Bytes> result);
+[[nodiscard]] Result<Swap> decode_swap(Result<Bytes> result);
+[[nodiscard]] Result<BatchResult> decode_batch(Result<Bytes> result);
 
 /// The standard commands as functions. Each blocks until the call has ended, at most until its deadline. Promises and
 /// errors are those of DB::command(). To have many calls in progress at the same time, use DB::command() instead.
@@ -146,27 +146,29 @@ class StandardDB {
  public:
   explicit StandardDB(DB& db) : db_(db) {}
 
-  Result<void> put(std::string_view table, std::string_view key, std::string_view value,
-                   CallOptions call = CallOptions());
+  [[nodiscard]] Result<void> put(std::string_view table, std::string_view key, std::string_view value,
+                                 CallOptions call = CallOptions());
   /// Inserts the value unless the key exists. Returns whether it inserted.
   Changed put_if_absent(std::string_view table, std::string_view key, std::string_view value,
                         CallOptions call = CallOptions());
   /// Replaces the value by `desired` if it is `expected`. If `expected` is std::nullopt, inserts `desired` if the key
   /// does not exist.
-  Result<Swap> compare_and_swap(std::string_view table, std::string_view key, std::optional<std::string_view> expected,
-                                std::string_view desired, CallOptions call = CallOptions());
+  [[nodiscard]] Result<Swap> compare_and_swap(std::string_view table, std::string_view key,
+                                              std::optional<std::string_view> expected, std::string_view desired,
+                                              CallOptions call = CallOptions());
   /// Removes the key if it has the value `expected`. Returns whether it removed the key.
   Changed compare_and_remove(std::string_view table, std::string_view key, std::string_view expected,
                              CallOptions call = CallOptions());
   /// Removes the key. Returns whether it existed.
   Changed remove(std::string_view table, std::string_view key, CallOptions call = CallOptions());
-  Result<BatchResult> batch(const Batch& steps, CallOptions call = CallOptions());
+  [[nodiscard]] Result<BatchResult> batch(const Batch& steps, CallOptions call = CallOptions());
   /// Runs a command that changes nothing. When it returns, this member has applied every command that was reported
   /// successful on any member before the call.
-  Result<void> noop(CallOptions call = CallOptions());
+  [[nodiscard]] Result<void> noop(CallOptions call = CallOptions());
   /// See DB::get().
-  Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,
-                                   Consistency consistency = Consistency::local, CallOptions call = CallOptions());
+  [[nodiscard]] Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,
+                                                 Consistency consistency = Consistency::local,
+                                                 CallOptions call = CallOptions());
 
  private:
   DB& db_;

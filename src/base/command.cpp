@@ -16,6 +16,10 @@ std::string_view Args::operator[](std::size_t position) const {
   return values_[position];
 }
 
+Result<void> Args::expect(std::size_t count) const {
+  return expect(count, count);
+}
+
 Result<void> Args::expect(std::size_t least, std::size_t most) const {
   if (values_.size() >= least && values_.size() <= most) return {};
   if (least == most) {
@@ -47,6 +51,21 @@ std::string find_wrong(std::string_view name, unsigned version, const CommandFn&
 }
 
 }  // namespace
+
+Commands::Commands() = default;
+Commands::Commands(const Commands&) = default;
+Commands::Commands(Commands&&) noexcept = default;
+Commands& Commands::operator=(const Commands&) = default;
+Commands& Commands::operator=(Commands&&) noexcept = default;
+Commands::~Commands() = default;
+
+Commands& Commands::add(std::string name, CommandFn run) {
+  return add(std::move(name), 1, std::move(run));
+}
+
+Commands& Commands::add_removing(std::string name, CommandFn run) {
+  return add_removing(std::move(name), 1, std::move(run));
+}
 
 Commands& Commands::add(std::string name, unsigned version, CommandFn run) {
   return insert(std::move(name), version, {std::move(run), false});

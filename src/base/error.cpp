@@ -1,5 +1,7 @@
 #include "flotilla/error.hpp"
 
+#include <ostream>
+
 #include "base/advice.hpp"
 #include "flotilla/event.hpp"
 #include "flotilla/status.hpp"
@@ -90,6 +92,10 @@ const std::error_category& category() noexcept {
 
 std::error_code make_error_code(Errc code) noexcept {
   return {static_cast<int>(code), category()};
+}
+
+std::ostream& operator<<(std::ostream& out, const Error& error) {
+  return out << to_string(error.errc()) << ": " << error.message();
 }
 
 std::string_view to_string(Errc code) noexcept {

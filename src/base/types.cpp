@@ -14,4 +14,12 @@ std::ostream& operator<<(std::ostream& out, NodeId id) {
   return out << to_string(id);
 }
 
+std::ostream& operator<<(std::ostream& out, Index index) {
+  return out << index.value;
+}
+
+std::ostream& operator<<(std::ostream& out, Term term) {
+  return out << term.value;
+}
+
 }  // namespace flotilla

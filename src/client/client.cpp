@@ -88,7 +88,7 @@ class Connector {
 /// Thread: any.
 class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
  public:
-  using Done = std::function<void(Result<Bytes>)>;
+  using Done = Completion;
 
   ClientImpl(ClientOptions options, std::shared_ptr<net::SecretFile> secrets)
       : options_(std::move(options)), secrets_(std::move(secrets)), calls_port_(options_, secrets_) {

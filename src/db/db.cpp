@@ -243,6 +243,9 @@ StreamMux& DB::streams() {
   static StreamMux closed(nullptr);
   return impl_ ? impl_->streams() : closed;
 }
+Result<void> DB::service(Tag tag, StreamHandler handler) {
+  return streams().service(tag, std::move(handler));
+}
 Result<void> DB::close() {
   return impl_ ? impl_->close() : Result<void>(fail(moved_from()));
 }

@@ -132,7 +132,7 @@ Result<Stream> StreamMux::dial(const Address& address, Tag tag, std::chrono::mil
   return impl_->dial_and_wait(address, tag, deadline);
 }
 void StreamMux::async_dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-                           std::function<void(Result<Stream>)> done) {
+                           CompletionOf<Stream> done) {
   if (!impl_) return done(fail(Error(Errc::closed)));
   impl_->dial(address, tag, deadline, std::move(done));
 }

@@ -140,7 +140,7 @@ void StreamMuxImpl::remove(Tag tag) {
 }
 
 void StreamMuxImpl::dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-                         std::function<void(Result<Stream>)> done) {
+                         CompletionOf<Stream> done) {
   port_->loop().post(
       [self = shared_from_this(), address, tag, deadline, shared = std::make_shared<DialDone>(port_, std::move(done))] {
         self->dial_now(address, tag, deadline, shared);

@@ -20,7 +20,7 @@ namespace flotilla::detail {
 /// `closed`.
 class DialDone {
  public:
-  DialDone(std::shared_ptr<net::Port> port, std::function<void(Result<Stream>)> done)
+  DialDone(std::shared_ptr<net::Port> port, CompletionOf<Stream> done)
       : port_(std::move(port)), done_(std::move(done)) {}
   DialDone(const DialDone&) = delete;
   DialDone& operator=(const DialDone&) = delete;
@@ -31,7 +31,7 @@ class DialDone {
 
  private:
   const std::shared_ptr<net::Port> port_;
-  std::function<void(Result<Stream>)> done_;
+  CompletionOf<Stream> done_;
 };
 
 /// Thread: any, where a function does not say otherwise.
@@ -48,8 +48,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   void serve_clients(StreamHandler handler);
   Result<StreamListener> listen(Tag tag, std::size_t backlog);
   void remove(Tag tag);
-  void dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-            std::function<void(Result<Stream>)> done);
+  void dial(const Address& address, Tag tag, std::chrono::milliseconds deadline, CompletionOf<Stream> done);
   Result<Stream> dial_and_wait(const Address& address, Tag tag, std::chrono::milliseconds deadline);
   Address address();
   StreamMuxStats stats();

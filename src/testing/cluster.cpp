@@ -232,6 +232,10 @@ void Cluster::command(std::size_t member, std::string_view name, std::span<const
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name,
                                std::initializer_list<std::string_view> args) {
+  return command(member, name, std::span(args.begin(), args.size()));
+}
+
+Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::span<const std::string_view> args) {
   std::optional<Result<Bytes>> result;
   command(member, name, args, [&result](Result<Bytes> outcome) { result = std::move(outcome); });
   // Every call ends by its deadline, unless the member does. Its calls then never end.

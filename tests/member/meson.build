@@ -54,6 +54,6 @@ recovery_tests = executable('test_recovery', 'history_test.cpp', 'recovery_test.
 test('recovery', recovery_tests, args: '--test-suite=member.recovery', suite: ['unit', 'threads'], timeout: 120)
 test('power_loss', recovery_tests, args: '--test-suite=member.power_loss', suite: 'unit', timeout: 120)
 test('feed',
-     executable('test_feed', 'asio_test.cpp', 'feed_test.cpp', dependencies: [standard_dep, flotilla_testing_dep, test_dep],
+     executable('test_feed', 'asio_test.cpp', 'feed_test.cpp', 'typed_calls_test.cpp', dependencies: [standard_dep, flotilla_testing_dep, test_dep],
                 include_directories: include_directories('.')),
      suite: ['unit', 'threads'])
