@@ -26,7 +26,8 @@ script_sources = files('redis/lua/bit.cpp', 'redis/lua/costs.cpp', 'redis/lua/ev
   'redis/lua/redis.cpp', 'redis/lua/registration.cpp', 'redis/lua/replies.cpp', 'redis/lua/script.cpp', 'redis/lua/standard.cpp',
   'redis/lua/struct.cpp')
 redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sources : 'redis/no_scripts.cpp',
-  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, lua_dep, openssl_dep])
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, lua_dep, openssl_dep],
+  override_options: 'unity_size=9')  # Meson 1.0 asks for one object too many if this divides the number of sources
 flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
 redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp',
