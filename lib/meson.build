@@ -17,6 +17,7 @@ redis_types_lib = static_library('redis_types',
   'redis/call.cpp', 'redis/catalogue.cpp', 'redis/catalogue_replies.cpp', 'redis/elements.cpp', 'redis/space.cpp', 'redis/text.cpp',
   'redis/writer.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp', 'redis/scans.cpp', 'redis/sets.cpp',
   'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
+  'redis/settings.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, xxhash_dep, openssl_dep])
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
@@ -31,7 +32,7 @@ redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sou
 flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
 redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp',
-  'redis/session.cpp', 'redis/shared_calls.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp',
+  'redis/session.cpp', 'redis/shared_calls.cpp', 'redis/shared_settings.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp',
   'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/parser.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))

@@ -37,6 +37,12 @@ bool Call::at(std::size_t position, std::string_view word) const {
   return position < args.size() && is(args[position], word);
 }
 
+void Call::put_string(std::string_view key, std::string_view bytes, std::int64_t expires,
+                      std::string_view event) const {
+  space.put(key, Type::string, bytes, expires);
+  space.notify(Events::string, event, key);
+}
+
 void CommandTable::add(Command command) {
   std::string name = command.name;
   commands_.insert_or_assign(std::move(name), std::move(command));
@@ -109,7 +115,7 @@ void scan_elements(Call& call, const Elements& elements, std::string_view prefix
     hash = hash_of(hashed);
     ++seen;
     const std::string_view text = text_of_hashed(hashed, at.value());
-    if (options.pattern && !matches(*options.pattern, text)) continue;
+    if (options.pattern && !call.space.matches(*options.pattern, text)) continue;
     found.bulk(text);
     ++size;
     if (!with_values) continue;

@@ -27,6 +27,7 @@ struct Refusal {
 inline constexpr std::string_view syntax_error = "ERR syntax error";
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view not_a_number = "ERR value is not a valid float";
+inline constexpr std::string_view string_too_long = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
 [[noreturn]] void refuse(std::string_view text);
 
@@ -56,6 +57,14 @@ struct Call {
   std::int64_t integer(std::size_t position, std::string_view otherwise = not_an_integer) const;
   /// Whether there are more arguments, and this one is `word`, which is in capitals.
   bool at(std::size_t position, std::string_view word) const;
+  /// Whether this argument is `word`, and so many values follow it.
+  bool option(std::size_t position, std::string_view word, std::size_t values = 1) const {
+    return position + values < args.size() && at(position, word);
+  }
+  /// The arguments from `position` on. Requires: position <= args.size().
+  std::span<const std::string_view> from(std::size_t position) const { return {args.begin() + position, args.end()}; }
+  /// Stores a string, and publishes the keyspace notification `event`.
+  void put_string(std::string_view key, std::string_view bytes, std::int64_t expires, std::string_view event) const;
 };
 
 /// Whether a command of this arity may have so many words. -N: N or more.

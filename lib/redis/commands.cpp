@@ -176,6 +176,8 @@ flotilla::Commands Commands::for_database() const {
       return plain_result(out.take());
     });
   }
+  commands.add(std::string(Settings::command),
+               [](WriteTxn& txn, const Args& args) { return Settings::change(txn, args); });
   commands.add_removing("redis_sweep", [](WriteTxn& txn, const Args&) { return Space::sweep(txn); });
   commands.add_removing("redis_forget", [](WriteTxn& txn, const Args& args) { return forget_replies(txn, args); });
   return commands;

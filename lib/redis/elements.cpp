@@ -46,6 +46,17 @@ bool is_short(std::string_view name) {
   return name.size() <= short_text_max;
 }
 
+Events events_of(Type type) {
+  switch (type) {
+    case Type::string: return Events::string;
+    case Type::list: return Events::list;
+    case Type::set: return Events::set;
+    case Type::sorted_set: return Events::sorted_set;
+    case Type::hash: return Events::hash;
+  }
+  throw_malformed();
+}
+
 }  // namespace
 
 bool Elements::Walk::valid() const {
@@ -60,15 +71,19 @@ std::string_view Elements::Walk::value() const {
 }
 void Elements::Walk::next() {
   small_ != nullptr ? void(++at_) : void(cursor_->next());
+  charge();
 }
 void Elements::Walk::previous() {
   small_ != nullptr ? void(--at_) : void(cursor_->previous());
+  charge();
+}
+void Elements::Walk::charge() const {
+  space_->spend(small_ != nullptr ? 0 : cursor_->key().size() + cursor_->value().size());
 }
 
 Elements::Elements(Space& space, std::string_view key, Type type, const std::optional<Row>& row)
     : space_(&space), key_(key), type_(type) {
   if (!row) return;
-  exists_ = true;
   expires_ = row->expires;
   large_ = row->large;
   std::string_view payload = row->payload;
@@ -82,6 +97,13 @@ Elements::Elements(Space& space, std::string_view key, Type type, const std::opt
     const std::string_view name = take_part(payload);
     small_.emplace_back(name, take_part(payload));
   }
+  space.spend(64 * small_.size());
+}
+
+Elements Elements::replace(Space& space, std::string_view key, Type type) {
+  Elements elements(space, key, type, std::nullopt);
+  elements.replaces_ = elements.changed_ = true;
+  return elements;
 }
 
 Elements::Pairs::const_iterator Elements::place_of(std::string_view name) const {
@@ -90,7 +112,9 @@ Elements::Pairs::const_iterator Elements::place_of(std::string_view name) const 
 }
 
 std::optional<std::string_view> Elements::get(std::string_view name) const {
-  if (large_) return space_->elements().get(id_ + std::string(name));
+  const auto stored = large_ ? space_->elements().get(id_ + std::string(name)) : std::nullopt;
+  space_->spend(stored ? stored->size() : 0);
+  if (large_) return stored;
   const auto at = place_of(name);
   return at != small_.end() && at->first == name ? std::optional(at->second) : std::nullopt;
 }
@@ -139,30 +163,30 @@ void Elements::enlarge() {
 }
 
 Elements::Walk Elements::seek(std::string_view name) const {
-  if (!large_) return {small_, static_cast<std::size_t>(place_of(name) - small_.begin())};
+  if (!large_) return {*space_, small_, static_cast<std::size_t>(place_of(name) - small_.begin())};
   Cursor cursor = space_->elements().cursor();
   cursor.seek(id_ + std::string(name));
-  return {std::move(cursor), id_};
+  return {*space_, std::move(cursor), id_};
 }
 
 Elements::Walk Elements::before(std::string_view name) const {
   if (!large_) {
     const auto after = static_cast<std::size_t>(place_of(name) - small_.begin());
-    return {small_, after == 0 ? before_first : after - 1};
+    return {*space_, small_, after == 0 ? before_first : after - 1};
   }
   Cursor cursor = space_->elements().cursor();
   cursor.seek(id_ + std::string(name)) ? cursor.previous() : cursor.last();
-  return {std::move(cursor), id_};
+  return {*space_, std::move(cursor), id_};
 }
 
-void Elements::save() {
+void Elements::save(std::string_view event) {
   if (!changed_) return;
   changed_ = false;
   if (empty()) {
-    if (exists_) space_->remove(key_);
+    if (!replaces_) space_->notify(events_of(type_), event, key_);
+    space_->remove(key_, "del");
     return;
   }
-  exists_ = true;
   std::string payload;
   if (large_) {
     payload = id_ + sortable(size_);
@@ -174,6 +198,7 @@ void Elements::save() {
     }
   }
   space_->put(key_, type_, payload, expires_, large_);
+  space_->notify(events_of(type_), event, key_);
 }
 
 std::string name_from(std::uint64_t hash) {

@@ -30,9 +30,13 @@ class Elements {
 
    private:
     friend class Elements;
-    Walk(const Pairs& small, std::size_t at) : small_(&small), at_(at) {}
-    Walk(Cursor cursor, std::string_view id) : cursor_(std::move(cursor)), id_(id) {}
+    Walk(Space& space, const Pairs& small, std::size_t at) : space_(&space), small_(&small), at_(at) { charge(); }
+    Walk(Space& space, Cursor cursor, std::string_view id) : space_(&space), cursor_(std::move(cursor)), id_(id) {
+      charge();
+    }
+    void charge() const;
 
+    Space* space_;
     const Pairs* small_ = nullptr;
     std::size_t at_ = 0;  ///< one before the first element is the largest number
     std::optional<Cursor> cursor_;
@@ -41,6 +45,8 @@ class Elements {
 
   /// `row`: what the key has; nullopt if there is no such key yet.
   Elements(Space& space, std::string_view key, Type type, const std::optional<Row>& row);
+  /// Returns an empty collection. Its save() replaces whatever the key has.
+  static Elements replace(Space& space, std::string_view key, Type type);
 
   std::uint64_t size() const { return large_ ? size_ : small_.size(); }
   bool empty() const { return size() == 0; }
@@ -55,8 +61,8 @@ class Elements {
   /// The last element whose name is less than `name`.
   Walk before(std::string_view name) const;
 
-  /// Removes the key if there are no elements left.
-  void save();
+  /// Removes the key if there are no elements left. If anything has changed, `event` is its keyspace notification.
+  void save(std::string_view event);
 
  private:
   Pairs::const_iterator place_of(std::string_view name) const;
@@ -67,7 +73,7 @@ class Elements {
   std::string key_;
   Type type_;
   std::int64_t expires_ = 0;
-  bool exists_ = false;
+  bool replaces_ = false;
   bool changed_ = false;
   bool large_ = false;
   // Of a small collection:

@@ -26,7 +26,7 @@ void set(Call& call, std::string_view command) {
   Elements hash = call.open(call.key(), Type::hash);
   std::int64_t added = 0;
   for (std::size_t i = 1; i < call.args.size(); i += 2) added += put(hash, call.args[i], call.args[i + 1]) ? 1 : 0;
-  hash.save();
+  hash.save("hset");
   command == "hset" ? call.out.integer(added) : call.out.status("OK");
 }
 
@@ -34,7 +34,7 @@ void set_new(Call& call) {
   Elements hash = call.open(call.key(), Type::hash);
   const bool sets = !get(hash, call.args[1]);
   if (sets) put(hash, call.args[1], call.args[2]);
-  hash.save();
+  hash.save("hset");
   call.out.integer(sets ? 1 : 0);
 }
 
@@ -61,7 +61,7 @@ void remove(Call& call) {
   Elements hash = call.open(call.key(), Type::hash);
   std::int64_t removed = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) removed += hash.remove(hashed_name(call.args[i])) ? 1 : 0;
-  hash.save();
+  hash.save("hdel");
   call.out.integer(removed);
 }
 
@@ -73,7 +73,7 @@ void add_integer(Call& call) {
   std::int64_t after = 0;
   if (__builtin_add_overflow(*before, change, &after)) refuse("ERR increment or decrement would overflow");
   put(hash, call.args[1], std::to_string(after));
-  hash.save();
+  hash.save("hincrby");
   call.out.integer(after);
 }
 
@@ -88,7 +88,7 @@ void add_number(Call& call) {
   if (std::isnan(after) || std::isinf(after)) refuse("ERR increment would produce NaN or Infinity");
   const std::string text = plain_text_of(after);
   put(hash, call.args[1], text);
-  hash.save();
+  hash.save("hincrbyfloat");
   call.out.bulk(text);
 }
 

@@ -12,7 +12,7 @@ namespace {
 
 void remove(Call& call) {
   std::int64_t removed = 0;
-  for (const std::string_view key : call.args) removed += call.space.find(key) && call.space.remove(key) ? 1 : 0;
+  for (const std::string_view key : call.args) removed += call.space.remove(key, "del") ? 1 : 0;
   call.out.integer(removed);
 }
 
@@ -63,9 +63,9 @@ void expire(Call& call, bool seconds, bool from_now, std::string_view command) {
                        (if_earlier && before != 0 && expires >= before);
   if (refused) return call.out.integer(0);
   if (expires <= call.space.now()) {
-    call.space.remove(call.key());
+    call.space.remove(call.key(), "del");
   } else {
-    call.space.set_expiry(call.key(), *row, expires);
+    call.space.set_expiry(call.key(), *row, expires, "expire");
   }
   call.out.integer(1);
 }
@@ -81,7 +81,7 @@ void time_left(Call& call, bool seconds, bool from_now) {
 void persist(Call& call) {
   const auto row = call.space.find(call.key());
   const bool changes = row && row->expires != 0;
-  if (changes) call.space.set_expiry(call.key(), *row, 0);
+  if (changes) call.space.set_expiry(call.key(), *row, 0, "persist");
   call.out.integer(changes ? 1 : 0);
 }
 
@@ -112,6 +112,13 @@ bool copy_to(Call& call, std::string_view to, unsigned database, bool replaces) 
   return free;
 }
 
+void notify_in(Call& call, unsigned database, std::string_view event, std::string_view key) {
+  const unsigned here = call.space.selected();
+  call.space.select(database);
+  call.space.notify(Events::generic, event, key);
+  call.space.select(here);
+}
+
 void copy(Call& call) {
   unsigned database = call.space.selected();
   bool replaces = false;
@@ -126,15 +133,18 @@ void copy(Call& call) {
   }
   if (database == call.space.selected() && call.key() == call.args[1])
     refuse("ERR source and destination objects are the same");
-  call.out.integer(copy_to(call, call.args[1], database, replaces) ? 1 : 0);
+  if (!copy_to(call, call.args[1], database, replaces)) return call.out.integer(0);
+  notify_in(call, database, "copy_to", call.args[1]);
+  call.out.integer(1);
 }
 
 void move(Call& call) {
   const unsigned database = database_of(call, 1);
   if (database == call.space.selected()) refuse("ERR source and destination objects are the same");
-  const bool moved = copy_to(call, call.key(), database, false);
-  if (moved) call.space.remove(call.key());
-  call.out.integer(moved ? 1 : 0);
+  if (!copy_to(call, call.key(), database, false)) return call.out.integer(0);
+  call.space.remove(call.key(), "move_from");
+  notify_in(call, database, "move_to", call.key());
+  call.out.integer(1);
 }
 
 void swap(Call& call) {

@@ -12,8 +12,16 @@ namespace flotilla::redis {
 
 enum class End { left, right };
 
+inline std::string_view push_event(End end) {
+  return end == End::left ? "lpush" : "rpush";
+}
+inline std::string_view pop_event(End end) {
+  return end == End::left ? "lpop" : "rpop";
+}
+
 class List {
  public:
+  explicit List(Elements elements) : elements_(std::move(elements)) {}
   List(const Call& call, std::string_view key) : elements_(call.open(key, Type::list)) {}
 
   std::uint64_t size() const { return elements_.size(); }
@@ -29,7 +37,7 @@ class List {
   void insert(std::uint64_t index, std::string_view value);
   /// `indexes` are sorted.
   void remove(const std::vector<std::uint64_t>& indexes);
-  void save() { elements_.save(); }
+  void save(std::string_view event) { elements_.save(event); }
 
  private:
   std::uint64_t begin() const;

@@ -20,13 +20,13 @@ void move(Call& call, End from_end, End to_end) {
   const std::string_view value = from.pop(from_end);
   if (call.args[1] == call.key()) {
     from.push(to_end, value);
-    from.save();
+    call.space.notify(Events::list, push_event(to_end), call.key());
   } else {
-    from.save();
     List to(call, call.args[1]);
     to.push(to_end, value);
-    to.save();
+    to.save(push_event(to_end));
   }
+  from.save(pop_event(from_end));
   call.out.bulk(value);
 }
 
@@ -37,7 +37,7 @@ void wait_and_pop(Call& call, End end) {
     call.out.array(2);
     call.out.bulk(call.args[i]);
     call.out.bulk(list.pop(end));
-    return list.save();
+    return list.save(pop_event(end));
   }
   call.out.null_array();
 }
@@ -56,7 +56,7 @@ void pop_many(Call& call, std::size_t position) {
     call.out.bulk(call.args[i]);
     call.out.array(taken);
     for (std::uint64_t n = 0; n < taken; ++n) call.out.bulk(list.pop(end));
-    return list.save();
+    return list.save(pop_event(end));
   }
   call.out.null_array();
 }

@@ -73,7 +73,7 @@ void push(Call& call, End end, bool only_old) {
   if (only_old && !call.find(call.key(), Type::list)) return call.out.integer(0);
   List list(call, call.key());
   for (std::size_t i = 1; i < call.args.size(); ++i) list.push(end, call.args[i]);
-  list.save();
+  list.save(push_event(end));
   call.out.integer(static_cast<std::int64_t>(list.size()));
 }
 
@@ -90,7 +90,7 @@ void pop(Call& call, End end) {
   const std::uint64_t taken = std::min(list.size(), static_cast<std::uint64_t>(count));
   if (many) call.out.array(taken);
   for (std::uint64_t i = 0; i < taken; ++i) call.out.bulk(list.pop(end));
-  list.save();
+  list.save(pop_event(end));
 }
 
 /// The position that an index stands for, which may count from the end. nullopt: there is none.
@@ -112,7 +112,7 @@ void set(Call& call) {
   const auto index = place(list, call.integer(1));
   if (!index) refuse("ERR index out of range");
   list.set(*index, call.args[2]);
-  list.save();
+  list.save("lset");
   call.out.status("OK");
 }
 
@@ -132,13 +132,14 @@ void trim(Call& call) {
   const std::int64_t last = call.integer(2);
   List list(call, call.key());
   const auto [begin, count] = slice(first, last, list.size());
-  if (count == 0 && !list.empty()) {
-    call.space.remove(call.key());
+  if (!list.empty()) call.space.notify(Events::list, "ltrim", call.key());
+  if (count == 0) {
+    call.space.remove(call.key(), "del");
   } else {
     const std::uint64_t after = list.size() - begin - count;
     for (std::uint64_t i = 0; i < begin; ++i) list.pop(End::left);
     for (std::uint64_t i = 0; i < after; ++i) list.pop(End::right);
-    list.save();
+    list.save(no_event);
   }
   call.out.status("OK");
 }
@@ -160,7 +161,7 @@ void remove(Call& call) {
   }
   if (count < 0) std::reverse(found.begin(), found.end());
   list.remove(found);
-  list.save();
+  list.save("lrem");
   call.out.integer(static_cast<std::int64_t>(found.size()));
 }
 
@@ -173,7 +174,7 @@ void insert(Call& call) {
   for (auto at = list.walk(0); index < list.size() && at.value() != call.args[2]; at.next()) ++index;
   if (index == list.size()) return call.out.integer(-1);
   list.insert(index + (after ? 1 : 0), call.args[3]);
-  list.save();
+  list.save("linsert");
   call.out.integer(static_cast<std::int64_t>(list.size()));
 }
 

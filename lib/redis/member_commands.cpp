@@ -47,7 +47,8 @@ asio::awaitable<void> Session::config(const Words& words) {
   Writer out;
   if (is(words[1], "GET") && words.size() > 2) {
     std::vector<std::pair<std::string, std::string>> found;
-    for (const auto& [name, value] : server_->settings()) {
+    const auto settings = co_await all_settings();
+    for (const auto& [name, value] : settings) {
       const auto wanted = [&name = name](std::string_view pattern) { return matches(pattern, name, true); };
       if (std::any_of(words.begin() + 2, words.end(), wanted)) found.emplace_back(name, value);
     }
@@ -69,7 +70,7 @@ asio::awaitable<void> Session::config(const Words& words) {
       }
     }
     for (std::size_t i = 2; i < words.size(); i += 2) {
-      const bool has_effect = is(words[i], "REQUIREPASS") || is(words[i], "NOTIFY-KEYSPACE-EVENTS");
+      const bool has_effect = is(words[i], "REQUIREPASS");
       if (!has_effect || words[i + 1].empty()) continue;
       refuse(
           fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - this server does not have it; see "
@@ -77,6 +78,8 @@ asio::awaitable<void> Session::config(const Words& words) {
                       words[i]));
       co_return;
     }
+    const bool shared = co_await share_settings(words);
+    if (!shared) co_return;
     for (std::size_t i = 2; i < words.size(); i += 2) server_->set(words[i], words[i + 1]);
     out.status("OK");
   } else if (is(words[1], "RESETSTAT") || is(words[1], "REWRITE")) {

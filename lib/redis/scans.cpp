@@ -26,9 +26,10 @@ void list_keys(Call& call) {
   std::size_t size = 0;
   // Names of rows begin with at least this much of their keys.
   for (auto [name, stored] : call.space.rows().prefix(beginning.substr(0, 400))) {
+    call.space.spend(stored.size());
     if (call.space.has_expired(Space::decode(stored))) continue;
     const std::string_view key = Space::key_of(name, stored);
-    if (!matches(pattern, key)) continue;
+    if (!call.space.matches(pattern, key)) continue;
     call.out.bulk(key);
     ++size;
   }
@@ -68,8 +69,9 @@ class Places {
   std::deque<std::uint64_t> order_;
 };
 
-std::string find_name(const Table& rows, std::uint64_t cursor) {
-  for (auto [name, stored] : rows.all()) {
+std::string find_name(Space& space, std::uint64_t cursor) {
+  for (auto [name, stored] : space.rows().all()) {
+    space.spend(stored.size());
     if (cursor_of(name) == cursor) return std::string(name);
   }
   return {};
@@ -81,7 +83,7 @@ void scan(Call& call, Places& places) {
   std::string from;
   if (options.cursor != 0) {
     if (call.read != nullptr) from = places.find(options.cursor);  // a command must not depend on this member
-    if (from.empty()) from = find_name(rows, options.cursor);
+    if (from.empty()) from = find_name(call.space, options.cursor);
   }
   Writer found;
   std::size_t size = 0;
@@ -97,10 +99,11 @@ void scan(Call& call, Places& places) {
       if (call.read != nullptr) places.remember(next, at.key());
       break;
     }
+    call.space.spend(at.value().size());
     const Row row = Space::decode(at.value());
     if (call.space.has_expired(row) || (!options.type.empty() && name_of(row.type) != options.type)) continue;
     const std::string_view key = Space::key_of(at.key(), at.value());
-    if (options.pattern && !matches(*options.pattern, key)) continue;
+    if (options.pattern && !call.space.matches(*options.pattern, key)) continue;
     found.bulk(key);
     ++size;
   }
@@ -133,13 +136,14 @@ void random_key(Call& call) {
     Cursor at = rows.cursor();
     at.first();
     if (size <= uniform_max) {
-      for (std::uint64_t i = call.space.random() % size; i > 0; --i) at.next();
+      for (std::uint64_t i = call.space.random() % size; i > 0; --i, at.next()) call.space.spend(at.value().size());
     } else {
       Cursor last = rows.cursor();
       last.last();
       const std::string name = random_name(call.space, at.key(), last.key());
       if (!at.seek(name)) at.last();
     }
+    call.space.spend(at.value().size());
     if (call.space.has_expired(Space::decode(at.value()))) continue;
     return call.out.bulk(Space::key_of(at.key(), at.value()));
   }

@@ -15,7 +15,6 @@ Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Optio
                {"databases", std::to_string(databases_max)},
                {"maxmemory", "0"},
                {"maxmemory-policy", "noeviction"},
-               {"notify-keyspace-events", ""},
                {"proto-max-bulk-len", "536870912"},
                {"save", ""},
                {"slave-read-only", "no"},

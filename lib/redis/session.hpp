@@ -115,6 +115,8 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> client(const Words& words);
   asio::awaitable<void> command(const Words& words);
   asio::awaitable<void> config(const Words& words);
+  asio::awaitable<std::map<std::string, std::string>> all_settings();
+  asio::awaitable<bool> share_settings(const Words& words);
   asio::awaitable<void> info(const Words& words);
   asio::awaitable<void> role(const Words& words);
   asio::awaitable<void> save(const Words& words);

@@ -29,7 +29,7 @@ void add(Call& call) {
     set.put(name, with_text(call.args[i], {}));
     ++added;
   }
-  set.save();
+  set.save("sadd");
   call.out.integer(added);
 }
 
@@ -37,7 +37,7 @@ void remove(Call& call) {
   Elements set = call.open(call.key(), Type::set);
   std::int64_t removed = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) removed += set.remove(hashed_name(call.args[i])) ? 1 : 0;
-  set.save();
+  set.save("srem");
   call.out.integer(removed);
 }
 
@@ -49,10 +49,10 @@ void move(Call& call) {
   const bool moves = contains(from, member);
   if (moves && call.args[1] != call.key()) {
     from.remove(hashed_name(member));
-    from.save();
+    from.save("srem");
     Elements to(call.space, call.args[1], Type::set, target);
     if (!contains(to, member)) to.put(hashed_name(member), with_text(member, {}));
-    to.save();
+    to.save("sadd");
   }
   call.out.integer(moves ? 1 : 0);
 }
@@ -87,7 +87,7 @@ void pop(Call& call) {
     }
     set.remove(name);
   }
-  set.save();
+  set.save("spop");
 }
 
 void random_members(Call& call) {
@@ -142,17 +142,16 @@ void combined(Call& call, Operation operation) {
   call.out.insert_set(begin, size);
 }
 
-void store_combined(Call& call, Operation operation) {
+void store_combined(Call& call, Operation operation, std::string_view event) {
   std::vector<Elements> sets = open_all(call, 1, call.args.size() - 1);
   std::vector<std::pair<std::string, std::string>> result;
   combine(sets, operation, [&](const Elements::Walk& at) {
     result.emplace_back(at.name(), at.value());
     return true;
   });
-  if (call.space.find(call.key())) call.space.remove(call.key());
-  Elements target(call.space, call.key(), Type::set, std::nullopt);
+  Elements target = Elements::replace(call.space, call.key(), Type::set);
   for (const auto& [name, value] : result) target.put(name, value);
-  target.save();
+  target.save(event);
   call.out.integer(static_cast<std::int64_t>(result.size()));
 }
 
@@ -186,9 +185,9 @@ void add_sets(CommandTable& table) {
       {"sinter", -2, reads, [](Call& call) { combined(call, all); }},
       {"sunion", -2, reads, [](Call& call) { combined(call, any); }},
       {"sdiff", -2, reads, [](Call& call) { combined(call, difference); }},
-      {"sinterstore", -3, writes, [](Call& call) { store_combined(call, all); }},
-      {"sunionstore", -3, writes, [](Call& call) { store_combined(call, any); }},
-      {"sdiffstore", -3, writes, [](Call& call) { store_combined(call, difference); }},
+      {"sinterstore", -3, writes, [](Call& call) { store_combined(call, all, "sinterstore"); }},
+      {"sunionstore", -3, writes, [](Call& call) { store_combined(call, any, "sunionstore"); }},
+      {"sdiffstore", -3, writes, [](Call& call) { store_combined(call, difference, "sdiffstore"); }},
       {"sintercard", -3, reads, count_common},
       {"sscan", -3, reads, [](Call& call) { scan_elements(call, call.open(call.key(), Type::set), {}, false); }},
   });

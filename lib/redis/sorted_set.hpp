@@ -30,6 +30,7 @@ class SortedSet {
 
   static constexpr std::string_view by_name{"\0", 1};  ///< what the names of the elements with the scores begin with
 
+  explicit SortedSet(Elements elements) : elements_(std::move(elements)) {}
   SortedSet(const Call& call, std::string_view key) : elements_(call.open(key, Type::sorted_set)) {}
   /// A set that replaces whatever the key has.
   static SortedSet replace(Call& call, std::string_view key);
@@ -39,7 +40,7 @@ class SortedSet {
   std::optional<double> score(std::string_view member) const;
   void put(std::string_view member, double score);
   bool remove(std::string_view member);
-  void save() { elements_.save(); }
+  void save(std::string_view event) { elements_.save(event); }
 
   /// The member at this rank. Takes longer the farther it is from both ends.
   Place at(std::uint64_t rank) const;
@@ -52,8 +53,6 @@ class SortedSet {
   const Elements& elements() const { return elements_; }
 
  private:
-  explicit SortedSet(Elements elements) : elements_(std::move(elements)) {}
-
   Elements elements_;
 };
 

@@ -172,7 +172,7 @@ void range(Call& call, const RangeCommand& command) {
   selection.for_each(set, [&](const SortedSet::Place& place) { found.emplace_back(place.member(), place.score()); });
   SortedSet target = SortedSet::replace(call, call.key());
   for (const auto& [member, score] : found) target.put(member, score);
-  target.save();
+  target.save(command.name);
   call.out.integer(static_cast<std::int64_t>(found.size()));
 }
 
@@ -184,14 +184,14 @@ void count(Call& call, Selection::By by) {
   call.out.integer(size);
 }
 
-void remove_range(Call& call, Selection::By by) {
+void remove_range(Call& call, Selection::By by, std::string_view event) {
   Selection selection{.by = by};
   selection.read_bounds(call, 1);
   SortedSet set(call, call.key());
   std::vector<std::string> found;
   selection.for_each(set, [&](const SortedSet::Place& place) { found.emplace_back(place.member()); });
   for (const std::string& member : found) set.remove(member);
-  set.save();
+  set.save(event);
   call.out.integer(static_cast<std::int64_t>(found.size()));
 }
 
@@ -216,9 +216,9 @@ void add_sorted_set_ranges(CommandTable& table) {
       {"zrangestore", -5, writes, [](Call& call) { range(call, {.name = "zrangestore", .stores = true}); }},
       {"zcount", 4, reads, [](Call& call) { count(call, By::score); }},
       {"zlexcount", 4, reads, [](Call& call) { count(call, By::text); }},
-      {"zremrangebyrank", 4, writes, [](Call& call) { remove_range(call, By::rank); }},
-      {"zremrangebyscore", 4, writes, [](Call& call) { remove_range(call, By::score); }},
-      {"zremrangebylex", 4, writes, [](Call& call) { remove_range(call, By::text); }},
+      {"zremrangebyrank", 4, writes, [](Call& call) { remove_range(call, By::rank, "zremrangebyrank"); }},
+      {"zremrangebyscore", 4, writes, [](Call& call) { remove_range(call, By::score, "zremrangebyscore"); }},
+      {"zremrangebylex", 4, writes, [](Call& call) { remove_range(call, By::text, "zremrangebylex"); }},
   });
 }
 

@@ -117,7 +117,7 @@ void store_combined(Call& call, Operation operation, std::string_view command) {
   const Scores result = combine(call, inputs, operation);
   SortedSet target = SortedSet::replace(call, call.key());
   for (const auto& [member, score] : result) target.put(member, score);
-  target.save();
+  target.save(command);
   call.out.integer(static_cast<std::int64_t>(result.size()));
 }
 

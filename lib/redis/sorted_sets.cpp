@@ -16,8 +16,7 @@ std::string place_name(double score, std::string_view text) {
 }  // namespace
 
 SortedSet SortedSet::replace(Call& call, std::string_view key) {
-  if (call.space.find(key)) call.space.remove(key);
-  return SortedSet(Elements(call.space, key, Type::sorted_set, std::nullopt));
+  return SortedSet(Elements::replace(call.space, key, Type::sorted_set));
 }
 
 std::optional<double> SortedSet::score(std::string_view member) const {
@@ -125,7 +124,7 @@ void add(Call& call) {
   for (std::size_t i = 0; i < scores.size(); ++i) {
     last = add_one(set, call.args[first + 2 * i + 1], scores[i], options, added, changed);
   }
-  set.save();
+  set.save(options.increments ? "zincr" : "zadd");
   if (!options.increments) return call.out.integer(added + (options.counts_changes ? changed : 0));
   last ? call.out.number(*last) : call.out.null();
 }
@@ -136,7 +135,7 @@ void increment(Call& call) {
   SortedSet set(call, call.key());
   std::int64_t ignored = 0;
   const auto score = add_one(set, call.args[2], *change, AddOptions{.increments = true}, ignored, ignored);
-  set.save();
+  set.save("zincr");
   call.out.number(*score);
 }
 
@@ -144,7 +143,7 @@ void remove(Call& call) {
   SortedSet set(call, call.key());
   std::int64_t removed = 0;
   for (std::size_t i = 1; i < call.args.size(); ++i) removed += set.remove(call.args[i]) ? 1 : 0;
-  set.save();
+  set.save("zrem");
   call.out.integer(removed);
 }
 
@@ -169,6 +168,10 @@ void rank(Call& call, bool reverse) {
 // --- Taking the first or the last members
 
 enum class From { lowest, highest };
+
+std::string_view event_of(From from) {
+  return from == From::lowest ? "zpopmin" : "zpopmax";
+}
 
 std::pair<std::string, double> take(SortedSet& set, From from) {
   std::pair<std::string, double> taken;
@@ -195,7 +198,7 @@ void pop(Call& call, From from) {
     call.out.bulk(member);
     call.out.number(score);
   }
-  set.save();
+  set.save(event_of(from));
 }
 
 void wait_and_pop(Call& call, From from) {
@@ -207,7 +210,7 @@ void wait_and_pop(Call& call, From from) {
     call.out.bulk(call.args[i]);
     call.out.bulk(member);
     call.out.number(score);
-    return set.save();
+    return set.save(event_of(from));
   }
   call.out.null_array();
 }
@@ -231,7 +234,7 @@ void pop_many(Call& call, std::size_t position) {
       call.out.bulk(member);
       call.out.number(score);
     }
-    return set.save();
+    return set.save(event_of(from));
   }
   call.out.null_array();
 }

@@ -9,6 +9,7 @@
 
 #include <fmt/core.h>
 
+#include "redis/channels.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -23,6 +24,8 @@ constexpr std::size_t short_key_max = key_bytes_max - 1;
 constexpr std::size_t digest_bytes = 32;
 constexpr std::string_view due_table = "redis:due";    // sorted duplicates: time and database -> names of rows
 constexpr std::string_view gone_table = "redis:gone";  // collection id and database of elements that are to be removed
+constexpr std::uint64_t step_bytes = 128;
+constexpr std::uint64_t spent_bytes_max = std::uint64_t{1} << 30;
 constexpr int sweep_rows_max = 1000;
 constexpr std::int64_t sweep_interval = 100;
 /// No timer is set for a later time, which is about the year 10,900.
@@ -83,6 +86,36 @@ unsigned Space::stored_as(unsigned database) const {
   const auto swapped =
       write_ != nullptr ? write_->table(meta_table).get(databases_row) : read_->table(meta_table).get(databases_row);
   return swapped ? static_cast<unsigned char>(swapped->at(database)) : database;
+}
+
+void Space::select_stored(unsigned stored) {
+  for (unsigned database = 0; stored_ != stored && database < databases_max; ++database) {
+    if (stored_as(database) == stored) select(database);
+  }
+}
+
+void Space::spend(std::uint64_t bytes) {
+  spent_ += step_bytes + bytes;
+  if (write_ == nullptr || spent_ <= spent_bytes_max) return;
+  throw std::length_error(
+      "a write, transaction or script may read at most 1 GiB. This one took no effect; do it in smaller parts");
+}
+
+bool Space::matches(std::string_view pattern, std::string_view text) {
+  spend(pattern.size() * (text.size() / 4 + 1));
+  return redis::matches(pattern, text);
+}
+
+const Settings& Space::settings() {
+  if (!settings_)
+    write_ != nullptr ? settings_.emplace(write_->table(meta_table)) : settings_.emplace(read_->table(meta_table));
+  return *settings_;
+}
+
+void Space::notify(Events events, std::string_view event, std::string_view key) {
+  if (event.empty() || !settings().announces(events)) return;
+  if (settings_->announces_by_key()) publish(*write_, fmt::format("__keyspace@{}__:{}", selected_, key), event);
+  if (settings_->announces_by_event()) publish(*write_, fmt::format("__keyevent@{}__:{}", selected_, event), key);
 }
 
 void Space::open_tables() {
@@ -165,22 +198,27 @@ std::string_view Space::key_of(std::string_view row_name, std::string_view row) 
 
 std::optional<Row> Space::find(std::string_view key) {
   const auto stored = rows().get(row_name(key));
+  spend(key.size() + (stored ? stored->size() : 0));
   if (!stored) return std::nullopt;
   const Row row = decode(*stored);
   if (!has_expired(row)) return row;
   met_due_ = true;
-  if (write_ != nullptr) remove(key);
+  if (write_ != nullptr) remove(key, no_event);
   return std::nullopt;
 }
 
 void Space::put(std::string_view key, Type type, std::string_view payload, std::int64_t expires, bool large) {
   const std::string name = row_name(key);
   std::int64_t expired_before = 0;
+  bool is_new = true;
   if (const auto stored = rows().get(name)) {
     const Row before = decode(*stored);
     if (before.large && !(large && before.payload.substr(0, 8) == payload.substr(0, 8))) forget_elements(before);
     expired_before = before.expires;
+    is_new = has_expired(before);
+    if (is_new) notify(Events::expired, "expired", key);
   }
+  if (is_new) notify(Events::created, "new", key);
   put_row(name, key, Row{.type = type, .large = large, .expires = expires, .payload = payload}, expired_before);
 }
 
@@ -201,13 +239,14 @@ void Space::put_row(const std::string& name, std::string_view key, Row row, std:
   expect_sweep(row.expires);
 }
 
-bool Space::remove(std::string_view key) {
+bool Space::remove(std::string_view key, std::string_view event) {
   const std::string name = row_name(key);
   const auto stored = rows().get(name);
   if (!stored) return false;
   const Row row = decode(*stored);
   if (row.large) forget_elements(row);
   write_rows_->remove(name);
+  has_expired(row) ? notify(Events::expired, "expired", key) : notify(Events::generic, event, key);
   return !has_expired(row);
 }
 
@@ -219,7 +258,10 @@ void Space::forget_elements(const Row& row) {
 void Space::rename(std::string_view from, std::string_view key) {
   const Row row = decode(*rows().get(row_name(from)));
   write_rows_->remove(row_name(from));
+  remove(key, no_event);
   put(key, row.type, row.payload, row.expires, row.large);
+  notify(Events::generic, "rename_from", from);
+  notify(Events::generic, "rename_to", key);
 }
 
 void Space::copy(std::string_view from, std::string_view key, unsigned to) {
@@ -234,14 +276,16 @@ void Space::copy(std::string_view from, std::string_view key, unsigned to) {
   }
   const unsigned back = selected_;
   select(to);
+  remove(key, no_event);
   put(key, row.type, payload, row.expires, row.large);
   select(back);
 }
 
-void Space::set_expiry(std::string_view key, const Row& row, std::int64_t expires) {
+void Space::set_expiry(std::string_view key, const Row& row, std::int64_t expires, std::string_view event) {
   Row changed = row;
   changed.expires = expires;
   put_row(row_name(key), key, changed, row.expires);
+  notify(Events::generic, event, key);
 }
 
 void Space::clear() {
@@ -280,15 +324,18 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
   for (bool more = at.first(); more && left > 0; more = at.next(), --left) {
     const std::string_view when = at.key();
     if (static_cast<std::int64_t>(unsortable(when)) > space.now_) break;
-    space.stored_ = static_cast<unsigned char>(when.at(8));
-    space.open_tables();
+    space.select_stored(static_cast<unsigned char>(when.at(8)));
     const std::string_view name = at.value();
     if (const auto stored = space.rows().get(name)) {
       const Row row = decode(*stored);
       if (space.has_expired(row)) {
         if (row.large) space.forget_elements(row);
         space.write_rows_->remove(name);
-      } else if (row.expires != 0) {  // it was extended
+        const std::string_view key = key_of(name, *stored);
+        space.notify(Events::expired, "expired", key);
+        left -=
+            static_cast<int>(key.size() >> 14);  // notifications of long keys count towards what a command may write
+      } else if (row.expires != 0) {             // it was extended
         due.put(with_database(static_cast<std::uint64_t>(row.expires), space.stored_), name);
       }
     }

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "flotilla/txn.hpp"
+#include "redis/settings.hpp"
 
 namespace flotilla::redis {
 
@@ -15,6 +16,11 @@ inline constexpr unsigned databases_max = 16;
 /// This row changes when SWAPDB exchanges databases.
 inline constexpr std::string_view meta_table = "redis:meta";
 inline constexpr std::string_view databases_row = "databases";
+
+/// Leaves room for a long key in the same row.
+inline constexpr std::size_t string_bytes_max = value_bytes_max - 4096;
+/// Stands in place of an event if a change has no keyspace notification.
+inline constexpr std::string_view no_event;
 
 enum class Type : std::uint8_t { string = 1, list, set, sorted_set, hash };
 std::string_view name_of(Type type);
@@ -27,6 +33,10 @@ struct Row {
   std::int64_t expires = 0;    ///< in ms since 1970; 0: never
   std::string_view payload;
 };
+
+inline std::string_view payload_of(const std::optional<Row>& row) {
+  return row ? row->payload : std::string_view();
+}
 
 /// Any command of the application may have written to our tables.
 [[noreturn]] void throw_malformed();
@@ -48,15 +58,26 @@ class Space {
   /// Whether a read found a key that has expired by the local clock. It must then run again, as a command.
   bool met_due() const { return met_due_; }
 
+  /// Charges one step that handles so many bytes. A log entry that has spent 1 GiB fails as a whole, with
+  /// std::length_error. Without this limit, a short entry could take all memory or time of all members, and again after
+  /// each restart. Read transactions have no limit.
+  void spend(std::uint64_t bytes);
+  /// Does the same as matches() of text.hpp, and charges its worst case.
+  bool matches(std::string_view pattern, std::string_view text);
+  const Settings& settings();
+  /// Publishes a keyspace notification, if the settings ask for it.
+  void notify(Events events, std::string_view event, std::string_view key);
+
   std::optional<Row> find(std::string_view key);
   /// Stores a row. The elements of the row before are removed, unless the new row has them, too.
   void put(std::string_view key, Type type, std::string_view payload, std::int64_t expires, bool large = false);
-  bool remove(std::string_view key);
+  /// Returns whether the key existed. `event` is published then.
+  bool remove(std::string_view key, std::string_view event);
   /// Gives `key` what `from` has. Requires: `from` exists.
   void rename(std::string_view from, std::string_view key);
   /// Does the same in database `to`, and leaves `from` as it is.
   void copy(std::string_view from, std::string_view key, unsigned to);
-  void set_expiry(std::string_view key, const Row& row, std::int64_t expires);
+  void set_expiry(std::string_view key, const Row& row, std::int64_t expires, std::string_view event);
   void clear();
   void swap(unsigned one, unsigned other);
 
@@ -83,6 +104,7 @@ class Space {
 
  private:
   unsigned stored_as(unsigned database) const;
+  void select_stored(unsigned stored);
   void open_tables();
   void expect_sweep(std::int64_t time);
   void forget_elements(const Row& row);
@@ -95,6 +117,8 @@ class Space {
   std::int64_t now_ = 0;
   bool met_due_ = false;
   std::uint64_t ids_ = 0;
+  std::uint64_t spent_ = 0;
+  std::optional<Settings> settings_;
   std::optional<Table> read_rows_, read_elements_;
   std::optional<WriteTable> write_rows_, write_elements_;
 };

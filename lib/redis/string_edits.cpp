@@ -13,18 +13,12 @@ namespace flotilla::redis {
 namespace string_edits {
 namespace {
 
-constexpr std::size_t string_bytes_max = value_bytes_max - 4096;  // leaves room for a long key in the same row
-
-std::string_view payload_of(const std::optional<Row>& row) {
-  return row ? row->payload : std::string_view();
-}
-
-void store(Call& call, const std::optional<Row>& row, std::string_view bytes) {
-  call.space.put(call.key(), Type::string, bytes, row ? row->expires : 0);
+void store(Call& call, const std::optional<Row>& row, std::string_view bytes, std::string_view event) {
+  call.put_string(call.key(), bytes, row ? row->expires : 0, event);
 }
 
 void expect_size(std::uint64_t bytes) {
-  if (bytes > string_bytes_max) refuse("ERR string exceeds maximum allowed size (proto-max-bulk-len)");
+  if (bytes > string_bytes_max) refuse(string_too_long);
 }
 
 void add_integer(Call& call, std::int64_t change) {
@@ -33,7 +27,7 @@ void add_integer(Call& call, std::int64_t change) {
   if (!before) refuse(not_an_integer);
   std::int64_t after = 0;
   if (__builtin_add_overflow(*before, change, &after)) refuse("ERR increment or decrement would overflow");
-  store(call, row, std::to_string(after));
+  store(call, row, std::to_string(after), "incrby");
   call.out.integer(after);
 }
 
@@ -51,7 +45,7 @@ void add_number(Call& call) {
   const long double after = *before + *change;
   if (std::isnan(after) || std::isinf(after)) refuse("ERR increment would produce NaN or Infinity");
   const std::string text = plain_text_of(after);
-  store(call, row, text);
+  store(call, row, text, "incrbyfloat");
   call.out.bulk(text);
 }
 
@@ -59,7 +53,7 @@ void append(Call& call) {
   const auto row = call.find(call.key(), Type::string);
   const std::string_view before = payload_of(row);
   expect_size(before.size() + call.args[1].size());
-  store(call, row, std::string(before).append(call.args[1]));
+  store(call, row, std::string(before).append(call.args[1]), "append");
   call.out.integer(static_cast<std::int64_t>(before.size() + call.args[1].size()));
 }
 
@@ -89,7 +83,7 @@ void set_range(Call& call) {
     expect_size(std::max(begin, begin + change.size()));
     if (bytes.size() < begin + change.size()) bytes.resize(begin + change.size());
     bytes.replace(begin, change.size(), change);
-    store(call, row, bytes);
+    store(call, row, bytes, "setrange");
   }
   call.out.integer(static_cast<std::int64_t>(bytes.size()));
 }
@@ -119,7 +113,7 @@ void set_bit(Call& call) {
   const auto shift = static_cast<unsigned>(7 - offset % 8);
   const int before = (static_cast<unsigned char>(byte) >> shift) & 1;
   byte = static_cast<char>((byte & ~(1 << shift)) | ((bit == "1" ? 1 : 0) << shift));
-  store(call, row, bytes);
+  store(call, row, bytes, "setbit");
   call.out.integer(before);
 }
 
@@ -170,6 +164,7 @@ void lcs(Call& call) {
   if ((left.size() + 1) > cells_max / width) {
     refuse("ERR Insufficient memory, transient memory for LCS exceeds proto-max-bulk-len");
   }
+  call.space.spend((left.size() + 1) * width * sizeof(std::uint32_t));
   std::vector<std::uint32_t> best((left.size() + 1) * width);
   const auto cell = [&](std::size_t i, std::size_t j) -> std::uint32_t& { return best[i * width + j]; };
   for (std::size_t i = 1; i <= left.size(); ++i) {

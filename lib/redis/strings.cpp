@@ -73,31 +73,33 @@ void set(Call& call) {
   } else {
     call.out.null();
   }
-  if (sets)
-    call.space.put(call.key(), Type::string, call.args[1], keeps_time && row ? row->expires : expires.value_or(0));
+  if (!sets) return;
+  call.put_string(call.key(), call.args[1], keeps_time && row ? row->expires : expires.value_or(0), "set");
+  if (expires) call.space.notify(Events::generic, "expire", call.key());
 }
 
 void set_new(Call& call) {
   const bool sets = !call.space.find(call.key());
-  if (sets) call.space.put(call.key(), Type::string, call.args[1], 0);
+  if (sets) call.put_string(call.key(), call.args[1], 0, "set");
   call.out.integer(sets ? 1 : 0);
 }
 
 void set_for(Call& call, bool seconds, std::string_view command) {
   const std::int64_t expires = expiry_of(call, 1, seconds, true, command);
-  call.space.put(call.key(), Type::string, call.args[2], expires);
+  call.put_string(call.key(), call.args[2], expires, "set");
+  call.space.notify(Events::generic, "expire", call.key());
   call.out.status("OK");
 }
 
 void get_and_set(Call& call) {
   write_string(call, call.find(call.key(), Type::string));
-  call.space.put(call.key(), Type::string, call.args[1], 0);
+  call.put_string(call.key(), call.args[1], 0, "set");
 }
 
 void get_and_remove(Call& call) {
   const auto row = call.find(call.key(), Type::string);
   write_string(call, row);
-  if (row) call.space.remove(call.key());
+  if (row) call.space.remove(call.key(), "del");
 }
 
 void get_and_expire(Call& call) {
@@ -109,11 +111,11 @@ void get_and_expire(Call& call) {
   }
   const auto row = call.find(call.key(), Type::string);
   write_string(call, row);
-  if (!row || !expires || *expires == row->expires) return;
+  if (!row || !expires || (*expires == 0 && row->expires == 0)) return;
   if (*expires != 0 && *expires <= call.space.now()) {
-    call.space.remove(call.key());
+    call.space.remove(call.key(), "del");
   } else {
-    call.space.set_expiry(call.key(), *row, *expires);
+    call.space.set_expiry(call.key(), *row, *expires, *expires == 0 ? "persist" : "expire");
   }
 }
 
@@ -133,7 +135,7 @@ void set_many(Call& call, bool only_new) {
     if (call.space.find(call.args[i])) return call.out.integer(0);
   }
   for (std::size_t i = 0; i < call.args.size(); i += 2) {
-    call.space.put(call.args[i], Type::string, call.args[i + 1], 0);
+    call.put_string(call.args[i], call.args[i + 1], 0, "set");
   }
   only_new ? call.out.integer(1) : call.out.status("OK");
 }

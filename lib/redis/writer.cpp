@@ -71,6 +71,7 @@ void Writer::verbatim(std::string_view text) {
 }
 
 void Writer::null() {
+  expect(0);
   differs_in_3();
   text_ += "$-1\r\n";
 }
