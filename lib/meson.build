@@ -17,7 +17,8 @@ redis_types_lib = static_library('redis_types',
   'redis/call.cpp', 'redis/catalogue.cpp', 'redis/catalogue_replies.cpp', 'redis/elements.cpp', 'redis/space.cpp', 'redis/text.cpp',
   'redis/writer.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp', 'redis/scans.cpp', 'redis/sets.cpp',
   'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
-  'redis/settings.cpp',
+  'redis/settings.cpp', 'redis/stored_stream.cpp', 'redis/stream_groups.cpp', 'redis/stream_id.cpp', 'redis/stream_info.cpp',
+  'redis/stream_reads.cpp', 'redis/streams.cpp', 'redis/wait.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, xxhash_dep, openssl_dep])
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.

@@ -1,52 +1,91 @@
-// Commands that wait while there is nothing to take. They never wait in the log: the member runs them when there is
-// something, and again when another client was faster.
-#include <algorithm>
-#include <cmath>
-
+// Clients that wait while there is nothing for them: see wait.hpp.
+#include "redis/catalogue.hpp"
 #include "redis/session.hpp"
-#include "redis/text.hpp"
+#include "redis/wait.hpp"
 
 namespace flotilla::redis {
 namespace {
 
 using Time = std::chrono::steady_clock::time_point;
 
-bool has_count(const Command& command) {
-  return command.name == "blmpop" || command.name == "bzmpop";
+constexpr std::string_view no_list = "2*-1\r\n";
+/// How long the reply to a write is held back at most, if waiting clients cannot be served.
+constexpr std::chrono::seconds precedence_max{1};
+
+Time deadline_of(std::int64_t timeout_ms) {
+  if (timeout_ms == 0 || timeout_ms > 1'000'000'000'000) return Time::max();
+  return std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout_ms);
 }
 
-/// The keys from which the command takes something.
-Words sources(const Command& command, const Words& words) {
-  if (command.name == "blmove" || command.name == "brpoplpush") return {words[1]};
-  if (!has_count(command)) return {words.begin() + 1, words.end() - 1};
-  const auto count = integer_of(words[2]);
-  if (!count || *count < 1 || static_cast<std::size_t>(*count) > words.size() - 3) return {};
-  return {words.begin() + 3, words.begin() + 3 + *count};
+Bytes error_reply(std::string_view text) {
+  Writer out;
+  out.error(text);
+  return out.take();
 }
 
-/// Returns the command with `keys` in place of its own.
-Words with_sources(const Command& command, const Words& words, const Words& keys, std::string& count) {
-  if (command.name == "blmove" || command.name == "brpoplpush") return words;
-  Words changed{words[0]};
-  const std::size_t after = has_count(command) ? 3 + sources(command, words).size() : words.size() - 1;
-  if (has_count(command)) {
-    changed.push_back(words[1]);
-    changed.push_back(count = std::to_string(keys.size()));
+/// Calls `look` with a read transaction, which ends before the client waits. What it throws becomes the reply.
+template <class Look>
+std::optional<Bytes> look_into(DB& db, unsigned database, Look look) try {
+  const ReadResult txn = db.read();
+  if (!txn) return error_reply(text_of(txn.error()));
+  Space space(*txn, database);
+  return look(space, *txn);
+} catch (const Refusal& refusal) {
+  return error_reply(refusal.text);
+} catch (const std::exception& thrown) {
+  return error_reply(std::string("ERR ") + thrown.what());
+}
+
+/// Requires: the command will write nothing.
+Bytes run_locally(const Command& command, const Words& words, Space& space, const ReadTxn& txn) {
+  Writer out;
+  const Args args(std::span<const std::string_view>(words).subspan(1));
+  Call call{.space = space, .args = args, .out = out, .read = &txn};
+  run(command, call);
+  return out.take();
+}
+
+/// Sets `wait`. Returns the reply to the command, or nullopt if that needs a log entry.
+std::optional<Bytes> first_look(DB& db, unsigned database, const Command& command, const Words& words,
+                                std::optional<Wait>& wait) {
+  return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
+    for (const std::string_view key : wait.emplace(command, words, space).keys()) {
+      if ((space.find(key) && command.kind >= Command::writes) || space.met_due()) return std::nullopt;
+    }
+    return run_locally(command, words, space, txn);
+  });
+}
+
+/// Returns the reply to a client that was woken, or nullopt if `attempt` must run in a log entry.
+std::optional<Bytes> next_look(DB& db, unsigned database, const Command& command, const Wait& wait,
+                               std::vector<std::string>& attempt) {
+  return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
+    attempt = wait.attempt(space);
+    if (attempt.empty()) return Bytes(no_list);
+    if (command.kind >= Command::writes) return std::nullopt;
+    return run_locally(command, Words(attempt.begin(), attempt.end()), space, txn);
+  });
+}
+
+/// The rows whose changes concern a client that waits.
+Waiters::Rows rows_to_watch(DB& db, unsigned database, const Wait& wait) {
+  Waiters::Rows rows{{std::string(databases_row), std::string(meta_table)}};
+  if (const ReadResult txn = db.read()) {
+    const Space space(*txn, database);
+    for (const std::string_view key : wait.keys()) rows.emplace_back(Space::row_name(key), space.table_name());
   }
-  changed.insert(changed.end(), keys.begin(), keys.end());
-  changed.insert(changed.end(), words.begin() + static_cast<std::ptrdiff_t>(after), words.end());
-  return changed;
+  return rows;
 }
 
-Time deadline_of(long double seconds) {
-  if (seconds == 0 || seconds > 1e9L) return Time::max();
-  return std::chrono::steady_clock::now() +
-         std::chrono::milliseconds(static_cast<std::int64_t>(std::ceil(seconds * 1000)));
+void add_written_keys(std::span<const std::string_view> words, Words& keys) {
+  for (const KeyUse& key : keys_of(words)) {
+    if (key.writes()) keys.push_back(words[key.position]);
+  }
 }
 
 /// Whether the reply says that there was nothing to take.
 bool is_nothing(const Bytes& replies) {
-  return replies == "2*-1\r\n" || replies == "2$-1\r\n";
+  return replies == no_list || replies == "2$-1\r\n";
 }
 
 }  // namespace
@@ -83,121 +122,87 @@ void Session::unblock(bool fails) {
   wake_.cancel();
 }
 
-asio::awaitable<void> Session::run_blocking(const Command& command, const Words& words) {
-  Time deadline;
-  std::string wrong;
-  try {
-    deadline = deadline_of(timeout_of(command, words));
-  } catch (const Refusal& refusal) {
-    wrong = refusal.text;
-  }
-  const Words keys = sources(command, words);
-  if (wrong.empty()) {
-    const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
-    if (!reached) wrong = text_of(reached.error());
-  }
-  Writer out;
-  bool any = false;
-  if (const ReadResult txn = db_.read(); !txn) {  // it ends before the client waits
-    if (wrong.empty()) wrong = text_of(txn.error());
-  } else if (wrong.empty()) {
-    Space space(*txn, database_);
-    for (const std::string_view key : keys) any = any || space.find(key) || space.met_due();
-    if (!any) {  // without a key, the command writes nothing, and only checks its arguments
-      const Args args(std::span<const std::string_view>(words).subspan(1));
-      Call call{.space = space, .args = args, .out = out, .read = &*txn};
-      redis::run(command, call);
-    }
-  }
-  if (!wrong.empty()) {
-    refuse(wrong);
-    co_return;
-  }
-  Result<Bytes> replies = out.take();
-  if (any) {
-    Entry entry(database_);
-    entry.add(words);
-    replies = co_await run_entry(entry);
-  }
-  if (!replies) {
-    refuse(text_of(replies.error()));
-  } else if (!is_nothing(*replies)) {
-    append(*replies);
-  } else {
-    send();  // the replies to earlier commands
-    co_await wait_for(command, words, keys, deadline);
-  }
-}
-
-/// The rows whose changes concern a client that waits for these keys.
-Waiters::Keys Session::rows_of(const Words& keys) const {
-  Waiters::Keys rows{{std::string(meta_table), std::string(databases_row)}};
-  if (const ReadResult txn = db_.read()) {
-    const Space space(*txn, database_);
-    for (const std::string_view key : keys) rows.emplace_back(space.table_name(), Space::row_name(key));
-  }
-  return rows;
-}
-
-asio::awaitable<void> Session::wait_for(const Command& command, Words words, Words keys, Time deadline) {
-  const Type type = command.name.starts_with("bz") ? Type::sorted_set : Type::list;
-  Waiters::Keys rows = rows_of(keys);
-  waiting_ = true;
-  note_state();
-  activity_->waits = true;
-  unblocked_.reset();
-  listen();
-  ++server_->blocked;
-  const auto executor = client_.get_executor();
-  const auto wake = [weak = weak_from_this(), executor] {
+/// Returns a function that ends sleep_until(). Any thread may call it.
+Waiters::Wake Session::alarm() {
+  return [weak = weak_from_this(), executor = client_.get_executor()] {
+    if (weak.expired()) return;  // the executor may be gone, too
     asio::post(executor, [weak] {
-      const auto self = weak.lock();
-      if (!self) return;
-      self->woken_ = true;
-      self->wake_.cancel();
+      if (const auto self = weak.lock()) self->wake_.cancel();
     });
   };
-  std::uint64_t id = server_->waiters.add(rows, wake);
-  Result<Bytes> replies = Bytes("2*-1\r\n");
-  while (!ended_ && !unblocked_ && std::chrono::steady_clock::now() < deadline) {
-    if (!std::exchange(woken_, false)) {
+}
+
+asio::awaitable<Bytes> Session::run_attempt(const Words& words) {
+  Entry entry(database_);
+  entry.add(words);
+  Result<Bytes> reply = co_await run_entry(entry);
+  co_return reply ? std::move(*reply) : error_reply(text_of(reply.error()));
+}
+
+asio::awaitable<void> Session::run_blocking(const Command& command, const Words& words) {
+  std::optional<Wait> wait;
+  std::optional<Bytes> reply;
+  // A log entry needs no barrier before it, but a reply from the local database does.
+  if (command.kind < Command::writes || first_look(db_, database_, command, words, wait)) {
+    const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
+    reply = reached ? first_look(db_, database_, command, words, wait) : error_reply(text_of(reached.error()));
+  }
+  if (!reply) reply = co_await run_attempt(words);
+  if (is_nothing(*reply)) {
+    send();  // the replies to earlier commands
+    note_state();
+    unblocked_.reset();
+    activity_->waits = waiting_ = true;
+    listen();
+    reply = co_await wait_for(command, *wait);
+    activity_->waits = waiting_ = false;
+  }
+  append(*reply);
+}
+
+asio::awaitable<Bytes> Session::wait_for(const Command& command, const Wait& wait) {
+  Waiters& waiters = server_->waiters;
+  const Time deadline = deadline_of(wait.timeout_ms());
+  Waiters::Rows rows = rows_to_watch(db_, database_, wait);
+  std::uint64_t id = waiters.add(rows, wait.rivalry(), alarm());
+  ++server_->blocked;
+  std::vector<std::string> attempt;
+  std::optional<Bytes> reply(no_list);
+  while (is_nothing(*reply) && !ended_ && !unblocked_ && std::chrono::steady_clock::now() < deadline) {
+    // After an attempt in vain, another key may still have something.
+    if (attempt.empty() && !waiters.take_turn(id)) {
       co_await sleep_until(deadline);
       continue;
     }
-    Words ready;
-    if (const ReadResult txn = db_.read()) {
-      Space space(*txn, database_);
-      for (const std::string_view key : keys) {
-        const auto row = space.find(key);
-        if (row && row->type == type) ready.push_back(key);
-      }
-    }
-    if (Waiters::Keys now = rows_of(keys); now != rows) {
-      server_->waiters.remove(id, rows);
+    if (Waiters::Rows now = rows_to_watch(db_, database_, wait); now != rows) {
+      waiters.remove(id);
       rows = std::move(now);
-      id = server_->waiters.add(rows, wake);
+      id = waiters.add(rows, wait.rivalry(), alarm());
     }
-    if (ready.empty()) continue;
-    std::string count;
-    const Words attempt = with_sources(command, words, ready, count);
-    Entry entry(database_);
-    entry.add(attempt);
-    replies = co_await run_entry(entry);
-    if (!replies || !is_nothing(*replies)) break;
+    reply = next_look(db_, database_, command, wait, attempt);
+    const Words words(attempt.begin(), attempt.end());
+    if (!reply) reply = co_await run_attempt(words);
   }
-  waiting_ = false;
-  activity_->waits = false;
   --server_->blocked;
-  server_->waiters.remove(id, rows);
-  if (!replies) {
-    refuse(text_of(replies.error()));
-  } else if (!is_nothing(*replies)) {  // also if the client was unblocked at the same time
-    append(*replies);
-  } else if (unblocked_.value_or(false)) {
-    refuse("UNBLOCKED client unblocked via CLIENT UNBLOCK");
-  } else {
-    append("2*-1\r\n");
-  }
+  Words written;
+  add_written_keys(Words(attempt.begin(), attempt.end()), written);
+  waiters.remove(id, written);
+  if (!is_nothing(*reply)) co_return std::move(*reply);  // also if the client was unblocked at the same time
+  co_return unblocked_.value_or(false) ? error_reply("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Bytes(no_list);
+}
+
+void Session::note_written(std::span<const std::string_view> words) {
+  if (server_->blocked > 0) add_written_keys(words, written_);
+}
+
+/// In Redis, waiting clients have their elements before the client that added them can do anything else.
+asio::awaitable<void> Session::let_waiters_go_first() {
+  std::shared_ptr<void> writer(this, [wake = alarm()](void*) { wake(); });
+  const std::weak_ptr<void> held = writer;
+  server_->waiters.serve(written_, std::move(writer));
+  written_.clear();
+  const Time deadline = std::chrono::steady_clock::now() + precedence_max;
+  while (!held.expired() && std::chrono::steady_clock::now() < deadline) co_await sleep_until(deadline);
 }
 
 }  // namespace flotilla::redis

@@ -1,7 +1,6 @@
 #include "redis/call.hpp"
 
 #include <algorithm>
-#include <cmath>
 #include <set>
 
 #include <fmt/core.h>
@@ -53,18 +52,10 @@ const Command* CommandTable::find(std::string_view name) const {
   return at == commands_.end() ? nullptr : &at->second;
 }
 
-long double timeout_of(const Command& command, std::span<const std::string_view> words) {
-  const bool first = command.name == "blmpop" || command.name == "bzmpop";
-  const auto seconds = long_number_of(first ? words[1] : words.back());
-  if (!seconds || std::isinf(*seconds)) refuse("ERR timeout is not a float or out of range");
-  if (*seconds < 0) refuse("ERR timeout is negative");
-  if (*seconds > 1e15L) refuse("ERR timeout is out of range");
-  return *seconds;
-}
-
 void run(const Command& command, Call& call) {
   const std::size_t begin = call.out.size();
   try {
+    if (command.kind == Command::blocks) timeout_of(command, call.args);  // its function does not look at the timeout
     command.run(call);
   } catch (const Refusal& refusal) {
     call.out.cut(begin);

@@ -110,8 +110,10 @@ class CommandTable {
   std::map<std::string, Command, std::less<>> commands_;
 };
 
-/// The timeout of a command that waits, in seconds. Refuses one that is none. `words`: with the name.
-long double timeout_of(const Command& command, std::span<const std::string_view> words);
+/// Whether the client wants to wait while there is nothing for it. `words`: with the name.
+bool waits(const Command& command, std::span<const std::string_view> words);
+/// Returns the timeout of a command of the kind `blocks`, in ms. Refuses a wrong one.
+std::int64_t timeout_of(const Command& command, const Args& args);
 
 /// Runs one command, and turns a Refusal into an error reply.
 void run(const Command& command, Call& call);
@@ -127,6 +129,10 @@ void add_list_moves(CommandTable& table);
 void add_sorted_sets(CommandTable& table);
 void add_sorted_set_ranges(CommandTable& table);
 void add_sorted_set_unions(CommandTable& table);
+void add_streams(CommandTable& table);
+void add_stream_reads(CommandTable& table);
+void add_stream_groups(CommandTable& table);
+void add_stream_info(CommandTable& table);
 
 // Shared by several types:
 

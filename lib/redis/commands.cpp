@@ -195,6 +195,10 @@ Commands data_types() {
   add_sets(table);
   add_lists(table);
   add_list_moves(table);
+  add_streams(table);
+  add_stream_reads(table);
+  add_stream_groups(table);
+  add_stream_info(table);
   add_sorted_sets(table);
   add_sorted_set_ranges(table);
   add_sorted_set_unions(table);

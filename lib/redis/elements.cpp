@@ -53,6 +53,7 @@ Events events_of(Type type) {
     case Type::set: return Events::set;
     case Type::sorted_set: return Events::sorted_set;
     case Type::hash: return Events::hash;
+    case Type::stream: return Events::stream;
   }
   throw_malformed();
 }

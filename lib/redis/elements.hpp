@@ -1,4 +1,4 @@
-// The elements of a hash, set, sorted set or list.
+// The elements of a hash, set, sorted set, list or stream.
 #pragma once
 
 #include <cstdint>

@@ -107,14 +107,6 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
     const Command* command = words.empty() ? nullptr : table.find(words[0]);
     if (command == nullptr || !command->accepts(words.size()))
       return tl::unexpected(Error(Errc::invalid_argument, "this member lacks a Redis command"));
-    if (command->kind == Command::blocks) {  // its function does not look at the timeout
-      try {
-        static_cast<void>(timeout_of(*command, words));
-      } catch (const Refusal& refusal) {
-        out.error(refusal.text);
-        continue;
-      }
-    }
     const Args rest(std::span<const std::string_view>(words).subspan(1));
     Call call{.space = space, .args = rest, .out = out, .txn = &txn, .context = &context};
     run(*command, call);

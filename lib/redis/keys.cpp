@@ -174,6 +174,7 @@ std::string_view encoding_of(const Row& row) {
       if (row.payload.size() <= 20 && integer_of(row.payload)) return "int";
       return row.payload.size() <= 44 ? "embstr" : "raw";
     case Type::list: return "quicklist";
+    case Type::stream: return "stream";
     case Type::sorted_set: return row.large ? "skiplist" : "listpack";
     default: return row.large ? "hashtable" : "listpack";
   }

@@ -217,7 +217,7 @@ asio::awaitable<void> Session::answer_all() {
     if (words.empty()) continue;
     server_->commands.fetch_add(1, std::memory_order_relaxed);
     const Command* const command = server_->table->find(words[0]);
-    if (belongs_to_group(command, words.size())) {
+    if (belongs_to_group(command, words.size()) && !waits(*command, words)) {
       const bool fits = group_.size() < group_max && group_.bytes() < group_bytes_max;
       if (!fits || !group_.takes(*command)) co_await run_group();
       note(command->name.c_str());
@@ -236,9 +236,8 @@ asio::awaitable<void> Session::answer_all() {
 }
 
 bool Session::belongs_to_group(const Command* command, std::size_t words) const {
-  return command != nullptr && command->accepts(words) && command->kind != Command::blocks && !in_transaction_ &&
-         authenticated_ && command->name != "select" && command->name != "publish" &&
-         !(is_subscribed() && protocol_ == 2);
+  return command != nullptr && command->accepts(words) && !in_transaction_ && authenticated_ &&
+         command->name != "select" && command->name != "publish" && !(is_subscribed() && protocol_ == 2);
 }
 
 asio::awaitable<void> Session::answer(const Command* command, const Words& words) {
@@ -274,7 +273,7 @@ asio::awaitable<void> Session::answer(const Command* command, const Words& words
     co_await call_other(words);
   } else if (!command->accepts(words.size())) {
     refuse(fmt::format("ERR wrong number of arguments for '{}' command", name));
-  } else if (command->kind == Command::blocks) {
+  } else if (waits(*command, words)) {
     co_await run_blocking(*command, words);
   } else {
     group_.add(*command, words);
@@ -361,6 +360,8 @@ asio::awaitable<bool> Session::run_writes() {
   }
   const Result<Bytes> replies = co_await async_write(*shared_, database_, group_, client_.get_executor());
   if (replies) {
+    for (std::size_t i = 0; i < group_.writes(); ++i) note_written(group_.words(i));
+    if (!written_.empty()) co_await let_waiters_go_first();
     append(*replies);
   } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || lacks_space(replies.error())) {
     for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(replies.error()));

@@ -22,6 +22,7 @@
 namespace flotilla::redis {
 
 namespace asio = boost::asio;
+class Wait;
 
 /// Whether a command that ended with this error may have taken effect.
 inline bool is_unknown(const Error& error) {
@@ -80,9 +81,12 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // Commands that wait.
   asio::awaitable<void> run_blocking(const Command& command, const Words& words);
-  asio::awaitable<void> wait_for(const Command& command, Words words, Words keys,
-                                 std::chrono::steady_clock::time_point deadline);
-  Waiters::Keys rows_of(const Words& keys) const;
+  asio::awaitable<Bytes> wait_for(const Command& command, const Wait& wait);
+  asio::awaitable<Bytes> run_attempt(const Words& words);
+  Waiters::Wake alarm();
+  /// To be called for each command that took effect. If `written_` then has keys, let_waiters_go_first() must follow.
+  void note_written(std::span<const std::string_view> words);
+  asio::awaitable<void> let_waiters_go_first();
   void listen();
   void unblock(bool fails);
 
@@ -163,8 +167,8 @@ class Session : public std::enable_shared_from_this<Session> {
   bool finishing_ = false;             ///< something waits for its end
   bool broken_ = false;                ///< the client gets nothing more
   std::atomic<bool> waiting_ = false;  ///< also read by other clients' threads
-  bool woken_ = false;
-  std::optional<bool> unblocked_;  ///< by CLIENT UNBLOCK; true: with an error
+  Words written_;                      ///< keys for which other clients may wait
+  std::optional<bool> unblocked_;      ///< by CLIENT UNBLOCK; true: with an error
 };
 
 }  // namespace flotilla::redis

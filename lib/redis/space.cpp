@@ -58,6 +58,7 @@ std::string_view name_of(Type type) {
     case Type::set: return "set";
     case Type::sorted_set: return "zset";
     case Type::hash: return "hash";
+    case Type::stream: return "stream";
   }
   return "none";
 }

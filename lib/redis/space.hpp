@@ -22,7 +22,7 @@ inline constexpr std::size_t string_bytes_max = value_bytes_max - 4096;
 /// Stands in place of an event if a change has no keyspace notification.
 inline constexpr std::string_view no_event;
 
-enum class Type : std::uint8_t { string = 1, list, set, sorted_set, hash };
+enum class Type : std::uint8_t { string = 1, list, set, sorted_set, hash, stream };
 std::string_view name_of(Type type);
 
 /// What is stored under a key. `payload` is valid as long as the views of the transaction.

@@ -117,6 +117,8 @@ asio::awaitable<void> Session::exec(const Words&) {
     append(*replies);
     co_return;
   }
+  for (const auto& command : commands) note_written(Words(command.begin(), command.end()));
+  if (!written_.empty()) co_await let_waiters_go_first();
   // Commands about this connection or this member run after the others, but have their replies in their places.
   std::string_view rest = std::string_view(*replies).substr(1);
   rest.remove_prefix(rest.find('\n') + 1);

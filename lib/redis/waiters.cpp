@@ -1,74 +1,101 @@
 #include "redis/waiters.hpp"
 
-#include <algorithm>
-
 #include "redis/space.hpp"
 
 namespace flotilla::redis {
+namespace {
 
-std::uint64_t Waiters::add(const Keys& keys, Wake wake) {
-  std::uint64_t id = 0;
-  std::vector<std::pair<std::string, std::string>> fresh;
-  {
-    const std::lock_guard lock(mutex_);
-    id = ++ids_;
-    for (const auto& key : keys) {
-      auto& queue = queues_[key];
-      if (!queue) {
-        queue = std::make_shared<Queue>();
-        fresh.push_back(key);
-      }
-      queue->clients.emplace_back(id, wake);
-    }
+/// A client without rivals has a queue of its own. SWAPDB concerns all clients, so they have no rivals for its row.
+std::string queue_name(std::uint64_t id, const std::string& rivalry, const Waiters::RowName& row) {
+  return rivalry.empty() || row.second == meta_table ? std::to_string(id) : rivalry;
+}
+
+}  // namespace
+
+// Subscriptions must end without the lock, because they wait for their handlers, which take it.
+
+Waiters::~Waiters() {
+  std::map<RowName, Queues> ended;
+  const std::lock_guard lock(mutex_);
+  ended.swap(queues_);
+}
+
+std::uint64_t Waiters::add(const Rows& rows, const std::string& rivalry, Wake wake) {
+  std::unique_lock lock(mutex_);
+  const std::uint64_t id = ++ids_;
+  clients_.emplace(id, Client{rows, rivalry, std::move(wake)});
+  Rows fresh;
+  for (const RowName& row : rows) {
+    if (!queues_.contains(row)) fresh.push_back(row);
+    queues_[row].by_rivalry[queue_name(id, rivalry, row)].insert(id);
   }
-  for (const auto& key : fresh) {
-    Subscribe changes;
-    changes.table = key.first;
-    changes.prefix = key.second;
-    auto begun = db_.subscribe(
-        changes, [this, key](const News&) { key.second == databases_row ? wake_all(key) : wake_first(key); });
-    const std::lock_guard lock(mutex_);
-    const auto at = queues_.find(key);
-    if (begun && at != queues_.end()) std::swap(at->second->changes, *begun);
-  }
-  wake();
+  lock.unlock();
+  for (const RowName& row : fresh) subscribe(row);
   return id;
 }
 
-void Waiters::remove(std::uint64_t id, const Keys& keys) {
-  std::vector<std::shared_ptr<Queue>> ended;  // a subscription waits for its handler, which takes the lock
-  {
+void Waiters::subscribe(const RowName& row) {
+  auto begun = db_.subscribe({.table = row.second, .prefix = row.first}, [this, row](const News&) {
     const std::lock_guard lock(mutex_);
-    for (const auto& key : keys) {
-      const auto at = queues_.find(key);
-      if (at == queues_.end()) continue;
-      std::erase_if(at->second->clients, [id](const auto& client) { return client.first == id; });
-      if (!at->second->clients.empty()) continue;
-      ended.push_back(std::move(at->second));
-      queues_.erase(at);
+    if (const auto at = queues_.find(row); at != queues_.end()) wake(at->second, {});
+  });
+  const std::lock_guard lock(mutex_);
+  if (begun) std::swap(queues_.at(row).changes, *begun);
+}
+
+bool Waiters::take_turn(std::uint64_t id) {
+  const std::lock_guard lock(mutex_);
+  Client& client = clients_.at(id);
+  if (!client.woken) client.writers.clear();
+  return std::exchange(client.woken, false);
+}
+
+void Waiters::remove(std::uint64_t id, std::span<const std::string_view> written) {
+  std::map<RowName, Queues> ended;
+  const std::lock_guard lock(mutex_);
+  const Client client = std::move(clients_.at(id));
+  clients_.erase(id);
+  for (const RowName& row : client.rows) {
+    const auto at = queues_.find(row);
+    if (at == queues_.end()) continue;  // the client has named a key twice
+    auto& all = at->second.by_rivalry;
+    const auto queue = all.try_emplace(queue_name(id, client.rivalry, row)).first;
+    queue->second.erase(id);
+    if (queue->second.empty()) {
+      all.erase(queue);
+    } else {
+      wake(*queue->second.begin(), client.writers);
+    }
+    if (all.empty()) ended.insert(queues_.extract(at));
+  }
+  wake(written, client.writers);
+}
+
+void Waiters::serve(std::span<const std::string_view> keys, std::shared_ptr<void> writer) {
+  const std::lock_guard lock(mutex_);
+  wake(keys, {Hold{std::move(writer), ids_}});
+}
+
+void Waiters::wake(std::uint64_t id, const Writers& writers) {
+  Client& client = clients_.at(id);
+  for (const Hold& writer : writers) {
+    if (id <= writer.newest) client.writers.insert(writer);
+  }
+  if (!std::exchange(client.woken, true)) client.wake();
+}
+
+void Waiters::wake(const Queues& queues, const Writers& writers) {
+  for (const auto& [rivalry, ids] : queues.by_rivalry) wake(*ids.begin(), writers);
+}
+
+/// It wakes the clients of all databases, because a transaction or MOVE can write to any of them.
+void Waiters::wake(std::span<const std::string_view> keys, const Writers& writers) {
+  for (const std::string_view key : keys) {
+    const RowName first(Space::row_name(key), "");
+    for (auto at = queues_.lower_bound(first); at != queues_.end() && at->first.first == first.first; ++at) {
+      wake(at->second, writers);
     }
   }
-  for (const auto& key : keys) wake_first(key);
-}
-
-void Waiters::wake_first(const std::pair<std::string, std::string>& key) {
-  Wake wake;
-  {
-    const std::lock_guard lock(mutex_);
-    const auto at = queues_.find(key);
-    if (at == queues_.end() || at->second->clients.empty()) return;
-    wake = at->second->clients.front().second;
-  }
-  wake();
-}
-
-void Waiters::wake_all(const std::pair<std::string, std::string>& key) {
-  std::deque<std::pair<std::uint64_t, Wake>> clients;
-  {
-    const std::lock_guard lock(mutex_);
-    if (const auto at = queues_.find(key); at != queues_.end()) clients = at->second->clients;
-  }
-  for (const auto& [id, wake] : clients) wake();
 }
 
 }  // namespace flotilla::redis

@@ -1,13 +1,15 @@
-// Clients of this member that wait until a key has something to take: BLPOP, BZPOPMIN, ...
+// Clients of this member that wait until a key has something for them: BLPOP, XREAD, ...
 #pragma once
 
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
 #include <memory>
 #include <mutex>
+#include <set>
+#include <span>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -15,33 +17,59 @@
 
 namespace flotilla::redis {
 
-/// The first client that waits for a key is woken when the key changes, and tries again. If it takes something, the key
-/// changes again, which wakes the next one. A change of databases_row wakes all who wait for it. Thread: any.
+/// When a row changes, the first client of each of its queues is woken, and tries again. When a client stops waiting, the
+/// next one is woken. Thread: any.
 class Waiters {
  public:
-  /// Wakes a client. Called on the database's thread for subscribers, so it must only post something.
+  /// Wakes a client. It is called on any thread and under a lock, so it must only post something.
   using Wake = std::function<void()>;
-  using Keys = std::vector<std::pair<std::string, std::string>>;  ///< tables and names of rows
+  using RowName = std::pair<std::string, std::string>;  ///< the name of a row, and its table
+  using Rows = std::vector<RowName>;
 
   explicit Waiters(DB& db) : db_(db) {}
+  Waiters(const Waiters&) = delete;
+  Waiters& operator=(const Waiters&) = delete;
+  ~Waiters();
 
-  /// Puts a client at the end of the queue of each key. It is woken once immediately.
-  std::uint64_t add(const Keys& keys, Wake wake);
-  /// The client no longer waits. It may have been woken just before, so the next one is woken in its place.
-  void remove(std::uint64_t id, const Keys& keys);
+  /// Puts a client at the end of a queue of each row: see Wait::rivalry(). It begins as if it had been woken.
+  std::uint64_t add(const Rows& rows, const std::string& rivalry, Wake wake);
+  /// Returns whether the client was woken since the last call. If it was not, its turn is over.
+  bool take_turn(std::uint64_t id);
+  /// The client no longer waits. `written`: the keys that it has changed.
+  void remove(std::uint64_t id, std::span<const std::string_view> written = {});
+  /// Wakes the clients that wait for these keys. Keeps `writer` until they have had their turns, and also the clients
+  /// that they wake. Clients that begin to wait later do not keep it.
+  void serve(std::span<const std::string_view> keys, std::shared_ptr<void> writer);
 
  private:
-  struct Queue {
-    std::deque<std::pair<std::uint64_t, Wake>> clients;
+  struct Hold {
+    std::shared_ptr<void> kept;
+    std::uint64_t newest = 0;  ///< the id of the last client that may keep it
+    bool operator<(const Hold& other) const { return kept.owner_before(other.kept); }
+  };
+  using Writers = std::set<Hold>;
+  struct Client {
+    Rows rows;
+    std::string rivalry;
+    Wake wake;
+    bool woken = true;
+    Writers writers = {};
+  };
+  struct Queues {
+    std::map<std::string, std::set<std::uint64_t>> by_rivalry;
     Subscription changes;
   };
-  void wake_first(const std::pair<std::string, std::string>& key);
-  void wake_all(const std::pair<std::string, std::string>& key);
+  void subscribe(const RowName& row);
+  // These need the lock.
+  void wake(std::uint64_t id, const Writers& writers);
+  void wake(const Queues& queues, const Writers& writers);
+  void wake(std::span<const std::string_view> keys, const Writers& writers);
 
   DB& db_;
   std::mutex mutex_;
   std::uint64_t ids_ = 0;
-  std::map<std::pair<std::string, std::string>, std::shared_ptr<Queue>> queues_;
+  std::map<std::uint64_t, Client> clients_;
+  std::map<RowName, Queues> queues_;
 };
 
 }  // namespace flotilla::redis

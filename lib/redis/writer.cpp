@@ -109,7 +109,7 @@ std::string_view take_replies(std::string_view& replies, std::size_t count) {
   std::size_t at = 0;
   for (auto left = static_cast<std::int64_t>(count); left > 0;) {
     const char type = replies.at(at);
-    if (type == '^') {
+    if (type == '^' || type == ';') {
       ++at;
       continue;
     }
@@ -121,7 +121,7 @@ std::string_view take_replies(std::string_view& replies, std::size_t count) {
       if (text != "-1") at += static_cast<std::size_t>(count_of(text)) + line_end.size();
     } else if (type == '*' || type == '~') {
       left += std::max<std::int64_t>(count_of(text), 0);
-    } else if (type == '%' || type == '@') {
+    } else if (type == '%' || type == '@' || type == '&') {
       left += 2 * count_of(text);
     }
   }
@@ -139,8 +139,8 @@ void convert(std::string_view replies, int protocol, std::string& out) {
     return;
   }
   while (!replies.empty()) {
-    if (replies[0] == '^') {
-      if (protocol == 3) out += "*2\r\n";
+    if (replies[0] == '^' || replies[0] == ';') {
+      if (protocol == (replies[0] == '^' ? 3 : 2)) out += "*2\r\n";
       replies.remove_prefix(1);
       continue;
     }
@@ -163,6 +163,8 @@ void convert(std::string_view replies, int protocol, std::string& out) {
       } else {
         out.append(line).append(bytes);
       }
+    } else if (type == '&') {
+      append_count(out, protocol == 2 ? '*' : '%', count_of(text));
     } else if (type == '@') {
       append_count(out, '*', count_of(text) * (protocol == 2 ? 2 : 1));
     } else if (protocol == 3) {

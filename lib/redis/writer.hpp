@@ -8,6 +8,7 @@
 //   $-1, *-1      nothing; version 3 has one form for both
 //   %2, ~2        a map of 2 pairs, a set of 2 elements; version 2 has arrays
 //   @2 ^ a b ^ c d   2 pairs in an array; version 2 has one array of 4 elements
+//   &2 ; a b ; c d   a map of 2 pairs; version 2 has an array of 2 arrays
 //   =             text for people; version 2 has a string
 #pragma once
 
@@ -47,6 +48,9 @@ class Writer {
   /// For lists whose size is known at their end: `begin` is what size() was before their first element.
   void insert_array(std::size_t begin, std::size_t size) { insert('*', begin, size); }
   void insert_set(std::size_t begin, std::size_t size) { differs_in_2(), insert('~', begin, size); }
+  /// A map that version 2 has as a list of pairs. Each pair begins with keyed_pair().
+  void insert_keyed(std::size_t begin, std::size_t size) { differs_in_2(), differs_in_3(), insert('&', begin, size); }
+  void keyed_pair() { text_ += ';'; }
   std::size_t size() const { return text_.size(); }
   /// Removes what was written since size() was `size`.
   void cut(std::size_t size) { text_.resize(size); }
