@@ -18,8 +18,11 @@ redis_types_lib = static_library('redis_types',
   'redis/writer.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp', 'redis/scans.cpp', 'redis/sets.cpp',
   'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
   'redis/settings.cpp', 'redis/stored_stream.cpp', 'redis/stream_groups.cpp', 'redis/stream_id.cpp', 'redis/stream_info.cpp',
-  'redis/stream_reads.cpp', 'redis/streams.cpp', 'redis/wait.cpp',
-  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, xxhash_dep, openssl_dep])
+  'redis/stream_reads.cpp', 'redis/streams.cpp', 'redis/wait.cpp', 'redis/bits.cpp', 'redis/dumps.cpp', 'redis/geo.cpp', 'redis/globe.cpp',
+  'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp',
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
+  # Only some processors can multiply and add without rounding in between, and all members must get the same numbers.
+  cpp_args: '-ffp-contract=off')
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', version: '==5.1.5', required: get_option('lua'), include_type: 'system')

@@ -35,7 +35,7 @@ allowed() {
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
   ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
-  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
+  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
   ['nlohmann']='lib/http/'
   ['msgpack']='src/state/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'

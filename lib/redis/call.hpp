@@ -120,6 +120,11 @@ void run(const Command& command, Call& call);
 
 void add_strings(CommandTable& table);
 void add_string_edits(CommandTable& table);
+void add_bits(CommandTable& table);
+void add_hyperloglogs(CommandTable& table);
+void add_geo(CommandTable& table);
+void add_sort(CommandTable& table);
+void add_dumps(CommandTable& table);
 void add_keys(CommandTable& table);
 void add_scans(CommandTable& table);
 void add_hashes(CommandTable& table);

@@ -189,6 +189,11 @@ Commands data_types() {
   add_scripts(table);
   add_strings(table);
   add_string_edits(table);
+  add_bits(table);
+  add_hyperloglogs(table);
+  add_geo(table);
+  add_sort(table);
+  add_dumps(table);
   add_keys(table);
   add_scans(table);
   add_hashes(table);

@@ -181,16 +181,7 @@ std::string_view encoding_of(const Row& row) {
 }
 
 void object(Call& call) {
-  if (call.at(0, "HELP")) {
-    call.out.array(3);
-    for (const std::string_view line :
-         {"OBJECT <subcommand> KEY. Subcommands are:", "ENCODING", "REFCOUNT, IDLETIME, FREQ"})
-      call.out.status(line);
-    return;
-  }
-  if (call.args.size() != 2 ||
-      !(call.at(0, "ENCODING") || call.at(0, "REFCOUNT") || call.at(0, "IDLETIME") || call.at(0, "FREQ")))
-    refuse(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try OBJECT HELP.", call.args[0]));
+  if (subcommand_of("object", call.args) == "help") return write_help(call.out, "object");
   const auto row = call.space.find(call.args[1]);
   if (!row) return call.out.null();
   if (call.at(0, "ENCODING")) return call.out.bulk(encoding_of(*row));
@@ -202,11 +193,31 @@ void object(Call& call) {
   call.out.integer(call.at(0, "REFCOUNT") ? 1 : 0);
 }
 
-/// The elements of large collections are not counted.
+/// What LMDB and the row's own head add to its name and its payload, roughly.
+constexpr std::uint64_t row_overhead_bytes = 20;
+
+/// Estimates the bytes of all elements from the first `samples`. 0 stands for all.
+std::uint64_t bytes_of(const Elements& elements, std::uint64_t samples) {
+  std::uint64_t bytes = 0, seen = 0;
+  for (auto at = elements.first(); at.valid() && (samples == 0 || seen < samples); at.next(), ++seen) {
+    bytes += row_overhead_bytes + at.name().size() + at.value().size();
+  }
+  return seen == 0 ? 0 : bytes + bytes / seen * (elements.size() - seen);
+}
+
+/// MEMORY USAGE returns the bytes in the database, whether they are in memory or not.
 void memory(Call& call) {
-  if (!call.at(0, "USAGE") || call.args.size() < 2) refuse(syntax_error);
-  const auto row = call.space.find(call.args[1]);
-  row ? call.out.integer(static_cast<std::int64_t>(call.args[1].size() + row->payload.size() + 64)) : call.out.null();
+  if (subcommand_of("memory", call.args) == "help") return write_help(call.out, "memory");
+  std::int64_t samples = 5;
+  for (std::size_t i = 2; i < call.args.size(); i += 2) {
+    samples = call.option(i, "SAMPLES") ? call.integer(i + 1) : -1;
+    if (samples < 0) refuse(syntax_error);
+  }
+  const std::string_view key = call.args[1];
+  const auto row = call.space.find(key);
+  if (!row) return call.out.null();
+  const std::uint64_t elements = row->large ? bytes_of(call.open(key, row->type), samples) : 0;
+  call.out.integer(static_cast<std::int64_t>(row_overhead_bytes + key.size() + row->payload.size() + elements));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-// Commands that change or read parts of a string: numbers, ranges, bits.
+// Commands that change or read parts of a string: numbers and ranges.
 #include <algorithm>
 #include <cmath>
 #include <string>
@@ -86,35 +86,6 @@ void set_range(Call& call) {
     store(call, row, bytes, "setrange");
   }
   call.out.integer(static_cast<std::int64_t>(bytes.size()));
-}
-
-std::uint64_t bit_offset(const Call& call) {
-  constexpr std::string_view wrong = "ERR bit offset is not an integer or out of range";
-  const std::int64_t offset = call.integer(1, wrong);
-  if (offset < 0 || static_cast<std::uint64_t>(offset) / 8 >= string_bytes_max) refuse(wrong);
-  return static_cast<std::uint64_t>(offset);
-}
-
-void get_bit(Call& call) {
-  const std::uint64_t offset = bit_offset(call);
-  const std::string_view bytes = payload_of(call.find(call.key(), Type::string));
-  const int byte = offset / 8 < bytes.size() ? static_cast<unsigned char>(bytes[offset / 8]) : 0;
-  call.out.integer((byte >> (7 - offset % 8)) & 1);
-}
-
-void set_bit(Call& call) {
-  const std::uint64_t offset = bit_offset(call);
-  const std::string_view bit = call.args[2];
-  if (bit != "0" && bit != "1") refuse("ERR bit is not an integer or out of range");
-  const auto row = call.find(call.key(), Type::string);
-  std::string bytes(payload_of(row));
-  if (bytes.size() <= offset / 8) bytes.resize(offset / 8 + 1);
-  char& byte = bytes[offset / 8];
-  const auto shift = static_cast<unsigned>(7 - offset % 8);
-  const int before = (static_cast<unsigned char>(byte) >> shift) & 1;
-  byte = static_cast<char>((byte & ~(1 << shift)) | ((bit == "1" ? 1 : 0) << shift));
-  store(call, row, bytes, "setbit");
-  call.out.integer(before);
 }
 
 // --- LCS: the longest common subsequence
@@ -228,8 +199,6 @@ void add_string_edits(CommandTable& table) {
       {"getrange", 4, reads, get_range},
       {"substr", 4, reads, get_range},
       {"setrange", 4, writes, set_range},
-      {"getbit", 3, peeks, get_bit},
-      {"setbit", 4, writes, set_bit},
       {"lcs", -3, reads, lcs},
   });
 }

@@ -177,4 +177,16 @@ double score_of(std::string_view bytes) {
   return std::bit_cast<double>((bits & sign) != 0 ? bits & ~sign : ~bits);
 }
 
+std::string little_endian(std::uint64_t value, std::size_t size) {
+  std::string bytes;
+  for (; bytes.size() < size; value >>= 8) bytes += static_cast<char>(value);
+  return bytes;
+}
+
+std::uint64_t from_little_endian(std::string_view bytes) {
+  std::uint64_t value = 0;
+  for (auto at = bytes.rbegin(); at != bytes.rend(); ++at) value = value << 8 | static_cast<unsigned char>(*at);
+  return value;
+}
+
 }  // namespace flotilla::redis

@@ -36,5 +36,8 @@ std::string sortable(std::uint64_t value);
 std::uint64_t unsortable(std::string_view bytes);
 std::string sortable(double value);
 double score_of(std::string_view bytes);
+/// A number of up to eight bytes, the lowest first.
+std::string little_endian(std::uint64_t value, std::size_t size);
+std::uint64_t from_little_endian(std::string_view bytes);
 
 }  // namespace flotilla::redis

@@ -30,6 +30,8 @@ class Writer {
   void error(std::string_view text);
   void integer(std::int64_t value) { count(':', value); }
   void bulk(std::string_view bytes);
+  /// A number that is already written out.
+  void decimal(std::string_view text) { differs_in_2(), line(',', text); }
   void number(double value);
   void verbatim(std::string_view text);
   void boolean(bool value) { differs_in_2(), line('#', value ? "t" : "f"); }
