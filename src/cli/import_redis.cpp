@@ -13,6 +13,7 @@
 
 #include "cli/connection.hpp"
 #include "cli/redis_client.hpp"
+#include "cli/redis_stream.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -23,7 +24,7 @@ change there in the meantime may be copied before or after the change. So copy o
 again with --delete: then both have the same data.
 
 Keys that exist here are replaced. An interrupted copy begins again, unless you use --continue. Connections are not encrypted.
-Streams are left out, and counted at the end.
+Streams need Redis 6 or newer. Keys of the types that modules add are left out, and counted at the end.
 
 Exit status: 0 done; 1 not complete, the output says why; 64 wrong usage.)";
 
@@ -151,12 +152,13 @@ class Import {
       if (!known) return fail(known.error());
       const std::string& type = (*known)[0].bytes;
       const std::string& time_left = (*known)[1].bytes;
-      const Words question = type == "string" ? Words{"GET", key}
-                             : type == "list" ? Words{"LRANGE", key, "0", "-1"}
-                             : type == "set"  ? Words{"SMEMBERS", key}
-                             : type == "hash" ? Words{"HGETALL", key}
-                             : type == "zset" ? Words{"ZRANGE", key, "0", "-1", "WITHSCORES"}
-                                              : Words();
+      const Words question = type == "string"   ? Words{"GET", key}
+                             : type == "list"   ? Words{"LRANGE", key, "0", "-1"}
+                             : type == "set"    ? Words{"SMEMBERS", key}
+                             : type == "hash"   ? Words{"HGETALL", key}
+                             : type == "zset"   ? Words{"ZRANGE", key, "0", "-1", "WITHSCORES"}
+                             : type == "stream" ? Words{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}
+                                                : Words();
       if (type == "none") return {};  // it has just been removed
       if (question.empty()) {
         ++total_;
@@ -167,6 +169,7 @@ class Import {
       if (!value) return fail(value.error());
       const RedisReply& found = value->front();
       if (found.kind == RedisReply::error && found.bytes.starts_with("WRONGTYPE")) continue;  // it has just changed
+      if (found.kind == RedisReply::error && found.bytes == "ERR no such key") return {};
       if (found.kind == RedisReply::error)
         return fail(Errc::command_failed, fmt::format("{} of the key {}: {}", question[0], key, found.bytes));
       if (found.kind == RedisReply::nothing || (type != "string" && found.elements.empty())) return {};
@@ -182,6 +185,7 @@ class Import {
 
   Result<void> write_value(const std::string& key, const std::string& type, const RedisReply& value) {
     write({"DEL", key});
+    if (type == "stream") return write_all(commands_for_stream(key, value));
     if (type == "string") {
       write({"SET", key, value.bytes.substr(0, part_bytes)});
       for (std::size_t at = part_bytes; at < value.bytes.size(); at += part_bytes) {
@@ -208,6 +212,15 @@ class Import {
     return {};
   }
 
+  Result<void> write_all(std::vector<Words> commands) {
+    for (Words& command : commands) {
+      write(std::move(command));
+      if (bytes_ <= write_bytes) continue;
+      if (const auto written = flush(); !written) return written;
+    }
+    return {};
+  }
+
   void write(Words command) {
     for (const std::string& word : command) bytes_ += word.size();
     writes_.push_back(std::move(command));
@@ -225,7 +238,8 @@ class Import {
       const bool stops = reply.bytes.starts_with("TRYAGAIN") || reply.bytes.starts_with("UNKNOWN") ||
                          reply.bytes.starts_with("OOM") || reply.bytes.starts_with("NOAUTH");
       if (stops) return fail(Errc::command_failed, "this cluster refused a write: " + reply.bytes);
-      if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", writes[i][1], reply.bytes));
+      const std::string& key = writes[i][writes[i][0] == "XGROUP" ? 2 : 1];
+      if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", key, reply.bytes));
     }
     return {};
   }
@@ -320,7 +334,7 @@ Result<std::string> import_all(const ImportWords& words) {
   }
   std::string said = fmt::format("{} keys of {} are copied.\n", import.total() - import.left_out(), words.source);
   if (import.left_out() > 0)
-    said += fmt::format("{} were left out, because streams are not supported.\n", import.left_out());
+    said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)
     said += words.removes ? fmt::format("{} keys that only this cluster had were removed.\n", more)
                           : fmt::format("{} keys are only in this cluster. --delete removes them.\n", more);

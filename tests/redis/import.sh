@@ -19,7 +19,11 @@ python3 - $from <<'PYTHON'
 import socket, sys
 commands = [f'SET s{i} {i}' for i in range(5000)] + [f'RPUSH list {i}' for i in range(3000)]
 commands += [f'HSET hash f{i} v{i}' for i in range(3000)] + [f'ZADD scores {i % 9}.5 m{i}' for i in range(3000)]
-commands += ['SADD set a b c', 'SET soon x EX 1000', 'XADD stream * a 1', 'SELECT 3', 'SET other 3']
+# Of the pending entries, some were trimmed and one was deleted.
+commands += [f'XADD stream {i}-1 a {i}' for i in range(3000)] + ['XGROUP CREATE stream g 0', 'XGROUP CREATECONSUMER stream g idle']
+commands += ['XREADGROUP GROUP g alice COUNT 20 STREAMS stream >', 'XCLAIM stream g bob 0 9-1', 'XDEL stream 12-1 2999-1']
+commands += ['XTRIM stream MINID 4', 'XGROUP CREATE empty g $ MKSTREAM']
+commands += ['SADD set a b c', 'SET soon x EX 1000', 'SELECT 3', 'SET other 3']
 with socket.create_connection(('127.0.0.1', int(sys.argv[1]))) as server:
     server.sendall(''.join(command + '\r\n' for command in commands).encode())
     server.shutdown(socket.SHUT_WR)
@@ -35,7 +39,6 @@ redis-cli -p $to rpush more a >/dev/null
 redis-cli -p $from config set proto-max-bulk-len 20mb >/dev/null
 redis-cli -p $from setrange long 9000000 end >/dev/null
 import | tee "$directory/said"
-grep -q '1 were left out' "$directory/said"
 grep -q '1 keys are only in this cluster' "$directory/said"
 import --delete | grep 'removed'
 [ "$(redis-cli -p $to strlen long)" = 9000003 ]
@@ -48,7 +51,8 @@ redis-cli -p $from del large >/dev/null
 grep -q 'Nothing was written' "$directory/said"
 digest() {  # everything that the server on this port has
   local port=$1
-  redis-cli -p "$port" keys '*' | grep -v stream | sort
+  redis-cli -p "$port" keys '*' | sort
+  for key in stream empty; do redis-cli -p "$port" xinfo stream $key full count 0 | sed -E '/radix-tree|seen-time/,+1d'; done
   for command in 'lrange list 0 -1' 'zrange scores 0 -1 withscores' 'get s4999' 'get soon'; do redis-cli -p "$port" $command; done
   redis-cli -p "$port" hgetall hash | paste - - | sort
   redis-cli -p "$port" smembers set | sort
