@@ -1,4 +1,5 @@
 """Members of `flotilla serve --redis` for tests, and clients that speak the Redis protocol."""
+import contextlib
 import os
 import signal
 import socket
@@ -54,6 +55,18 @@ def free_ports(count):
     for one in sockets:
         one.close()
     return ports
+
+
+@contextlib.contextmanager
+def redis_server(directory):
+    """Runs a real redis-server, and yields its port."""
+    port, = free_ports(1)
+    command = ['redis-server', '--bind', '127.0.0.1', '--port', str(port), '--save', '', '--dir', directory, '--sanitize-dump-payload', 'yes']
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, env={**os.environ, 'LC_ALL': 'C'}) as server:
+        try:
+            yield port
+        finally:
+            server.terminate()
 
 
 class Member:

@@ -6,6 +6,8 @@ test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program
 # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
 test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
   args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol'])
+test('redis_hostile', find_program('hostile.py'), args: flotilla_program, suite: 'release', timeout: 300)
+test('redis_waiting', find_program('waiting.py'), args: flotilla_program, suite: 'release', timeout: 120)
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
 if lua_dep.found()
   test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)

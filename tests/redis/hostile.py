@@ -1,0 +1,110 @@
+#!/usr/bin/env python3
+"""Sends damaged payloads, and short commands that would take all memory or time. A member must refuse them and go on.
+
+usage: hostile.py FLOTILLA [PAYLOADS]
+"""
+import functools
+import random
+import struct
+import sys
+import tempfile
+
+from member import Client, Cluster, redis_server
+
+CRC = [functools.reduce(lambda crc, _: crc >> 1 ^ (crc & 1) * 0x95ac9329ac4bc9b5, range(8), byte) for byte in range(256)]
+WORDS = ['0', '12', '-100', '4000', '-30000', '8000000', '-2000000000', str(2**62), 'text', 'long' * 20]
+
+
+def sealed(content):
+    """Adds the version and a correct checksum."""
+    content += b'\x0a\0'
+    return content + struct.pack('<Q', functools.reduce(lambda crc, byte: CRC[(crc ^ byte) & 255] ^ crc >> 8, content, 0))
+
+
+def length(number):
+    return b'\x80' + struct.pack('>I', number)
+
+
+def ziplist():
+    """A list as Redis had it before version 7, with each form of an element. Every second one is a number."""
+    elements = [b'\x01a', b'\xf3', b'\x41\x2c' + b'b' * 300, b'\xfe\x80', b'\xc0\0\x80', b'\xf0\0\0\x7f', b'\xd0\0\0\0\x80', b'\xe0\0\0\0\0\1\0\0\0']
+    elements[1], elements[3] = elements[3], elements[1]  # as scores, they must ascend
+    body = last = b''
+    for element in elements:
+        last = (bytes([len(last)]) if len(last) < 254 else b'\xfe' + struct.pack('<I', len(last))) + element
+        body += last
+    return length(len(body) + 11) + struct.pack('<IIH', len(body) + 11, 10 + len(body) - len(last), len(elements)) + body + b'\xff'
+
+
+def samples(redis):
+    """Returns payloads in all forms, without their last ten bytes."""
+    commands = [['SET', 'number', -300], ['SET', 'text', 'abc' * 100], ['RPUSH', 'list', *WORDS, 'x' * 20000], ['SADD', 'integers', *WORDS[:8]],
+                ['SADD', 'set', *WORDS], ['HSET', 'small hash', *WORDS[:8]], ['HSET', 'hash', *WORDS], ['ZADD', 'few scores', 1.5, 'a', '-inf', 7],
+                ['ZADD', 'scores', 0.1, 'a', 2, WORDS[-1]], *(['XADD', 'stream', f'{n}-{9 - n}', n % 2, WORDS[n]] for n in range(6)),
+                ['XGROUP', 'CREATE', 'stream', 'g', 0], ['XREADGROUP', 'GROUP', 'g', 'c', 'COUNT', 3, 'STREAMS', 'stream', '>'], ['XDEL', 'stream', '1-8']]
+    for command in commands:
+        redis.ask(*command)
+    return [redis.ask('DUMP', key)[:-10] for key in sorted(redis.ask('KEYS', '*'))] + [form + ziplist() for form in (b'\x0a', b'\x0c', b'\x0d', b'\x0e\1')]
+
+
+def value(client):
+    kind = client.ask('TYPE', 'key')
+    if kind == b'+hash':
+        return sorted(zip(client.ask('HKEYS', 'key'), client.ask('HVALS', 'key')))
+    if kind == b'+set':
+        return sorted(client.ask('SMEMBERS', 'key'))
+    if kind == b'+stream':
+        return client.ask('XRANGE', 'key', '-', '+'), client.ask('XPENDING', 'key', 'g')
+    return client.ask(*{b'+string': ['GET', 'key'], b'+list': ['LRANGE', 'key', 0, -1], b'+zset': ['ZRANGE', 'key', 0, -1, 'WITHSCORES']}[kind])
+
+
+def restore(client, payload):
+    return client.ask('RESTORE', 'key', 0, payload, 'REPLACE')
+
+
+def all_forms_mean_the_same_as_in_redis(ours, redis, contents):
+    for content in contents:
+        assert restore(ours, sealed(content)) == restore(redis, sealed(content)) == b'+OK', content
+        assert value(ours) == value(redis), content
+        assert b'checksum' in restore(ours, sealed(content)[:-8] + bytes(8))
+
+
+def a_damaged_payload_changes_nothing_or_gives_a_sound_value(ours, redis, contents, count):
+    rnd, refused = random.Random(1), 0
+    before = ours.ask('DUMP', 'key')
+    for _ in range(count):
+        content = bytearray(rnd.choice(contents))
+        at = rnd.randrange(len(content))
+        content[at:at + rnd.choice([1, 1, 1, 0, 9])] = rnd.choice([rnd.randbytes(1), bytes([content[at] ^ 1]), b'', b'\x81' + b'\xff' * 8])
+        reply, after = restore(ours, sealed(bytes(content))), ours.ask('DUMP', 'key')
+        if reply == b'+OK':
+            assert restore(redis, after) == b'+OK' and value(ours) == value(redis), content
+        else:
+            assert reply == b'-ERR Bad data format' and after == before, (reply, content)
+            refused += 1
+        before = after
+    print(f'{refused} of {count} damaged payloads were refused')
+
+
+def an_entry_that_needs_too_much_takes_no_effect(ours):
+    ours.ask('SETRANGE', 'large', 4_000_000, 'x')
+    ours.ask('SET', 'a' * 200_000, 1)
+    ours.ask('SADD', 'wide', 'x' * 4_000_000)
+    ours.ask('RPUSH', 'many', *['large'] * 1000)
+    for command in (['SUNIONSTORE', 'to', *['wide'] * 1000], ['SORT', 'many', 'BY', '*', 'ALPHA', 'STORE', 'to'], ['KEYS', '*' + 'a' * 100_000 + 'b']):
+        reply = [ours.ask(*words) for words in (['MULTI'], ['SET', 'to', 1], command, ['EXEC'])][-1]
+        assert b'at most 1 GiB' in reply and ours.ask('EXISTS', 'to') == b':0', (command[0], reply)
+    assert b'exceeds' in ours.ask('BITFIELD', 'to', 'SET', 'u8', 2**32 - 8, 1)
+    assert restore(ours, sealed(b'\0\xc3\2' + length(2**32 - 1) + b'\0a')) == b'-ERR Bad data format'
+
+
+def main():
+    with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory) as cluster, redis_server(directory) as port:
+        ours, redis = Client(cluster.members[0].port, timeout=120), Client(port)
+        contents = samples(redis)
+        all_forms_mean_the_same_as_in_redis(ours, redis, contents)
+        a_damaged_payload_changes_nothing_or_gives_a_sound_value(ours, redis, contents, int((sys.argv + [2000])[2]))
+        an_entry_that_needs_too_much_takes_no_effect(ours)
+
+
+main()

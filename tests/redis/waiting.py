@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Clients that wait for elements, entries and notifications, on three members.
+
+usage: waiting.py FLOTILLA
+"""
+import sys
+import tempfile
+import time
+
+from member import Client, Cluster
+
+
+def waiting(member, *words):
+    """Returns a client that waits in this command."""
+    client, observer = Client(member.port), Client(member.port)
+    blocked = lambda: int(observer.ask('INFO', 'clients').split(b'blocked_clients:')[1].split()[0])
+    before, deadline = blocked(), time.time() + 60
+    client.send(words)
+    while blocked() == before:
+        assert time.time() < deadline, words
+        time.sleep(0.005)
+    return client
+
+
+def all_readers_get_an_entry_and_one_consumer_of_a_group(members, writer):
+    writer.ask('XGROUP', 'CREATE', 's', 'g', '$', 'MKSTREAM')
+    readers = [waiting(member, 'XREAD', 'BLOCK', 0, 'STREAMS', 'other', 's', '$', '$') for member in members * 2]
+    consumers = [waiting(member, 'XREADGROUP', 'GROUP', 'g', number, 'COUNT', 1, 'BLOCK', 0, 'STREAMS', 's', '>')
+                 for number, member in enumerate(members * 2)]
+    ids = [writer.ask('XADD', 's', '*', 'a', 1)]
+    assert [reader.read() for reader in readers] == [[[b's', [[ids[0], [b'a', b'1']]]]]] * 6
+    ids += [writer.ask('XADD', 's', '*', 'a', 1) for _ in range(5)]
+    assert sorted(consumer.read()[0][1][0][0] for consumer in consumers) == sorted(ids)
+
+
+def a_client_that_waits_for_another_type_holds_up_no_other(members, writer):
+    scores, elements = waiting(members[1], 'BZPOPMIN', 'key', 0), waiting(members[1], 'BLPOP', 'key', 0)
+    writer.ask('RPUSH', 'key', 'a')
+    assert elements.read() == [b'key', b'a']
+    writer.ask('ZADD', 'key', 1, 'b')
+    assert scores.read() == [b'key', b'b', b'1']
+
+
+def a_key_expires_for_subscribers_of_all_members_in_its_present_database(members, writer):
+    assert writer.ask('CONFIG', 'SET', 'notify-keyspace-events', 'Ex') == b'+OK'
+    assert writer.ask('CONFIG', 'SET', 'notify-keyspace-events', '?').startswith(b'-ERR CONFIG SET failed')
+    subscribers = [Client(member.port) for member in members]
+    for subscriber in subscribers:
+        assert subscriber.ask('CONFIG', 'GET', 'notify-keyspace-events')[1] == b'xE'
+        subscriber.ask('PSUBSCRIBE', '__key*')
+    for words in ['MULTI'], ['SET', 'soon', 1, 'PX', 10], ['SWAPDB', 0, 5], ['EXEC']:
+        writer.ask(*words)
+    assert [subscriber.read()[2:] for subscriber in subscribers] == [[b'__keyevent@5__:expired', b'soon']] * 3
+
+
+def a_consumer_goes_on_to_wait_when_the_leader_is_killed(cluster):
+    leader = cluster.leader()
+    one, other = (member for member in cluster.members if member is not leader)
+    writer = Client(other.port)
+    writer.ask('XGROUP', 'CREATE', 'jobs', 'g', '$', 'MKSTREAM')
+    consumer = waiting(one, 'XREADGROUP', 'GROUP', 'g', 'c', 'BLOCK', 0, 'STREAMS', 'jobs', '>')
+    leader.kill()
+    cluster.wait_for(other)
+    added = writer.ask('XADD', 'jobs', '*', 'a', 1)
+    assert consumer.read() == [[b'jobs', [[added, [b'a', b'1']]]]]
+    assert writer.ask('XPENDING', 'jobs', 'g') == [b':1', added, added, [[b'c', b'1']]]
+
+
+def main():
+    with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory, 3) as cluster:
+        writer = Client(cluster.members[0].port)
+        all_readers_get_an_entry_and_one_consumer_of_a_group(cluster.members, writer)
+        a_client_that_waits_for_another_type_holds_up_no_other(cluster.members, writer)
+        a_key_expires_for_subscribers_of_all_members_in_its_present_database(cluster.members, writer)
+        a_consumer_goes_on_to_wait_when_the_leader_is_killed(cluster)
+
+
+main()
