@@ -68,6 +68,7 @@ class PayloadReader {
 
 class PayloadWriter {
  public:
+  PayloadWriter() = default;
   explicit PayloadWriter(PayloadType type) : bytes_(1, static_cast<char>(type)) {}
 
   /// Refuses a payload that no reply could hold.

@@ -62,6 +62,7 @@ class Space {
   /// std::length_error. Without this limit, a short entry could take all memory or time of all members, and again after
   /// each restart. Read transactions have no limit.
   void spend(std::uint64_t bytes);
+  std::uint64_t spent() const { return spent_; }
   /// Does the same as matches() of text.hpp, and charges its worst case.
   bool matches(std::string_view pattern, std::string_view text);
   const Settings& settings();

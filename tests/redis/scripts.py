@@ -116,6 +116,10 @@ class Scripts(unittest.TestCase):
                 self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-ERR .*(was stopped|more than)')
                 self.assertIsNone(self.client.ask('GET', 'a'))
 
+    def test_the_work_of_commands_counts_also_in_a_script_that_only_reads(self):
+        self.client.ask('SET', 'a', 'x' * 4_000_000)
+        self.assertIn(b'was stopped', self.client.ask('EVAL_RO', "for i = 1, 1000 do redis.call('strlen', 'a') end return ''", 0))
+
     def test_a_stopped_script_does_not_affect_its_pipeline(self):
         self.client.socket.sendall(b'INCR n\r\nEVAL "string.rep(1, 2^30)" 0\r\nINCR n\r\n')
         self.assertEqual([self.client.read()[:4] for _ in range(3)], [b':1', b'-ERR', b':2'])
@@ -161,6 +165,10 @@ class Scripts(unittest.TestCase):
                                                     cwd=self.directory, stdout=subprocess.DEVNULL, env={**os.environ, 'LC_ALL': 'C'}))
         self.addCleanup(server.kill)
         real = self.connect(port)
+        real.ask('FUNCTION', 'LOAD', "#!lua name=moved\nredis.register_function('g', function() return 7 end)" + ' ' * 99)
+        for source, target in (real, self.client), (self.client, real):
+            self.assertEqual(target.ask('FUNCTION', 'RESTORE', source.ask('FUNCTION', 'DUMP'), 'FLUSH'), b'+OK')
+            self.assertEqual(target.ask('FCALL', 'g', 0), b':7')
         chance = random.Random(1)
         for _ in range(3000 if os.environ.get('ALL') else 300):
             calls = library_calls(chance)

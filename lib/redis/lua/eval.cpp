@@ -40,6 +40,7 @@ void evaluate(Call& call) {
   const std::string sha1 = by_sha1 ? lower(call.args[0]) : sha1_of(call.args[0]);
   const auto text = by_sha1 ? table_of(call, scripts_table).get(sha1) : call.args[0];
   if (!text) refuse("NOSCRIPT No matching script. Please use EVAL.");
+  call.space.spend(text->size());
   const Source source(*text);
   const bool no_writes = declares_no_writes(source);
   if (read_only && !source.header.empty() && !no_writes) refuse_writing_script();

@@ -3,6 +3,7 @@
 #include <set>
 
 #include "redis/lua/registration.hpp"
+#include "redis/payload.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
 
@@ -11,6 +12,8 @@ namespace {
 
 constexpr std::string_view libraries_table = "redis:libraries";
 constexpr std::string_view functions_table = "redis:functions";
+/// Stands before each library in the payload of FUNCTION DUMP.
+constexpr std::string_view library_tag = "\xf5";
 
 /// A row of functions_table.
 struct StoredFunction {
@@ -55,6 +58,7 @@ void examine(Call& call, std::string_view text, Libraries& libraries) {
 void remove_libraries(Call& call, const std::function<bool(std::string_view name)>& is_removed) {
   WriteTable functions = call.txn->table(functions_table);
   for (auto [name, row] : functions.all()) {
+    call.space.spend(row.size());
     const std::string_view library = StoredFunction(row).library;
     if (!is_removed(library)) continue;
     functions.remove(name);
@@ -101,6 +105,42 @@ void delete_library(Call& call) {
   call.out.status("OK");
 }
 
+void dump_libraries(Call& call) {
+  PayloadWriter payload;
+  const Table libraries = table_of(call, libraries_table);
+  for (auto [name, text] : libraries.all()) {
+    payload.append(library_tag);
+    payload.text(text);
+  }
+  call.out.bulk(std::move(payload).finish());
+}
+
+std::vector<std::string> dumped_libraries(const Call& call) {
+  std::vector<std::string> texts;
+  for (PayloadReader in(call.space, PayloadReader::content_of(call.args[1])); !in.ended();) {
+    expect_in_payload(in.take(1) == library_tag);
+    texts.push_back(in.text());
+  }
+  return texts;
+}
+
+void restore_libraries(Call& call) {
+  if (call.args.size() > 3)
+    refuse("ERR unknown subcommand or wrong number of arguments for 'restore'. Try FUNCTION HELP.");
+  const Policy policy = call.at(2, "FLUSH") ? Policy::flush : call.at(2, "REPLACE") ? Policy::replace : Policy::append;
+  if (call.args.size() == 3 && policy == Policy::append && !call.at(2, "APPEND"))
+    refuse("ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.");
+  const std::vector<std::string> texts = dumped_libraries(call);
+  Libraries libraries;
+  for (const std::string& text : texts) examine(call, text, libraries);
+  for (const auto& [name, library] : libraries) {
+    if (policy == Policy::append && table_of(call, libraries_table).contains(name))
+      refuse("ERR Library " + name + " already exists");
+  }
+  install(call, libraries, policy);
+  call.out.status("OK");
+}
+
 void write_function(Writer& out, const StoredFunction& function) {
   out.map(3);
   out.bulk("name");
@@ -125,8 +165,10 @@ void list_libraries(Call& call) {
   std::map<std::string_view, std::vector<StoredFunction>> found;
   const Table all = table_of(call, functions_table);
   for (auto [name, row] : all.all()) {
+    call.space.spend(row.size());
     const StoredFunction function(row);
-    if (matches(pattern.value_or("*"), function.library, true)) found[function.library].push_back(function);
+    if (call.space.matches(lower(pattern.value_or("*")), lower(function.library)))
+      found[function.library].push_back(function);
   }
   call.out.array(found.size());
   for (const auto& [name, functions] : found) {
@@ -161,7 +203,8 @@ void function_command(Call& call) {
   if (what == "load") return load_library(call);
   if (what == "delete") return delete_library(call);
   if (what == "flush") return flush_tables(call, "FUNCTION", {libraries_table, functions_table});
-  if (what == "dump" || what == "restore") refuse("ERR this server lacks FUNCTION DUMP and FUNCTION RESTORE");
+  if (what == "dump") return dump_libraries(call);
+  if (what == "restore") return restore_libraries(call);
   if (what == "list") return list_libraries(call);
   if (what == "stats") return count_libraries(call);
   if (what == "kill") refuse(not_busy);
@@ -173,11 +216,13 @@ void call_registered(Call& call) {
   const std::string name = lower(call.args[0]);
   const auto row = table_of(call, functions_table).get(name);
   if (!row) refuse("ERR Function not found");
+  call.space.spend(row->size());
   const std::size_t keys = key_count(call, "ERR Bad number of keys provided");
   const StoredFunction function(*row);
   if (read_only && function.may_write()) refuse_writing_script();
   const auto text = table_of(call, libraries_table).get(function.library);
   if (!text) throw_malformed();
+  call.space.spend(text->size());
   execute(call, library_program(*text), !function.may_write(), [&](lua_State* state) {
     push_registered(state, name);
     push_arguments(state, call, keys);

@@ -42,6 +42,7 @@ const Command& allowed_command(const Run& run, const Words& words) {
     refuse(describe(words) != nullptr ? not_allowed : "ERR Unknown Redis command called from script");
   if (!command->accepts(words.size())) refuse("ERR Wrong number of args calling Redis command from script");
   if (command->kind == Command::blocks) refuse(not_allowed);
+  if (waits(*command, words)) refuse("ERR " + command->name + " command is not allowed with BLOCK option from scripts");
   if (run.read_only && command->kind == Command::writes)
     refuse("ERR Write commands are not allowed from read-only scripts.");
   return *command;
@@ -51,6 +52,7 @@ const Command& allowed_command(const Run& run, const Words& words) {
 bool run_command(lua_State* state) {
   const Run& run = Machine::of(state).run();
   charge(state, command_steps);
+  const std::uint64_t spent = run.call->space.spent();
   Writer out(text_bytes_max);
   try {
     const GivenWords given(state);
@@ -66,6 +68,7 @@ bool run_command(lua_State* state) {
   } catch (const Refusal& refusal) {
     out.error(refusal.text);
   }
+  charge(state, (run.call->space.spent() - spent) / 8);  // a read transaction has no limit of its own
   std::string reply;
   convert(out.take(), run.protocol, reply);
   lua_settop(state, 0);
