@@ -35,9 +35,11 @@ redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sou
   override_options: 'unity_size=9')  # Meson 1.0 asks for one object too many if this divides the number of sources
 flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
-redis_lib = static_library('redis', 'redis/blocking.cpp', 'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp',
-  'redis/session.cpp', 'redis/shared_calls.cpp', 'redis/shared_settings.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp',
-  'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/parser.cpp', 'redis/waiters.cpp',
+redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp', 'redis/client_commands.cpp', 'redis/config.cpp',
+  'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp', 'redis/session.cpp', 'redis/shared_calls.cpp',
+  'redis/subscriptions.cpp', 'redis/transactions.cpp', 'redis/user_commands.cpp',
+  'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/mailbox.cpp', 'redis/parser.cpp', 'redis/statistics.cpp',
+  'redis/tracking.cpp', 'redis/user.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
 flotilla_parts += [standard_lib, http_lib, redis_lib]

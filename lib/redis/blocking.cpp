@@ -171,7 +171,10 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Wait& wai
   while (is_nothing(*reply) && !ended_ && !unblocked_ && std::chrono::steady_clock::now() < deadline) {
     // After an attempt in vain, another key may still have something.
     if (attempt.empty() && !waiters.take_turn(id)) {
+      resting_ = command.kind >= Command::writes;  // see take_mail()
+      send();
       co_await sleep_until(deadline);
+      resting_ = false;
       continue;
     }
     if (Waiters::Rows now = rows_to_watch(db_, database_, wait); now != rows) {

@@ -32,10 +32,13 @@ inline constexpr std::string_view string_too_long = "ERR string exceeds maximum 
 [[noreturn]] void refuse(std::string_view text);
 
 class CommandTable;
+class User;
 
 /// What the commands of one log entry, or of one read, share.
 struct Context {
   const CommandTable& table;
+  const User* user = nullptr;                       ///< whose rights their scripts have; nullptr: all rights
+  bool monitored = false;                           ///< see Caller
   std::uint64_t steps = 0;                          ///< that their scripts have used
   std::set<std::string, std::less<>> scripts = {};  ///< whose compilation is included in `steps`
 };

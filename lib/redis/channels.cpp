@@ -1,7 +1,8 @@
 #include "redis/channels.hpp"
 
-#include <algorithm>
-#include <utility>
+#include <limits>
+
+#include <fmt/core.h>
 
 #include "redis/text.hpp"
 #include "redis/writer.hpp"
@@ -9,90 +10,126 @@
 namespace flotilla::redis {
 namespace {
 
-constexpr std::string_view topic = "redis:messages";
+constexpr std::string_view messages_topic = "redis:messages";
 
-/// A message for clients that use version 2. Version 3 has another first byte.
-std::string encode(std::initializer_list<std::string_view> words) {
+Letter letter_of(std::initializer_list<std::string_view> words) {
   Writer out;
   out.array(words.size());
   for (const std::string_view word : words) out.bulk(word);
-  return out.take().substr(1);
+  return {.reply = out.take()};
+}
+
+Letter letter_of(Channels::Kind kind, std::string_view channel, std::string_view message) {
+  if (kind != Channels::monitor) return letter_of({kind == Channels::shard ? "smessage" : "message", channel, message});
+  Writer out;
+  out.status(message);
+  return {.reply = out.take()};
 }
 
 }  // namespace
 
-void publish(WriteTxn& txn, std::string_view channel, std::string_view message) {
-  txn.notify(topic, sortable(std::uint64_t{channel.size()}).append(channel).append(message));
+void publish(WriteTxn& txn, std::string_view channel, std::string_view message, Channels::Kind kind) {
+  txn.notify(messages_topic, sortable(std::uint64_t{kind} << 56 | channel.size()).append(channel).append(message));
 }
 
-void Channels::subscribe(std::string_view name, bool pattern, Client client) {
-  bool first = false;
-  {
-    const std::lock_guard lock(mutex_);
-    (pattern ? patterns_ : channels_)[std::string(name)].push_back(std::move(client));
-    first = !std::exchange(begun_, true);
+std::string monitor_line(LogTime time, unsigned database, std::string_view client,
+                         std::span<const std::string_view> words) {
+  constexpr std::string_view special = "\\\"\n\r\t\a\b";
+  const std::int64_t microseconds = time.time_since_epoch().count();
+  std::string line =
+      fmt::format("{}.{:06} [{} {}]", microseconds / 1'000'000, microseconds % 1'000'000, database, client);
+  for (const std::string_view word : words) {
+    line += " \"";
+    for (const char c : word) {
+      if (const std::size_t at = special.find(c); at != std::string_view::npos) {
+        line += {'\\', "\\\"nrtab"[at]};
+      } else {
+        c >= ' ' && c <= '~' ? line += c : line += "\\x" + hex_of({&c, 1});
+      }
+    }
+    line += '"';
   }
-  if (!first) return;
-  Subscribe all;
-  all.topic = topic;
-  auto begun = db_.subscribe(all, [this](const News& news) { hear(news); });
-  const std::lock_guard lock(mutex_);
-  if (begun) std::swap(messages_, *begun);
+  return line;
 }
 
-void Channels::unsubscribe(std::string_view name, bool pattern, std::uint64_t id) {
+Channels::Channels(DB& db)
+    : feed_(
+          db, {.topic = std::string(messages_topic)}, [this](std::span<const Event> events) { hear(events); },
+          [this] { expel_all(); }) {}
+
+void Channels::subscribe(Kind kind, std::string_view name, const Client& client, Index since) {
   const std::lock_guard lock(mutex_);
-  Names& names = pattern ? patterns_ : channels_;
-  const auto at = names.find(name);
-  if (at == names.end()) return;
-  std::erase_if(at->second, [id](const Client& client) { return client.id == id; });
-  if (at->second.empty()) names.erase(at);
+  names_[kind][std::string(name)].emplace(client, since);
+  monitored_ = !names_[monitor].empty();
 }
 
-bool Channels::heard(Index index) const {
+void Channels::unsubscribe(Kind kind, std::string_view name, const Client& client) {
   const std::lock_guard lock(mutex_);
-  return messages_.heard() >= index;
+  const auto at = names_[kind].find(name);
+  if (at == names_[kind].end()) return;
+  at->second.erase(client);
+  if (at->second.empty()) names_[kind].erase(at);
+  monitored_ = !names_[monitor].empty();
 }
 
-std::size_t Channels::receivers(std::string_view channel) const {
+std::size_t Channels::subscribers(Kind kind, std::string_view name) const {
   const std::lock_guard lock(mutex_);
-  const auto at = channels_.find(channel);
-  std::size_t count = at == channels_.end() ? 0 : at->second.size();
-  for (const auto& [pattern, clients] : patterns_) count += matches(pattern, channel) ? clients.size() : 0;
+  const auto at = names_[kind].find(name);
+  return at == names_[kind].end() ? 0 : at->second.size();
+}
+
+std::size_t Channels::receivers(Kind kind, std::string_view channel) const {
+  std::size_t count = subscribers(kind, channel);
+  if (kind != plain) return count;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [name, clients] : names_[pattern]) count += matches(name, channel) ? clients.size() : 0;
   return count;
 }
 
-std::vector<std::pair<std::string, std::size_t>> Channels::names(bool patterns) const {
+std::vector<std::string> Channels::names(Kind kind, std::string_view wanted) const {
   const std::lock_guard lock(mutex_);
-  std::vector<std::pair<std::string, std::size_t>> all;
-  for (const auto& [name, clients] : patterns ? patterns_ : channels_) all.emplace_back(name, clients.size());
-  return all;
+  std::vector<std::string> found;
+  for (const auto& [name, clients] : names_[kind]) {
+    if (matches(wanted, name)) found.push_back(name);
+  }
+  return found;
 }
 
-void Channels::hear(const News& news) {
-  for (const Event& event : news.events) {
-    const std::uint64_t size = unsortable(event.value);
-    const std::string_view channel = event.value.substr(8, size);
-    const std::string_view message = event.value.substr(8 + size);
-    std::vector<std::pair<Deliver, std::string>> all;
-    {
-      const std::lock_guard lock(mutex_);
-      if (const auto at = channels_.find(channel); at != channels_.end()) {
-        for (const Client& client : at->second) {
-          if (client.since < event.index) all.emplace_back(client.deliver, encode({"message", channel, message}));
-        }
-      }
-      for (const auto& [pattern, clients] : patterns_) {
-        if (!matches(pattern, channel)) continue;
-        for (const Client& client : clients) {
-          if (client.since < event.index)
-            all.emplace_back(client.deliver, encode({"pmessage", pattern, channel, message}));
-        }
-      }
-    }
-    for (auto& [deliver, text] : all) deliver(std::move(text));
+void Channels::show(std::string_view line) {
+  deliver(monitor, "", line, Index{std::numeric_limits<std::uint64_t>::max()});
+}
+
+void Channels::hear(std::span<const Event> events) {
+  for (const Event& event : events) {
+    const auto kind = static_cast<unsigned char>(event.value.at(0));
+    const std::uint64_t size = unsortable(event.value.substr(1, 7));
+    if (kind < pattern) deliver(Kind(kind), event.value.substr(8, size), event.value.substr(8 + size), event.index);
   }
-  ready_ = true;
+}
+
+void Channels::deliver(Kind kind, std::string_view channel, std::string_view message, Index index) {
+  const auto post = [index](const Clients& clients, const Letter& letter) {
+    for (const auto& [client, since] : clients) {
+      if (since < index) client->post(letter);
+    }
+  };
+  const std::lock_guard lock(mutex_);
+  if (const auto at = names_[kind].find(channel); at != names_[kind].end())
+    post(at->second, letter_of(kind, channel, message));
+  if (kind != plain) return;
+  for (const auto& [name, clients] : names_[pattern]) {
+    if (matches(name, channel)) post(clients, letter_of({"pmessage", name, channel, message}));
+  }
+}
+
+/// A client of Redis knows that it has missed no message as long as its connection lasts.
+void Channels::expel_all() {
+  const std::lock_guard lock(mutex_);
+  for (const auto& of_kind : names_) {
+    for (const auto& [name, clients] : of_kind) {
+      for (const auto& [client, since] : clients) client->expel();
+    }
+  }
 }
 
 }  // namespace flotilla::redis

@@ -1,59 +1,65 @@
 // PUBLISH and SUBSCRIBE. Messages are in the log, so all members' clients get them in the same order.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
-#include <cstdint>
-#include <functional>
 #include <map>
+#include <memory>
 #include <mutex>
+#include <span>
 #include <string>
 #include <string_view>
-#include <vector>
 
-#include "flotilla/db.hpp"
+#include "redis/lazy_feed.hpp"
+#include "redis/mailbox.hpp"
 
 namespace flotilla::redis {
 
 /// Which clients of this member listen to which channels. Thread: any.
 class Channels {
  public:
-  /// Gets a message as version 2 of the protocol has it. Called on the database's thread for subscribers.
-  using Deliver = std::function<void(std::string)>;
-  struct Client {
-    std::uint64_t id = 0;
-    Index since;  ///< it gets only later messages
-    Deliver deliver;
+  enum Kind : unsigned char {
+    plain,
+    shard,    ///< these have names of their own, which no pattern matches
+    monitor,  ///< one channel without a name, for MONITOR
+    pattern,  ///< stands for all plain channels that it matches
+    kinds,
   };
-  using Names = std::map<std::string, std::vector<Client>, std::less<>>;
+  using Client = std::shared_ptr<Mailbox>;
 
-  explicit Channels(DB& db) : db_(db) {}
+  explicit Channels(DB& db);
 
-  /// `pattern`: the name stands for all channels that it matches.
-  void subscribe(std::string_view name, bool pattern, Client client);
-  void unsubscribe(std::string_view name, bool pattern, std::uint64_t id);
-  /// Whether this member receives messages. It begins shortly after the first subscription.
-  bool ready() const { return ready_; }
-  /// Whether all messages up to this log entry were delivered.
-  bool heard(Index index) const;
+  /// The client gets the messages of the log entries after `since`.
+  void subscribe(Kind kind, std::string_view name, const Client& client, Index since);
+  void unsubscribe(Kind kind, std::string_view name, const Client& client);
   /// How many clients of this member get messages on this channel.
-  std::size_t receivers(std::string_view channel) const;
-  std::vector<std::pair<std::string, std::size_t>> names(bool patterns) const;
+  std::size_t receivers(Kind kind, std::string_view channel) const;
+  /// Returns the names that match a pattern.
+  std::vector<std::string> names(Kind kind, std::string_view wanted) const;
+  std::size_t subscribers(Kind kind, std::string_view name) const;
+  bool is_monitored() const { return monitored_.load(std::memory_order_relaxed); }
+  /// Sends a line to the monitors of this member.
+  void show(std::string_view line);
+  LazyFeed& feed() { return feed_; }
 
  private:
-  void hear(const News& news);
+  using Clients = std::map<Client, Index>;
+  void hear(std::span<const Event> events);
+  void deliver(Kind kind, std::string_view channel, std::string_view message, Index index);
+  void expel_all();
 
-  DB& db_;
-  std::atomic<bool> ready_ = false;
+  std::atomic<bool> monitored_ = false;
   mutable std::mutex mutex_;
-  // Guarded by mutex_:
-  Names channels_;
-  Names patterns_;
-  bool begun_ = false;
-  Subscription messages_;  // last: it ends before the rest is destroyed
+  std::array<std::map<std::string, Clients, std::less<>>, kinds> names_;  ///< guarded by mutex_
+  LazyFeed feed_;                                                         // last: it ends before the rest is destroyed
 };
 
 /// Sends a message within a command.
-void publish(WriteTxn& txn, std::string_view channel, std::string_view message);
+void publish(WriteTxn& txn, std::string_view channel, std::string_view message, Channels::Kind kind = Channels::plain);
+
+/// Describes a command as MONITOR does. `client`: its address, or "lua".
+std::string monitor_line(LogTime time, unsigned database, std::string_view client,
+                         std::span<const std::string_view> words);
 
 }  // namespace flotilla::redis

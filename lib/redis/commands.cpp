@@ -7,6 +7,7 @@
 #include "redis/entry.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
+#include "redis/user.hpp"
 
 namespace flotilla::redis {
 
@@ -60,6 +61,12 @@ Reply Reply::map(const std::vector<std::pair<Reply, Reply>>& pairs) {
 
 namespace {
 
+template <Channels::Kind kind>
+void send_message(Call& call) {
+  publish(*call.txn, call.args[0], call.args[1], kind);
+  call.out.integer(0);  // within a log entry, it is not known who listens
+}
+
 /// Commands for the connection that also make sense within a transaction.
 void add_connection(CommandTable& table) {
   using enum Command::Kind;
@@ -78,16 +85,13 @@ void add_connection(CommandTable& table) {
     call.out.bulk(std::to_string(call.space.now() / 1000));
     call.out.bulk(std::to_string(call.space.now() % 1000 * 1000));
   };
-  const auto send = [](Call& call) {
-    publish(*call.txn, call.args[0], call.args[1]);
-    call.out.integer(0);  // within a transaction, it is not known who listens
-  };
   table.add({
       {"ping", -1, answers, ping},
       {"echo", 2, answers, [](Call& call) { call.out.bulk(call.args[0]); }},
       {"select", 2, answers, select},
       {"time", 1, answers, time},
-      {"publish", 3, writes, send},
+      {"publish", 3, writes, send_message<Channels::plain>},
+      {"spublish", 3, writes, send_message<Channels::shard>},
   });
 }
 
@@ -178,6 +182,8 @@ flotilla::Commands Commands::for_database() const {
   }
   commands.add(std::string(Settings::command),
                [](WriteTxn& txn, const Args& args) { return Settings::change(txn, args); });
+  commands.add(std::string(User::change_command), User::change);
+  commands.add_removing(std::string(User::remove_command), User::remove);
   commands.add_removing("redis_sweep", [](WriteTxn& txn, const Args&) { return Space::sweep(txn); });
   commands.add_removing("redis_forget", [](WriteTxn& txn, const Args& args) { return forget_replies(txn, args); });
   return commands;

@@ -1,9 +1,6 @@
 // Commands for the connection: who the client is, and how it talks.
-#include <algorithm>
-
 #include <fmt/format.h>
 
-#include "access.hpp"
 #include "redis/session.hpp"
 #include "redis/text.hpp"
 
@@ -20,16 +17,19 @@ const std::map<std::string_view, Session::Own>& Session::own_commands() {
       {"psubscribe", {-2, &Session::subscribe, Own::while_subscribed}},
       {"unsubscribe", {-1, &Session::unsubscribe, Own::while_subscribed}},
       {"punsubscribe", {-1, &Session::unsubscribe, Own::while_subscribed}},
-      {"publish", {3, &Session::publish}},
-      {"pubsub", {-2, &Session::pubsub, Own::at_exec}},
-      {"hello", {-1, &Session::hello}},
-      {"auth", {-2, &Session::auth}},
+      {"ssubscribe", {-2, &Session::subscribe, Own::while_subscribed}},
+      {"sunsubscribe", {-1, &Session::unsubscribe, Own::while_subscribed}},
+      {"monitor", {1, &Session::monitor}},
+      {"pubsub", {-2, &Session::pubsub, Own::at_exec | Own::has_subcommands}},
+      {"hello", {-1, &Session::hello, Own::for_strangers}},
+      {"auth", {-2, &Session::auth, Own::for_strangers}},
+      {"acl", {-2, &Session::acl, Own::at_exec | Own::has_subcommands}},
       {"select", {2, &Session::select}},
-      {"quit", {-1, &Session::quit, Own::at_once | Own::while_subscribed}},
-      {"reset", {1, &Session::reset, Own::at_once | Own::while_subscribed}},
-      {"client", {-2, &Session::client, Own::at_exec}},
+      {"quit", {-1, &Session::quit, Own::for_strangers | Own::at_once | Own::while_subscribed}},
+      {"reset", {1, &Session::reset, Own::for_strangers | Own::at_once | Own::while_subscribed}},
+      {"client", {-2, &Session::client, Own::at_exec | Own::has_subcommands}},
       {"command", {-1, &Session::command, Own::at_exec}},
-      {"config", {-2, &Session::config, Own::at_exec}},
+      {"config", {-2, &Session::config, Own::at_exec | Own::has_subcommands}},
       {"info", {-1, &Session::info, Own::at_exec}},
       {"role", {1, &Session::role, Own::at_exec}},
       {"save", {1, &Session::save}},
@@ -38,8 +38,8 @@ const std::map<std::string_view, Session::Own>& Session::own_commands() {
       {"bgrewriteaof", {1, &Session::save, Own::at_exec}},
       {"raftsnapshot", {-1, &Session::save}},
       {"wait", {3, &Session::wait, Own::at_exec}},
-      {"slowlog", {-2, &Session::slow_log, Own::at_exec}},
-      {"latency", {-2, &Session::slow_log, Own::at_exec}},
+      {"slowlog", {-2, &Session::slow_log, Own::at_exec | Own::has_subcommands}},
+      {"latency", {-2, &Session::latency, Own::at_exec | Own::has_subcommands}},
       {"sentinel", {-2, &Session::sentinel}},
       {"raftaddpeer", {2, &Session::raft}},
       {"raftremovepeer", {2, &Session::raft}},
@@ -60,28 +60,6 @@ const std::map<std::string_view, Session::Own>& Session::own_commands() {
   return all;
 }
 
-bool Session::sign_in(std::string_view user, std::string_view password) {
-  if (server_->options.password.empty()) {
-    if (user == "default") return true;  // this user has no password
-    refuse(
-        "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
-        "configuration is correct?");
-    return false;
-  }
-  authenticated_ = user == "default" && is_equal_secret(password, server_->options.password);
-  if (!authenticated_) refuse("WRONGPASS invalid username-password pair or user is disabled.");
-  return authenticated_;
-}
-
-asio::awaitable<void> Session::auth(const Words& words) {
-  if (words.size() > 3) {
-    refuse(syntax_error);
-  } else if (sign_in(words.size() == 3 ? words[1] : server_->options.password.empty() ? "" : "default", words.back())) {
-    status("OK");
-  }
-  co_return;
-}
-
 asio::awaitable<void> Session::hello(const Words& words) {
   int protocol = protocol_;
   if (words.size() > 1) {
@@ -99,7 +77,7 @@ asio::awaitable<void> Session::hello(const Words& words) {
   std::optional<std::string_view> name;
   for (std::size_t i = 2; i < words.size(); ++i) {
     if (is(words[i], "AUTH") && i + 2 < words.size()) {
-      if (!sign_in(words[i + 1], words[i + 2])) co_return;
+      co_await sign_in(words[i + 1], words[i + 2]);
       i += 2;
     } else if (is(words[i], "SETNAME") && i + 1 < words.size()) {
       name = words[++i];
@@ -114,7 +92,7 @@ asio::awaitable<void> Session::hello(const Words& words) {
         "<pass> option can be used to authenticate the client and select the RESP protocol version at the same time");
     co_return;
   }
-  if (name) server_->change(id_, [&](Server::Client& client) { client.name = *name; });
+  if (name) set_name(*name);
   protocol_ = protocol;
   Writer out;
   out.map(7);
@@ -135,106 +113,37 @@ asio::awaitable<void> Session::hello(const Words& words) {
   append(out);
 }
 
-asio::awaitable<void> Session::select(const Words& words) {
+void Session::select(const Words& words, Writer& out) {
   const auto database = integer_of(words[1]);
   if (!database) {
-    refuse(not_an_integer);
+    out.error(not_an_integer);
   } else if (*database < 0 || *database >= databases_max) {
-    refuse("ERR DB index is out of range");
+    out.error("ERR DB index is out of range");
   } else {
     database_ = static_cast<unsigned>(*database);
-    status("OK");
+    out.status("OK");
   }
-  co_return;
 }
 
-asio::awaitable<void> Session::quit(const Words&) {
-  status("OK");
+void Session::quit(const Words&, Writer& out) {
+  out.status("OK");
   open_ = false;
-  co_return;
+  mailbox_->close();
 }
 
-asio::awaitable<void> Session::reset(const Words&) {
+void Session::reset(const Words&, Writer& out) {
   end_transaction();
   unsubscribe_all();
+  stop_tracking();
+  mailbox_->take();
+  user_.reset();
+  set_name("");
+  replies_ = Replies::on;
   database_ = 0;
   protocol_ = 2;
   authenticated_ = server_->options.password.empty();
-  server_->change(id_, [](Server::Client& client) { client.name.clear(); });
-  status("RESET");
-  co_return;
-}
-
-asio::awaitable<void> Session::client(const Words& words) {
-  Writer out;
-  const auto at = [&](std::size_t i, std::string_view word) { return i < words.size() && is(words[i], word); };
-  note_state();
-  const std::int64_t now = local_time();
-  const std::string listen = db_.status().listen;
-  const auto describe = [&](const Server::Client& one) {
-    const Server::Activity& does = *one.activity;
-    std::string flags = does.channels + does.patterns > 0 ? "P" : "";
-    flags += does.waits ? "b" : "";
-    flags += does.queued >= 0 ? "x" : "";
-    return fmt::format(
-        "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={} db={} sub={} psub={} ssub=0 multi={} qbuf=0 "
-        "qbuf-free=0 "
-        "argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={} user=default redir=-1 resp={}",
-        one.id, one.address, listen, one.name, (now - one.since) / 1000, (now - does.at) / 1000,
-        flags.empty() ? "N" : flags, does.database, does.channels, does.patterns, does.queued, does.command,
-        does.protocol);
-  };
-  const auto all = server_->clients();
-  const auto self = std::find_if(all.begin(), all.end(), [this](const Server::Client& one) { return one.id == id_; });
-  if (at(1, "ID") && words.size() == 2) {
-    out.integer(static_cast<std::int64_t>(id_));
-  } else if (at(1, "GETNAME") && words.size() == 2) {
-    self == all.end() || self->name.empty() ? out.null() : out.bulk(self->name);
-  } else if (at(1, "SETNAME") && words.size() == 3) {
-    if (std::any_of(words[2].begin(), words[2].end(), [](char c) { return c < '!' || c > '~'; })) {
-      out.error("ERR Client names cannot contain spaces, newlines or special characters.");
-    } else {
-      server_->change(id_, [&](Server::Client& one) { one.name = words[2]; });
-      out.status("OK");
-    }
-  } else if (at(1, "INFO") && words.size() == 2) {
-    out.bulk(self == all.end() ? "" : describe(*self) + "\n");
-  } else if (at(1, "LIST")) {
-    const bool some = at(2, "ID") && words.size() > 3;
-    std::string lines;
-    for (const Server::Client& one : all) {
-      const bool asked = !some || std::find(words.begin() + 3, words.end(), std::to_string(one.id)) != words.end();
-      if (asked) lines += describe(one) + "\n";
-    }
-    out.bulk(lines);
-  } else if (at(1, "UNBLOCK") && (words.size() == 3 || (words.size() == 4 && (at(3, "TIMEOUT") || at(3, "ERROR"))))) {
-    const auto id = integer_of(words[2]);
-    const auto other = std::find_if(all.begin(), all.end(), [&](const Server::Client& one) {
-      return id && one.id == static_cast<std::uint64_t>(*id);
-    });
-    id ? out.integer(other != all.end() && other->unblock(at(3, "ERROR")) ? 1 : 0) : out.error(not_an_integer);
-  } else if (at(1, "KILL") && words.size() >= 3) {
-    std::int64_t killed = 0;
-    const bool by_id = words.size() == 4 && at(2, "ID");
-    const std::string_view wanted = words.back();
-    for (const Server::Client& one : all) {
-      if (by_id ? std::to_string(one.id) != wanted : one.address != wanted) continue;
-      ++killed;
-      one.close();
-    }
-    if (words.size() > 3) {
-      out.integer(killed);
-    } else {
-      killed > 0 ? out.status("OK") : out.error("ERR No such client");
-    }
-  } else if (at(1, "SETINFO") || at(1, "NO-EVICT") || at(1, "NO-TOUCH") || (at(1, "REPLY") && at(2, "ON")) ||
-             (at(1, "TRACKING") && at(2, "OFF"))) {
-    out.status("OK");
-  } else {
-    out.error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try CLIENT HELP.", words[1]));
-  }
-  append(out);
-  co_return;
+  server_->change(id_, [](Server::Client& client) { client.user = default_user; });
+  out.status("RESET");
 }
 
 }  // namespace flotilla::redis

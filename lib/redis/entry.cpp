@@ -5,6 +5,7 @@
 #include <stdexcept>
 
 #include "redis/text.hpp"
+#include "redis/user.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -64,6 +65,19 @@ bool is_unchanged(Space& space, Reader& in) {
 
 }  // namespace
 
+std::string Caller::encode() const {
+  std::string bytes;
+  if (user.empty() && mark.empty() && !monitored) return bytes;
+  append_word(bytes, user);
+  append_word(bytes, mark);
+  return bytes + static_cast<char>(monitored);
+}
+
+Caller Caller::decode(std::string_view bytes) {
+  Reader in(bytes);
+  return {in.word(), in.word(), in.number(1) != 0};
+}
+
 Entry::Entry(unsigned database, std::span<const Watched> watched) : Entry(database) {
   head_ += transaction;
   for (const Watched& key : watched) {
@@ -80,7 +94,7 @@ void Entry::add(std::span<const std::string_view> words) {
 }
 
 Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& args) {
-  if (auto ok = args.expect(2); !ok) return tl::unexpected(ok.error());
+  if (auto ok = args.expect(2, 3); !ok) return tl::unexpected(ok.error());
   const std::string_view head = args[0];
   const std::size_t digits = std::min(head.find_first_not_of("0123456789"), head.size());
   const auto database = static_cast<unsigned>(integer_of(head.substr(0, digits)).value_or(0));
@@ -100,7 +114,11 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   const std::size_t begin = out.size();
   std::size_t count = 0;
   Words words;
-  Context context{.table = table};
+  const Caller caller = args.size() > 2 ? Caller::decode(args[2]) : Caller();
+  if (!caller.mark.empty()) txn.notify(marks_topic, caller.mark);
+  std::optional<User> user;
+  if (!caller.user.empty()) user.emplace(txn.table(users_table).get(caller.user).value_or(""));
+  Context context{.table = table, .user = user ? &*user : nullptr, .monitored = caller.monitored};
   for (Reader in(args[1]); in.more(); ++count) {
     words.clear();
     for (std::uint64_t left = in.number(); left > 0; --left) words.push_back(in.word());

@@ -1,7 +1,6 @@
 // Redis commands in a log entry.
 #pragma once
 
-#include <array>
 #include <cstdint>
 #include <span>
 #include <string>
@@ -27,6 +26,19 @@ struct Watched {
   std::uint64_t modified = 0;  ///< Row::modified; 0 if there was no such key
 };
 
+inline constexpr std::string_view marks_topic = "redis:marks";
+
+/// What an entry must know about the client that sent its commands.
+struct Caller {
+  std::string_view user;   ///< empty: the default user
+  std::string_view mark;   ///< the entry first sends it on marks_topic, so that tracking with NOLOOP knows who wrote
+  bool monitored = false;  ///< scripts show their commands to MONITOR
+
+  /// Returns nothing for an ordinary client.
+  std::string encode() const;
+  static Caller decode(std::string_view bytes);
+};
+
 /// Collects the arguments of the entry: a head, and all commands as one string.
 class Entry {
  public:
@@ -36,7 +48,10 @@ class Entry {
   void add(std::span<const std::string_view> words);
   std::size_t size() const { return count_; }
   std::size_t bytes() const { return commands_.size(); }
-  std::array<std::string_view, 2> arguments() const { return {head_, commands_}; }
+  /// `caller`: what Caller::encode() has returned.
+  Words arguments(std::string_view caller) const {
+    return caller.empty() ? Words{head_, commands_} : Words{head_, commands_, caller};
+  }
 
  private:
   std::string head_;

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "redis/catalogue.hpp"
+#include "redis/scripts.hpp"
 #include "redis/session.hpp"
 #include "redis/text.hpp"
 
@@ -26,68 +27,13 @@ void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, st
   }
 }
 
-void write_lines(Writer& out, std::initializer_list<std::string_view> lines) {
-  out.array(lines.size());
-  for (const std::string_view line : lines) out.bulk(line);
-}
-
 }  // namespace
 
-asio::awaitable<void> Session::command(const Words& words) {
-  Writer out;
+void Session::command(const Words& words, Writer& out) {
   std::map<std::string_view, int> arities;
   for (const auto& [name, one] : server_->table->all()) arities.emplace(name, one.arity);
   for (const auto& [name, one] : own_commands()) arities.emplace(name, one.arity);
   answer_command(out, words, arities);
-  append(out);
-  co_return;
-}
-
-asio::awaitable<void> Session::config(const Words& words) {
-  Writer out;
-  if (is(words[1], "GET") && words.size() > 2) {
-    std::vector<std::pair<std::string, std::string>> found;
-    const auto settings = co_await all_settings();
-    for (const auto& [name, value] : settings) {
-      const auto wanted = [&name = name](std::string_view pattern) { return matches(pattern, name, true); };
-      if (std::any_of(words.begin() + 2, words.end(), wanted)) found.emplace_back(name, value);
-    }
-    out.map(found.size());
-    for (const auto& [name, value] : found) {
-      out.bulk(name);
-      out.bulk(value);
-    }
-  } else if (is(words[1], "SET") && words.size() > 3 && words.size() % 2 == 0) {
-    for (std::size_t i = 2; i < words.size(); i += 2) {
-      const bool evicts = (is(words[i], "MAXMEMORY") && words[i + 1] != "0") ||
-                          (is(words[i], "MAXMEMORY-POLICY") && words[i + 1] != "noeviction");
-      if (evicts) {
-        refuse(
-            fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - this server never removes keys "
-                        "to save memory",
-                        words[i]));
-        co_return;
-      }
-    }
-    for (std::size_t i = 2; i < words.size(); i += 2) {
-      const bool has_effect = is(words[i], "REQUIREPASS");
-      if (!has_effect || words[i + 1].empty()) continue;
-      refuse(
-          fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - this server does not have it; see "
-                      "docs/redis.md",
-                      words[i]));
-      co_return;
-    }
-    const bool shared = co_await share_settings(words);
-    if (!shared) co_return;
-    for (std::size_t i = 2; i < words.size(); i += 2) server_->set(words[i], words[i + 1]);
-    out.status("OK");
-  } else if (is(words[1], "RESETSTAT") || is(words[1], "REWRITE")) {
-    out.status("OK");
-  } else {
-    out.error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try CONFIG HELP.", words[1]));
-  }
-  append(out);
 }
 
 namespace {
@@ -121,10 +67,13 @@ std::string replication(const Status& status) {
 }  // namespace
 
 asio::awaitable<void> Session::info(const Words& words) {
+  co_await catch_up(server_->tracking.feed());
   const Status status = db_.status();
+  const ReadResult txn = db_.read();
   std::string text;
-  const auto section = [&](std::string_view title, const std::string& lines) {
-    const bool all = words.size() == 1 || is(words[1], "ALL") || is(words[1], "DEFAULT") || is(words[1], "EVERYTHING");
+  const auto section = [&](std::string_view title, const std::string& lines, bool by_default = true) {
+    const bool all =
+        words.size() == 1 || is(words[1], "DEFAULT") ? by_default : is(words[1], "ALL") || is(words[1], "EVERYTHING");
     const auto asked = [&](std::string_view word) { return lower(word) == lower(title); };
     if (!all && std::none_of(words.begin() + 1, words.end(), asked)) return;
     if (!text.empty()) text += "\r\n";
@@ -135,19 +84,21 @@ asio::awaitable<void> Session::info(const Words& words) {
                       "tcp_port:{}\r\nuptime_in_seconds:{}\r\n",
                       redis_version, ::getpid(), host_and_port(status.listen).second,
                       (local_time() - server_->since) / 1000));
-  section("Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\n", server_->clients().size(),
-                                 server_->blocked.load()));
+  section("Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\ntracking_clients:{}\r\n",
+                                 server_->clients().size(), server_->blocked.load(), server_->tracking.clients()));
   section("Memory", fmt::format("used_memory:{}\r\nused_memory_human:{:.2f}M\r\nused_memory_rss:{}\r\nmaxmemory:0\r\n"
-                                "maxmemory_policy:noeviction\r\n",
+                                "maxmemory_policy:noeviction\r\nused_memory_lua:{}\r\nnumber_of_cached_scripts:{}\r\n",
                                 status.memory_bytes, static_cast<double>(status.memory_bytes) / (1 << 20),
-                                status.memory_bytes + status.mapped_bytes));
+                                status.memory_bytes + status.mapped_bytes, script_memory_bytes(),
+                                txn ? txn->table(scripts_table).size() : 0));
   section("Persistence",
           "loading:0\r\nrdb_changes_since_last_save:0\r\nrdb_bgsave_in_progress:0\r\n"
           "rdb_last_bgsave_status:ok\r\naof_enabled:1\r\naof_rewrite_in_progress:0\r\n"
           "aof_last_write_status:ok\r\n");
   section("Stats", fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n"
-                               "instantaneous_ops_per_sec:{}\r\nevicted_keys:0\r\n",
-                               server_->connections.load(), server_->commands.load(), server_->commands_per_second()));
+                               "instantaneous_ops_per_sec:{}\r\nevicted_keys:0\r\ntotal_error_replies:{}\r\n{}",
+                               server_->connections.load(), server_->commands.load(), server_->commands_per_second(),
+                               server_->counts.errors(), server_->tracking.info()));
   section("Replication", replication(status));
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
@@ -156,9 +107,11 @@ asio::awaitable<void> Session::info(const Words& words) {
   };
   section("CPU", fmt::format("used_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n", seconds(used.ru_stime),
                              seconds(used.ru_utime)));
+  section("Commandstats", server_->counts.command_lines(), false);
+  section("Errorstats", server_->counts.error_lines());
   section("Cluster", "cluster_enabled:0\r\n");
   std::string databases;
-  if (const ReadResult txn = db_.read()) {
+  if (txn) {
     for (unsigned database = 0; database < databases_max; ++database) {
       const Space space(*txn, database);
       if (space.size() == 0) continue;
@@ -172,9 +125,8 @@ asio::awaitable<void> Session::info(const Words& words) {
   co_return;
 }
 
-asio::awaitable<void> Session::role(const Words&) {
+void Session::role(const Words&, Writer& out) {
   const Status status = db_.status();
-  Writer out;
   if (status.leader) {
     out.array(3);
     out.bulk("master");
@@ -188,12 +140,9 @@ asio::awaitable<void> Session::role(const Words&) {
     out.bulk("connect");
     out.integer(-1);
   }
-  append(out);
-  co_return;
 }
 
-asio::awaitable<void> Session::save(const Words& words) {
-  Writer out;
+void Session::save(const Words& words, Writer& out) {
   if (is(words[0], "LASTSAVE")) {
     out.integer(local_time() / 1000);  // everything that was acknowledged is on disk
   } else {
@@ -203,50 +152,39 @@ asio::awaitable<void> Session::save(const Words& words) {
                : is(words[0], "BGREWRITEAOF") ? "Background append only file rewriting started"
                                               : "OK");
   }
-  append(out);
-  co_return;
 }
 
 /// Each write was acknowledged by a majority before its client got the reply.
-asio::awaitable<void> Session::wait(const Words&) {
+void Session::wait(const Words&, Writer& out) {
   const Status status = db_.status();
   const auto voters =
       std::count_if(status.members.begin(), status.members.end(), [](const MemberInfo& one) { return one.voter; });
-  Writer out;
   out.integer(voters / 2);
-  append(out);
-  co_return;
 }
 
-asio::awaitable<void> Session::refuse_to(const Words& words) {
+void Session::refuse_to(const Words& words, Writer& out) {
   if (is(words[0], "CLUSTER")) {
-    refuse("ERR This instance has cluster support disabled");
+    out.error("ERR This instance has cluster support disabled");
   } else {
-    refuse(fmt::format("ERR {} is not supported: `flotilla` operates the cluster", lower(words[0])));
+    out.error(fmt::format("ERR {} is not supported: `flotilla` operates the cluster", lower(words[0])));
   }
-  co_return;
 }
 
-asio::awaitable<void> Session::slow_log(const Words& words) {
-  Writer out;
-  if (is(words[1], "GET") || is(words[1], "LATEST") || is(words[1], "HISTORY")) {
-    out.array(0);
-  } else if (is(words[1], "LEN")) {
-    out.integer(0);
-  } else {
-    out.status("OK");
-  }
-  append(out);
-  co_return;
+void Session::slow_log(const Words& words, Writer& out) {
+  server_->slow_log.answer(words, out);
+}
+
+void Session::latency(const Words& words, Writer& out) {
+  if (is(words[1], "HISTOGRAM")) return server_->counts.write_histograms(std::span(words).subspan(2), out);
+  server_->latencies.answer(words, out);
 }
 
 /// Clients that know Sentinel find the leader in this way, and another one after a failover.
-asio::awaitable<void> Session::sentinel(const Words& words) {
+void Session::sentinel(const Words& words, Writer& out) {
   const Status status = db_.status();
   const auto leader = db_.leader();
   // No structured binding, because clang 14 cannot capture one.
   const std::pair<std::string, std::string> place = host_and_port(leader ? leader->address : status.listen);
-  Writer out;
   const std::string others = std::to_string(status.members.size() - 1);
   const auto write_leader = [&] {
     write_map(out, {{"name", words.size() > 2 ? words[2] : "mymaster"},
@@ -271,7 +209,7 @@ asio::awaitable<void> Session::sentinel(const Words& words) {
     }
   };
   if (is(words[1], "GET-MASTER-ADDR-BY-NAME") && words.size() == 3) {
-    leader ? write_lines(out, {place.first, place.second}) : out.null_array();
+    leader ? write_all(out, Words{place.first, place.second}) : out.null_array();
   } else if (is(words[1], "MASTERS")) {
     out.array(leader ? 1 : 0);
     if (leader) write_leader();
@@ -284,8 +222,18 @@ asio::awaitable<void> Session::sentinel(const Words& words) {
   } else {
     out.error(fmt::format("ERR unknown subcommand '{}'", words[1]));
   }
-  append(out);
-  co_return;
+}
+
+/// The change may take a while, and only this connection waits for it. Its result is a future, which needs a thread.
+asio::awaitable<Result<void>> Session::remove_member(NodeId id) {
+  const std::shared_future<Result<void>> removed = db_.remove(id).share();
+  std::thread([removed, mailbox = mailbox_] {
+    removed.wait();
+    mailbox->ring();
+  }).detach();
+  while (removed.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
+    co_await sleep_until(Clock::time_point::max());
+  co_return removed.get();
 }
 
 asio::awaitable<void> Session::raft(const Words& words) {
@@ -316,12 +264,7 @@ asio::awaitable<void> Session::raft(const Words& words) {
     if (member == status.members.end()) {
       out.error("ERR no member has this address");
     } else {
-      // The change may take a while, and only this connection waits for it.
-      std::future<Result<void>> removed = db_.remove(member->id);
-      while (removed.wait_for(std::chrono::seconds(0)) != std::future_status::ready) {
-        co_await sleep_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(10));
-      }
-      const Result<void> done = removed.get();
+      const Result<void> done = co_await remove_member(member->id);
       done ? out.status("OK") : out.error("ERR " + done.error().message());
     }
   }

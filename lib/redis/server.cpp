@@ -7,6 +7,39 @@
 
 namespace flotilla::redis {
 
+namespace {
+
+/// A setting that has an effect on this member.
+struct NumberSetting {
+  std::string_view name;
+  std::int64_t least;
+  std::int64_t initial;
+  void (*apply)(Server&, std::int64_t);
+};
+constexpr NumberSetting number_settings[] = {
+    {"slowlog-log-slower-than", -1, 10'000, [](Server& s, std::int64_t n) { s.slow_log.threshold_us = n; }},
+    {"slowlog-max-len", 0, 128, [](Server& s, std::int64_t n) { s.slow_log.length_max = n; }},
+    {"latency-monitor-threshold", 0, 0, [](Server& s, std::int64_t n) { s.latencies.threshold_ms = n; }},
+    {"tracking-table-max-keys", 0, 1'000'000, [](Server& s, std::int64_t n) { s.tracking.set_keys_max(n); }},
+};
+
+/// Returns why a setting cannot have this value, or nothing.
+std::string_view objection_to_setting(const std::string& name, std::string_view value) {
+  if ((name == "maxmemory" && value != "0") || (name == "maxmemory-policy" && value != "noeviction"))
+    return "this server never removes keys to save memory";
+  if (name == "requirepass" && !value.empty()) return "the password is an option of the member; see docs/redis.md";
+  for (const char* fixed :
+       {"bind", "cluster-enabled", "daemonize", "databases", "dir", "port", "replicaof", "slaveof"}) {
+    if (name == fixed) return "can't set immutable config";
+  }
+  for (const NumberSetting& setting : number_settings) {
+    if (name == setting.name && integer_of(value) < setting.least) return "argument is not an integer or out of range";
+  }
+  return {};
+}
+
+}  // namespace
+
 Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Options settings)
     : db(database), table(std::move(commands)), options(std::move(settings)), waiters(database), channels(database) {
   // What client libraries and frameworks ask for.
@@ -20,6 +53,7 @@ Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Optio
                {"slave-read-only", "no"},
                {"replica-read-only", "no"},
                {"timeout", "0"}};
+  for (const NumberSetting& setting : number_settings) set(setting.name, std::to_string(setting.initial));
 }
 
 std::uint64_t Server::add(Client client) {
@@ -45,6 +79,40 @@ std::vector<Server::Client> Server::clients() const {
   std::vector<Client> all;
   for (const auto& [id, client] : clients_) all.push_back(client);
   return all;
+}
+
+std::optional<Server::Client> Server::client(std::uint64_t id) const {
+  const std::lock_guard lock(mutex_);
+  const auto at = clients_.find(id);
+  return at == clients_.end() ? std::nullopt : std::optional(at->second);
+}
+
+std::optional<std::string> Server::rules_of(std::string_view user) const {
+  if (user == default_user)
+    return "on " + User::without_password(options.password.empty() ? "nopass" : '>' + options.password) +
+           " ~* &* +@all";
+  const ReadResult txn = db.read();
+  if (!txn) refuse("TRYAGAIN " + txn.error().message());
+  return std::optional<std::string>(txn->table(users_table).get(user));
+}
+
+const CommandInfo* Server::other_command(std::string_view name) const {
+  for (const CommandInfo& info : db.commands()) {
+    if (lower(info.name) == name && !name.starts_with(common_entry)) return &info;
+  }
+  return nullptr;
+}
+
+void Server::pause(Clock::time_point until, bool all) {
+  const std::lock_guard lock(mutex_);
+  writes_paused_ = std::max(writes_paused_.load(), until);
+  if (all) all_paused_ = std::max(all_paused_.load(), until);
+}
+
+void Server::unpause() {
+  const std::lock_guard lock(mutex_);
+  writes_paused_ = all_paused_ = Clock::time_point();
+  for (const auto& [id, one] : clients_) one.mailbox->ring();
 }
 
 SharedCalls& Server::shared_calls(const boost::asio::any_io_executor& thread) {
@@ -79,9 +147,26 @@ std::map<std::string, std::string> Server::settings() const {
   return settings_;
 }
 
+void Server::check_settings(std::span<const std::string_view> pairs) {
+  if (pairs.size() % 2 != 0) refuse(syntax_error);
+  const auto fail = [](std::string_view name, std::string_view why) {
+    refuse("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + std::string(why));
+  };
+  std::map<std::string, std::string_view> wanted;
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    if (!wanted.emplace(lower(pairs[i]), pairs[i + 1]).second) fail(pairs[i], "duplicate parameter");
+  }
+  for (const auto& [name, value] : wanted) {
+    if (const std::string_view why = objection_to_setting(name, value); !why.empty()) fail(name, why);
+  }
+}
+
 void Server::set(std::string_view name, std::string_view value) {
   const std::lock_guard lock(mutex_);
   settings_[lower(name)] = value;
+  for (const NumberSetting& setting : number_settings) {
+    if (lower(name) == setting.name) setting.apply(*this, integer_of(value).value());
+  }
 }
 
 }  // namespace flotilla::redis

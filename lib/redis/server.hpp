@@ -17,9 +17,14 @@
 #include "redis/call.hpp"
 #include "redis/channels.hpp"
 #include "redis/shared_calls.hpp"
+#include "redis/statistics.hpp"
+#include "redis/tracking.hpp"
+#include "redis/user.hpp"
 #include "redis/waiters.hpp"
 
 namespace flotilla::redis {
+
+using Clock = std::chrono::steady_clock;
 
 /// Thread: any.
 class Server {
@@ -30,9 +35,10 @@ class Server {
     std::atomic<std::int64_t> at = local_time();
     std::atomic<unsigned> database = 0;
     std::atomic<int> protocol = 2;
-    std::atomic<std::size_t> channels = 0;
-    std::atomic<std::size_t> patterns = 0;
-    std::atomic<long> queued = -1;  ///< commands of a transaction; -1: there is none
+    std::array<std::atomic<std::size_t>, Channels::kinds> channels = {};
+    std::atomic<std::size_t> input_bytes = 0;
+    std::atomic<std::int64_t> redirect = -1;  ///< see TrackingOptions; -1: tracking is off
+    std::atomic<long> queued = -1;            ///< commands of a transaction; -1: there is none
     std::atomic<bool> waits = false;
   };
   /// What others may know about a client, and do with it.
@@ -40,9 +46,10 @@ class Server {
     std::uint64_t id = 0;
     Address address;
     std::string name;
+    std::string user = std::string(default_user);
     std::int64_t since = 0;
     std::shared_ptr<const Activity> activity = {};
-    std::function<void()> close = {};
+    std::shared_ptr<Mailbox> mailbox = {};
     std::function<bool(bool fails)> unblock = {};  ///< returns whether it was waiting
   };
 
@@ -52,6 +59,11 @@ class Server {
   void change(std::uint64_t id, const std::function<void(Client&)>& edit);
   void remove(std::uint64_t id);
   std::vector<Client> clients() const;
+  std::optional<Client> client(std::uint64_t id) const;
+  /// Returns the rules of a user, as this member knows them. Refuses if the database cannot be read.
+  std::optional<std::string> rules_of(std::string_view user) const;
+  /// Finds a command that the application has registered in the database itself. `name` is in small letters.
+  const CommandInfo* other_command(std::string_view name) const;
   /// What the clients of this thread share. `thread`: its executor.
   SharedCalls& shared_calls(const boost::asio::any_io_executor& thread);
 
@@ -60,8 +72,18 @@ class Server {
   /// Commands per second since the previous call, or since an earlier one if that was less than a second ago.
   std::uint64_t commands_per_second();
 
-  /// The settings of CONFIG SET. They have no effect, but clients read them.
+  /// Holds back the writes of this member's clients, or all their commands. A longer pause remains.
+  void pause(Clock::time_point until, bool all);
+  void unpause();
+  Clock::time_point paused_until(bool for_writes) const {
+    return for_writes ? writes_paused_.load() : all_paused_.load();
+  }
+  bool is_paused() const { return paused_until(true) != Clock::time_point() && paused_until(true) > Clock::now(); }
+
+  /// This member's settings of CONFIG SET. Most have no effect, but clients read them.
   std::map<std::string, std::string> settings() const;
+  /// Refuses names and values, unless all of them can be set.
+  static void check_settings(std::span<const std::string_view> pairs);
   void set(std::string_view name, std::string_view value);
 
   DB& db;
@@ -70,11 +92,16 @@ class Server {
   const std::int64_t since = local_time();
   Waiters waiters;
   Channels channels;
+  Tracking tracking{db};
+  CommandCounts counts{*table};
+  SlowLog slow_log;
+  LatencyLog latencies;
   std::atomic<std::uint64_t> commands = 0;
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<int> blocked = 0;
 
  private:
+  std::atomic<Clock::time_point> writes_paused_, all_paused_;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
   std::map<std::uint64_t, Client> clients_;

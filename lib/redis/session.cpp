@@ -8,6 +8,7 @@
 
 #include "access.hpp"
 #include "flotilla/call_json.hpp"
+#include "redis/catalogue.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -44,9 +45,11 @@ auto async_receive(AsioStream& client) {
                                       client.get_executor());
 }
 
-auto async_write(SharedCalls& calls, unsigned database, const Group& group, const asio::any_io_executor& thread) {
+auto async_write(SharedCalls& calls, unsigned database, const std::string& caller, const Group& group,
+                 const asio::any_io_executor& thread) {
   return initiate_here<Result<Bytes>>(
-      [&calls, database, &group](auto done) { calls.write(database, group, std::move(done)); }, thread);
+      [&calls, database, &caller, &group](auto done) { calls.write(database, caller, group, std::move(done)); },
+      thread);
 }
 
 auto async_reach(SharedCalls& calls, const asio::any_io_executor& thread) {
@@ -64,9 +67,11 @@ auto async_run(DB& db, std::string_view name, std::span<const std::string_view> 
 /// A command of the application may throw anything.
 void run_read(const Command& command, Call& call) {
   const std::size_t begin = call.out.size();
+  const unsigned database = call.space.selected();
   try {
     run(command, call);
   } catch (const std::exception& thrown) {
+    call.space.select(database);  // a script may have selected another one
     call.out.cut(begin);
     call.out.error(fmt::format("ERR the command {} threw an exception: {}", command.name, thrown.what()));
   }
@@ -96,7 +101,9 @@ Session::Session(std::shared_ptr<Server> server, AsioStream client)
 }
 
 Session::~Session() {
+  if (mailbox_) mailbox_->close();
   unsubscribe_all();
+  stop_tracking();
   server_->remove(id_);
 }
 
@@ -108,11 +115,11 @@ asio::awaitable<void> Session::run() {
     refuse("DENIED other machines need a password, and this member has none: set redis::Options::password");
     open_ = false;
   }
-  known.close = [weak, executor] {
+  known.mailbox = mailbox_ = std::make_shared<Mailbox>([weak, executor] {
     asio::post(executor, [weak] {
-      if (const auto self = weak.lock()) self->client_.close();
+      if (const auto self = weak.lock()) self->hear_bell();
     });
-  };
+  });
   known.unblock = [weak, executor](bool fails) {
     const auto self = weak.lock();
     if (!self || !self->waiting_) return false;
@@ -131,23 +138,18 @@ asio::awaitable<void> Session::run() {
   }
   while (open_) {
     co_await answer_all();
+    resting_ = open_;
     send();
     if (open_) co_await receive();
+    resting_ = false;
   }
+  mailbox_->close();
   co_await finish_sending();
   client_.stream().finish_writing();
 }
 
 asio::awaitable<void> Session::receive() {
-  if (is_subscribed()) listen();
-  while (listening_ && arrived_.empty()) {
-    if (pushed_.empty()) {
-      co_await sleep_until(std::chrono::steady_clock::time_point::max());
-    } else {
-      out_ += std::exchange(pushed_, {});
-      co_await finish_sending();
-    }
-  }
+  while (listening_ && arrived_.empty()) co_await sleep_until(Clock::time_point::max());
   if (!arrived_.empty()) {
     in_ += std::exchange(arrived_, {});
     co_return;
@@ -166,6 +168,7 @@ asio::awaitable<void> Session::receive() {
 
 /// Returns at once. What is written in the meantime follows.
 void Session::send() {
+  if (resting_ && !sending_) take_mail();
   if (sending_ || out_.empty()) return;
   sending_ = true;
   client_.stream().async_write(std::exchange(out_, {}), [weak = weak_from_this()](const Result<void>& sent) {
@@ -200,6 +203,11 @@ asio::awaitable<void> Session::answer_all() {
   constexpr std::size_t in_bytes_kept = 1 << 20;
   std::size_t at = 0;
   Words words;
+  refresh_user();
+  if (tracking_) {  // the client learns of earlier changes before it gets the next reply
+    co_await catch_up(server_->tracking.feed());
+    take_mail();
+  }
   while (open_) {
     bool complete = false;
     std::string violation;
@@ -217,68 +225,82 @@ asio::awaitable<void> Session::answer_all() {
     if (words.empty()) continue;
     server_->commands.fetch_add(1, std::memory_order_relaxed);
     const Command* const command = server_->table->find(words[0]);
-    if (belongs_to_group(command, words.size()) && !waits(*command, words)) {
+    if (belongs_to_group(command, words)) {
       const bool fits = group_.size() < group_max && group_.bytes() < group_bytes_max;
       if (!fits || !group_.takes(*command)) co_await run_group();
       note(command->name.c_str());
+      announce(words);
       group_.add(*command, words);
     } else {
       co_await run_group();
       co_await answer(command, words);
+      if (replies_ == Replies::skip) replies_ = Replies::on;
+      if (replies_ == Replies::skip_next) replies_ = Replies::skip;
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
   }
   co_await run_group();
-  note_state();
   in_.erase(0, at);
+  note_state();
   if (in_.empty() && in_.capacity() > in_bytes_kept) std::string().swap(in_);
   parser_.forget();
 }
 
-bool Session::belongs_to_group(const Command* command, std::size_t words) const {
-  return command != nullptr && command->accepts(words) && !in_transaction_ && authenticated_ &&
-         command->name != "select" && command->name != "publish" && !(is_subscribed() && protocol_ == 2);
+bool Session::belongs_to_group(const Command* command, const Words& words) const {
+  return command != nullptr && command->accepts(words.size()) && !waits(*command, words) && !in_transaction_ &&
+         authenticated_ && command->name != "select" && !only_listens() && replies_ != Replies::skip &&
+         !server_->is_paused() && !(user_ && user_->rights.objection(words));
 }
 
 asio::awaitable<void> Session::answer(const Command* command, const Words& words) {
-  const std::string name = lower(words[0]);
-  const auto own = own_commands().find(name);
-  note(own != own_commands().end() ? own->first.data() : command != nullptr ? command->name.c_str() : "unknown");
-  if (!authenticated_ && name != "auth" && name != "hello" && name != "quit" && name != "reset") {
-    refuse("NOAUTH Authentication required.");
-  } else if (is_subscribed() && protocol_ == 2 && name != "ping" &&
-             (own == own_commands().end() || (own->second.when & Own::while_subscribed) == 0)) {
-    refuse(
-        fmt::format("ERR Can't execute '{}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed "
-                    "in this context",
-                    name));
-  } else if (is_subscribed() && protocol_ == 2 && name == "ping") {
+  const Own* const own = find_own(words[0]);
+  const Description* const known = describe(words);
+  note(known != nullptr ? known->name.c_str() : command != nullptr ? command->name.c_str() : "unknown");
+  try {
+    check(command, own, words);
+  } catch (const Refusal& refusal) {
+    co_return reject(words, refusal.text);
+  }
+  if (in_transaction_ && (own == nullptr || (own->when & Own::at_once) == 0)) co_return queue(words);
+  if (server_->is_paused()) co_await sit_out_pause(words);
+  if (!open_) co_return;
+  if (own == nullptr) announce(words);
+  if (own != nullptr) {
+    co_await run_own(*own, words);
+  } else if (only_listens()) {  // check() allows only PING
     Writer out;
-    out.array(2);
-    out.bulk("pong");
-    out.bulk(words.size() > 1 ? words[1] : "");
+    write_all(out, Words{"pong", words.size() > 1 ? words[1] : ""});
     append(out);
-  } else if (own != own_commands().end() && (!in_transaction_ || (own->second.when & Own::at_once) != 0)) {
-    if (!fits(words.size(), own->second.arity) && in_transaction_ && name == "exec") {
-      end_transaction();
-      refuse("EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command");
-    } else if (!fits(words.size(), own->second.arity)) {
-      refuse(fmt::format("ERR wrong number of arguments for '{}' command", name));
-    } else {
-      co_await (this->*own->second.run)(words);
-    }
-  } else if (in_transaction_) {
-    queue(words);
   } else if (command == nullptr) {
     co_await call_other(words);
-  } else if (!command->accepts(words.size())) {
-    refuse(fmt::format("ERR wrong number of arguments for '{}' command", name));
   } else if (waits(*command, words)) {
     co_await run_blocking(*command, words);
+    record(command->name, words, Clock::duration(), failed_);  // it is not slow because it waits
   } else {
     group_.add(*command, words);
     co_await run_group();
   }
+}
+
+asio::awaitable<void> Session::run_own(const Own& own, const Words& words) {
+  const Clock::time_point begin = Clock::now();
+  failed_ = false;
+  try {
+    Writer out;
+    if ((own.when & Own::has_subcommands) != 0 && is(words[1], "HELP")) {
+      write_help(out, lower(words[0]));
+    } else if (const auto* const immediate = std::get_if<Own::Immediate>(&own.run)) {
+      (this->**immediate)(words, out);
+    } else {
+      const Own::Waiting waiting = std::get<Own::Waiting>(own.run);
+      co_await (this->*waiting)(words);
+    }
+    if (out.size() > 1) append(out);
+  } catch (const Refusal& refusal) {
+    refuse(refusal.text);
+  }
+  announce(words);  // MONITOR shows EXEC after its commands, and none of these commands reads keys
+  record(describe(words)->name, words, Clock::now() - begin, failed_);
 }
 
 /// For CLIENT LIST.
@@ -287,9 +309,16 @@ void Session::note_state() {
   now.at = local_time();
   now.database = database_;
   now.protocol = protocol_;
-  now.channels = channels_.size();
-  now.patterns = patterns_.size();
+  for (std::size_t kind = 0; kind < channels_.size(); ++kind) now.channels[kind] = channels_[kind].size();
+  now.input_bytes = in_.size();
+  now.redirect = tracking_ ? static_cast<std::int64_t>(tracking_->redirect) : -1;
   now.queued = in_transaction_ ? static_cast<long>(transaction_.size()) : -1;
+}
+
+void Session::append(char form, std::string_view reply) {
+  failed_ = reply.starts_with('-');
+  if (failed_) server_->counts.count_error(reply);
+  if (replies_ == Replies::on) convert(form, reply, protocol_, out_);
 }
 
 void Session::refuse(std::string_view text) {
@@ -305,6 +334,17 @@ void Session::status(std::string_view text) {
 }
 
 // --- Commands for the database
+
+asio::awaitable<void> Session::see_all_writes() {
+  const Result<void> reached = co_await async_reach(*shared_, client_.get_executor());
+  if (!reached) throw Refusal{text_of(reached.error())};
+}
+
+asio::awaitable<Bytes> Session::run_or_refuse(std::string_view command, const Words& arguments) {
+  Result<Bytes> result = co_await async_run(db_, command, arguments);
+  if (!result) throw Refusal{text_of(result.error())};
+  co_return std::move(*result);
+}
 
 asio::awaitable<void> Session::run_group() {
   if (group_.empty()) co_return;
@@ -325,25 +365,27 @@ asio::awaitable<void> Session::run_reads(bool seen) {
     }
   }
   for (std::size_t next = first; next < group_.size();) {
-    Writer out;
     bool met_due = false;
     if (const ReadResult txn = db_.read(); !txn) {
-      out.error(text_of(txn.error()));
+      refuse(text_of(txn.error()));
       ++next;
     } else {
       Space space(*txn, database_);
-      for (; next < group_.size() && !met_due && out.size() < out_bytes_max; ++next) {
-        const std::size_t begin = out.size();
+      Writer out;
+      for (Clock::time_point begin = Clock::now(); next < group_.size() && !met_due && out_.size() <= out_bytes_max;
+           ++next) {
         const Args args(group_.words(next).subspan(1));
-        Context context{.table = *server_->table};
+        Context context{.table = *server_->table, .user = user_ ? &user_->rights : nullptr};
         Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
         run_read(group_.command(next), call);
-        if (!space.met_due()) continue;
-        out.cut(begin);
-        met_due = true;
+        met_due = space.met_due();
+        const Clock::time_point end = Clock::now();
+        if (!met_due)
+          finish(group_.command(next), group_.words(next), end - begin, out.view()[0], out.view().substr(1));
+        begin = end;
+        out.cut(1);
       }
     }
-    append(out);
     if (out_.size() > out_bytes_max) co_await finish_sending();
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
@@ -358,11 +400,16 @@ asio::awaitable<bool> Session::run_writes() {
     open_ = false;  // the client finds another member
     co_return false;
   }
-  const Result<Bytes> replies = co_await async_write(*shared_, database_, group_, client_.get_executor());
+  const Clock::time_point begin = Clock::now();
+  const std::string from = caller();
+  const Result<Bytes> replies = co_await async_write(*shared_, database_, from, group_, client_.get_executor());
   if (replies) {
     for (std::size_t i = 0; i < group_.writes(); ++i) note_written(group_.words(i));
     if (!written_.empty()) co_await let_waiters_go_first();
-    append(*replies);
+    const Clock::duration each = (Clock::now() - begin) / group_.writes();
+    std::string_view rest = std::string_view(*replies).substr(1);
+    for (std::size_t i = 0; i < group_.writes(); ++i)
+      finish(group_.command(i), group_.words(i), each, replies->front(), take_replies(rest, 1));
   } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || lacks_space(replies.error())) {
     for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(replies.error()));
   } else {  // Nothing took effect. One of the commands may be the reason, perhaps one of another client.
@@ -374,12 +421,15 @@ asio::awaitable<bool> Session::run_writes() {
 asio::awaitable<void> Session::run_alone(const Command& command, std::span<const std::string_view> words) {
   Entry entry(database_);
   entry.add(words);
+  const Clock::time_point begin = Clock::now();
   const Result<Bytes> replies = co_await run_entry(entry, command.entry);
-  replies ? append(*replies) : refuse(text_of(replies.error()));
+  if (!replies) co_return refuse(text_of(replies.error()));
+  finish(command, words, Clock::now() - begin, replies->front(), std::string_view(*replies).substr(1));
 }
 
 asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::string_view command) {
-  const auto arguments = entry.arguments();
+  const std::string from = caller();
+  const Words arguments = entry.arguments(from);
   Result<Bytes> result = co_await async_run(db_, command, arguments);
   if (result) result = whole_replies(db_, std::move(*result));
   co_return result;
@@ -387,17 +437,7 @@ asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::strin
 
 /// Calls a command that the application has registered in the database itself.
 asio::awaitable<void> Session::call_other(const Words& words) {
-  const std::string name = lower(words[0]);
-  const std::vector<CommandInfo>& all = db_.commands();
-  const auto known =
-      std::find_if(all.begin(), all.end(), [&](const CommandInfo& info) { return lower(info.name) == name; });
-  if (known == all.end() || name.starts_with(common_entry)) {
-    std::string arguments;
-    for (std::size_t i = 1; i < words.size() && arguments.size() < 128; ++i)
-      arguments += fmt::format("'{}' ", words[i].substr(0, 128));
-    refuse(fmt::format("ERR unknown command '{}', with args beginning with: {}", words[0].substr(0, 128), arguments));
-    co_return;
-  }
+  const CommandInfo* const known = server_->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());
   if (known->types) {

@@ -11,6 +11,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <variant>
 #include <vector>
 
 #include "flotilla/asio.hpp"
@@ -50,9 +51,14 @@ class Session : public std::enable_shared_from_this<Session> {
       at_once = 1,           ///< within a transaction, it runs at once
       at_exec = 2,           ///< within a transaction, it runs at its end
       while_subscribed = 4,  ///< clients of version 2 may call it then
+      for_strangers = 8,     ///< it needs no password
+      has_subcommands = 16,
     };
+    // Both may throw a Refusal before they reply.
+    using Immediate = void (Session::*)(const Words& words, Writer& out);
+    using Waiting = asio::awaitable<void> (Session::*)(const Words& words);
     int arity = 0;
-    asio::awaitable<void> (Session::*run)(const Words& words) = nullptr;
+    std::variant<Immediate, Waiting> run;
     unsigned when = outside;
   };
   static const std::map<std::string_view, Own>& own_commands();
@@ -62,16 +68,37 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> finish_sending();
   asio::awaitable<void> sleep_until(std::chrono::steady_clock::time_point time);
   asio::awaitable<void> answer_all();
-  bool belongs_to_group(const Command* command, std::size_t words) const;
+  bool belongs_to_group(const Command* command, const Words& words) const;
   asio::awaitable<void> answer(const Command* command, const Words& words);
+  asio::awaitable<void> run_own(const Own& own, const Words& words);
   void note(const char* command) { activity_->command.store(command, std::memory_order_relaxed); }
   void note_state();
   void refuse(std::string_view text);
-  void append(std::string_view replies) { convert(replies, protocol_, out_); }
+  /// Every reply passes here. `form`: see convert().
+  void append(char form, std::string_view reply);
+  void append(std::string_view reply) { append(reply.at(0), reply.substr(1)); }
   void append(Writer& written) { append(written.take()); }
   void status(std::string_view text);
 
+  // Before and after each command.
+  /// Throws a Refusal if the client may not call this now.
+  void check(const Command* command, const Own* own, const Words& words) const;
+  void reject(const Words& words, const std::string& why);
+  bool may_write(const Words& words) const;
+  asio::awaitable<void> sit_out_pause(const Words& words);
+  /// To be called before a command runs.
+  void announce(std::span<const std::string_view> words);
+  void track(std::span<const std::string_view> words);
+  std::string caller() const;
+  void record(std::string_view name, std::span<const std::string_view> words, Clock::duration time, bool failed);
+  /// Records a command, and appends its reply.
+  void finish(const Command& command, std::span<const std::string_view> words, Clock::duration time, char form,
+              std::string_view reply);
+
   // Commands for the database.
+  /// These two throw a Refusal if they fail.
+  asio::awaitable<void> see_all_writes();
+  asio::awaitable<Bytes> run_or_refuse(std::string_view command, const Words& arguments);
   asio::awaitable<void> run_group();
   asio::awaitable<void> run_reads(bool seen);
   asio::awaitable<bool> run_writes();
@@ -93,44 +120,72 @@ class Session : public std::enable_shared_from_this<Session> {
   // Transactions.
   void queue(const Words& words);
   static const Own* find_own(std::string_view name);
-  asio::awaitable<void> multi(const Words& words);
+  void multi(const Words& words, Writer& out);
   asio::awaitable<void> exec(const Words& words);
-  asio::awaitable<void> discard(const Words& words);
+  asio::awaitable<void> run_transaction(const std::vector<Words>& commands, std::span<const Watched> watched);
+  void discard(const Words& words, Writer& out);
   asio::awaitable<void> watch(const Words& words);
-  asio::awaitable<void> unwatch(const Words& words);
+  void unwatch(const Words& words, Writer& out);
   void end_transaction();
 
   // Messages.
   asio::awaitable<void> subscribe(const Words& words);
   asio::awaitable<void> unsubscribe(const Words& words);
-  asio::awaitable<void> publish(const Words& words);
-  asio::awaitable<void> pubsub(const Words& words);
-  void push(std::string message);
-  void confirm(std::string_view what, std::optional<std::string_view> name);
+  asio::awaitable<void> monitor(const Words& words);
+  void pubsub(const Words& words, Writer& out);
+  /// Returns false if it has given up.
+  asio::awaitable<bool> catch_up(const LazyFeed& feed);
+  asio::awaitable<void> begin_feed(LazyFeed& feed);
+  void hear_bell();
+  /// Must not be called between announce() and the reply, because an invalidation must not overtake the old value.
+  void take_mail();
+  void push(std::string_view reply);
+  void join(Channels::Kind kind, std::string_view name, Index since);
+  void confirm(const std::string& what, std::optional<std::string_view> name);
   void unsubscribe_all();
-  bool is_subscribed() const { return !channels_.empty() || !patterns_.empty(); }
+  bool is_subscribed() const {
+    return channels_[Channels::plain].size() + channels_[Channels::pattern].size() + channels_[Channels::shard].size() >
+           0;
+  }
+  bool only_listens() const { return protocol_ == 2 && is_subscribed(); }
+
+  // CLIENT.
+  asio::awaitable<void> client(const Words& words);
+  void answer_client(const Words& words, Writer& out);
+  void kill_clients(const Words& words, Writer& out);
+  void set_name(std::string_view name);
+  void set_replies(std::string_view word);
+  void set_tracking(const Words& words);
+  void set_caching(bool wanted);
+  void stop_tracking();
+  void write_tracking(Writer& out) const;
+
+  // Users.
+  asio::awaitable<void> auth(const Words& words);
+  asio::awaitable<void> acl(const Words& words);
+  /// Throws a Refusal if they are wrong.
+  asio::awaitable<void> sign_in(std::string_view name, std::string_view password);
+  /// Reads the rights of the user again. Returns false and disconnects the client if it has lost what it uses.
+  bool refresh_user();
+  bool may_keep_subscriptions() const;
 
   // Others.
   asio::awaitable<void> hello(const Words& words);
-  asio::awaitable<void> auth(const Words& words);
-  asio::awaitable<void> select(const Words& words);
-  asio::awaitable<void> quit(const Words& words);
-  asio::awaitable<void> reset(const Words& words);
-  asio::awaitable<void> client(const Words& words);
-  asio::awaitable<void> command(const Words& words);
   asio::awaitable<void> config(const Words& words);
-  asio::awaitable<std::map<std::string, std::string>> all_settings();
-  asio::awaitable<bool> share_settings(const Words& words);
   asio::awaitable<void> info(const Words& words);
-  asio::awaitable<void> role(const Words& words);
-  asio::awaitable<void> save(const Words& words);
-  asio::awaitable<void> wait(const Words& words);
-  asio::awaitable<void> refuse_to(const Words& words);
-  asio::awaitable<void> slow_log(const Words& words);
-  asio::awaitable<void> sentinel(const Words& words);
   asio::awaitable<void> raft(const Words& words);
-  /// Returns whether they are right. Otherwise it has refused them.
-  bool sign_in(std::string_view user, std::string_view password);
+  asio::awaitable<Result<void>> remove_member(NodeId id);
+  void select(const Words& words, Writer& out);
+  void quit(const Words& words, Writer& out);
+  void reset(const Words& words, Writer& out);
+  void command(const Words& words, Writer& out);
+  void role(const Words& words, Writer& out);
+  void save(const Words& words, Writer& out);
+  void wait(const Words& words, Writer& out);
+  void refuse_to(const Words& words, Writer& out);
+  void slow_log(const Words& words, Writer& out);
+  void latency(const Words& words, Writer& out);
+  void sentinel(const Words& words, Writer& out);
 
   const std::shared_ptr<Server> server_;
   DB& db_;
@@ -141,6 +196,15 @@ class Session : public std::enable_shared_from_this<Session> {
   bool open_ = true;
   bool ended_ = false;  ///< the client sends nothing more, but may still read replies
   bool authenticated_ = false;
+  struct SignedIn {
+    std::string name;
+    std::string rules;
+    User rights;
+  };
+  std::optional<SignedIn> user_;  ///< nullopt: the default user
+  std::string name_;
+  enum class Replies { on, off, skip_next, skip } replies_ = Replies::on;
+  bool failed_ = false;  ///< the newest reply is an error
   int protocol_ = 2;
   unsigned database_ = 0;
 
@@ -151,14 +215,17 @@ class Session : public std::enable_shared_from_this<Session> {
   Group group_;          ///< commands of one kind. Their words are views of `in_`
 
   bool in_transaction_ = false;
+  bool in_exec_ = false;
   bool spoilt_ = false;  ///< a command of the transaction was refused
   std::vector<std::vector<std::string>> transaction_;
   std::size_t queued_bytes_ = 0;  ///< of its commands
   std::vector<Watched> watched_;
 
-  std::set<std::string, std::less<>> channels_;
-  std::set<std::string, std::less<>> patterns_;
-  std::string pushed_;  ///< messages that are to be sent
+  std::shared_ptr<Mailbox> mailbox_;  ///< set by run()
+  std::array<std::set<std::string>, Channels::kinds> channels_;
+  std::optional<TrackingOptions> tracking_;
+  bool caching_ = false;  ///< CLIENT CACHING applies to the next command
+  bool resting_ = false;  ///< no reply is being made, so messages can be sent
 
   // While a command waits. `wake_` is cancelled when one of these changes.
   asio::steady_timer wake_;

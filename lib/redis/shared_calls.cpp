@@ -12,12 +12,13 @@ constexpr std::size_t entry_bytes_max = std::size_t{1} << 20;
 
 }  // namespace
 
-void SharedCalls::write(unsigned database, const Group& group, Replied replied) {
-  std::weak_ptr<Writes>& open = writes_[{database, group.entry()}];
+void SharedCalls::write(unsigned database, std::string caller, const Group& group, Replied replied) {
+  const Kind kind{database, group.entry(), std::move(caller)};
+  std::weak_ptr<Writes>& open = writes_[kind];
   std::shared_ptr<Writes> writes = open.lock();
-  if (!writes || writes->sent || writes->entry.size() + group.writes() > entry_commands_max ||
+  if (!writes || writes->entry.size() + group.writes() > entry_commands_max ||
       writes->entry.bytes() + group.bytes() > entry_bytes_max) {
-    writes = std::make_shared<Writes>(Writes{.command = group.entry(), .entry = Entry(database)});
+    writes = std::make_shared<Writes>(Writes{.kind = kind, .entry = Entry(database)});
     open = writes;
     // The thread first reads what other clients have sent in the meantime.
     boost::asio::post(thread_, [this, writes] { send(writes); });
@@ -27,9 +28,9 @@ void SharedCalls::write(unsigned database, const Group& group, Replied replied) 
 }
 
 void SharedCalls::send(const std::shared_ptr<Writes>& writes) {
-  writes->sent = true;
-  const auto arguments = writes->entry.arguments();
-  db_.command(writes->command, arguments, [&db = db_, thread = thread_, writes](Result<Bytes> replies) {
+  writes_.erase(writes->kind);
+  const auto arguments = writes->entry.arguments(writes->kind.caller);
+  db_.command(writes->kind.command, arguments, [&db = db_, thread = thread_, writes](Result<Bytes> replies) {
     boost::asio::post(
         thread, [&db, writes, replies = std::move(replies)]() mutable { reply(db, *writes, std::move(replies)); });
   });

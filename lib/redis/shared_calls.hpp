@@ -26,7 +26,7 @@ class SharedCalls {
 
   /// Passes on the replies to the writes of a group, as Writer::take() returns them. After an error, none of them has taken
   /// effect, unless it says that this is unknown. The reason may be the command of another client.
-  void write(unsigned database, const Group& group, Replied replied);
+  void write(unsigned database, std::string caller, const Group& group, Replied replied);
   /// See DB::barrier().
   void barrier(Reached reached);
 
@@ -35,12 +35,18 @@ class SharedCalls {
     std::size_t commands;
     Replied replied;
   };
+  /// Writes can share an entry if they agree in this.
+  struct Kind {
+    unsigned database;
+    std::string_view command;  ///< of our database
+    std::string caller;
+    auto operator<=>(const Kind&) const = default;
+  };
   /// They belong to a task of the thread, and are destroyed with it.
   struct Writes {
-    std::string_view command;  ///< of the database
+    Kind kind;
     Entry entry;
     std::vector<Write> all;
-    bool sent = false;
   };
   struct Barrier {
     std::vector<Reached> all;
@@ -52,8 +58,8 @@ class SharedCalls {
 
   DB& db_;
   const boost::asio::any_io_executor thread_;
-  /// Those that others may join, by Redis database and the command of our database.
-  std::map<std::pair<unsigned, std::string_view>, std::weak_ptr<Writes>> writes_;
+  /// Those that others may join.
+  std::map<Kind, std::weak_ptr<Writes>> writes_;
   std::weak_ptr<Barrier> barrier_;
 };
 

@@ -290,6 +290,7 @@ void Space::set_expiry(std::string_view key, const Row& row, std::int64_t expire
 }
 
 void Space::clear() {
+  write_->notify(flushes_topic, "");
   if (!write_rows_->empty()) write_rows_->clear();  // a write would create the table
   if (!write_elements_->empty()) write_elements_->clear();
 }

@@ -21,6 +21,8 @@ inline constexpr std::string_view databases_row = "databases";
 inline constexpr std::size_t string_bytes_max = value_bytes_max - 4096;
 /// Stands in place of an event if a change has no keyspace notification.
 inline constexpr std::string_view no_event;
+/// FLUSHDB sends an empty message on this topic, also if there are no keys.
+inline constexpr std::string_view flushes_topic = "redis:flushes";
 
 enum class Type : std::uint8_t { string = 1, list, set, sorted_set, hash, stream };
 std::string_view name_of(Type type);

@@ -1,121 +1,148 @@
-// SUBSCRIBE and its relatives.
-#include <algorithm>
-
-#include <fmt/format.h>
-
+// SUBSCRIBE and its relatives, and how messages reach the client.
 #include "redis/session.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
 namespace {
 
-/// A client that reads too slowly is disconnected, as Redis does it.
-constexpr std::size_t pushed_bytes_max = 32u << 20;
+/// `name` is in small letters.
+Channels::Kind kind_of_subscription(std::string_view name) {
+  return name[0] == 'p'                                   ? Channels::pattern
+         : name == "ssubscribe" || name == "sunsubscribe" ? Channels::shard
+                                                          : Channels::plain;
+}
+
+Index newest_index(DB& db) {
+  const ReadResult txn = db.read();
+  if (!txn) refuse(text_of(txn.error()));
+  return txn->index();
+}
 
 }  // namespace
 
-void Session::push(std::string message) {
-  if (protocol_ == 3) message[0] = '>';
-  pushed_ += message;
-  if (pushed_.size() > pushed_bytes_max) client_.close();
+void Session::hear_bell() {
+  if (mailbox_->is_expelled()) {
+    open_ = false;
+    client_.close();
+  }
+  send();
   wake_.cancel();
 }
 
-void Session::confirm(std::string_view what, std::optional<std::string_view> name) {
+/// Unlike replies, these are also sent after CLIENT REPLY OFF.
+void Session::push(std::string_view reply) {
+  const std::size_t begin = out_.size();
+  convert(reply, protocol_, out_);
+  if (protocol_ == 3 && out_[begin] == '*') out_[begin] = '>';
+}
+
+void Session::take_mail() {
+  const std::vector<Letter> letters = mailbox_->take();
+  if (letters.empty() || !refresh_user()) return;
+  for (const Letter& letter : letters) {
+    if (letter.kind != Letter::invalidation) {
+      if (letter.kind == Letter::message || protocol_ == 3) push(letter.reply);
+    } else if (protocol_ == 3 || is_subscribed()) {
+      Writer out;
+      out.array(protocol_ == 3 ? 2 : 3);
+      if (protocol_ == 2) out.bulk("message");
+      out.bulk(protocol_ == 3 ? "invalidate" : "__redis__:invalidate");
+      out.append(letter.reply);
+      push(out.take());
+    }
+  }
+}
+
+/// Waits until the feed has passed on everything that this member has applied. A new subscription tells when that is,
+/// because the feed's thread makes its first call after all calls that were due before.
+asio::awaitable<bool> Session::catch_up(const LazyFeed& feed) {
+  if (const ReadResult txn = db_.read(); !txn || !feed.is_behind(txn->index())) co_return txn.has_value();
+  const auto reached = std::make_shared<std::atomic<bool>>(false);
+  Subscribe nothing;
+  nothing.topic = "redis:nothing";
+  const Result<Subscription> marker = db_.subscribe(nothing, [reached, mailbox = mailbox_](const News&) {
+    *reached = true;
+    mailbox->ring();
+  });
+  const auto deadline = Clock::now() + std::chrono::seconds(30);
+  while (marker && open_ && !*reached && Clock::now() < deadline) co_await sleep_until(deadline);
+  co_return reached->load();
+}
+
+/// What happens after the reply to the client must not be missed.
+asio::awaitable<void> Session::begin_feed(LazyFeed& feed) {
+  feed.begin();
+  const bool begun = co_await catch_up(feed);
+  if (!begun)
+    throw Refusal{"TRYAGAIN this member cannot follow the changes now. The command had no effect. Use another member"};
+}
+
+void Session::join(Channels::Kind kind, std::string_view name, Index since) {
+  if (channels_[kind].emplace(name).second) server_->channels.subscribe(kind, name, mailbox_, since);
+}
+
+void Session::confirm(const std::string& what, std::optional<std::string_view> name) {
+  const bool shard = kind_of_subscription(what) == Channels::shard;
   Writer out;
   out.array(3);
   out.bulk(what);
   name ? out.bulk(*name) : out.null();
-  out.integer(static_cast<std::int64_t>(channels_.size() + patterns_.size()));
-  const std::size_t begin = out_.size();
-  append(out);
-  if (protocol_ == 3) out_[begin] = '>';
+  out.integer(shard ? std::ssize(channels_[Channels::shard])
+                    : std::ssize(channels_[Channels::plain]) + std::ssize(channels_[Channels::pattern]));
+  push(out.take());
 }
 
 asio::awaitable<void> Session::subscribe(const Words& words) {
-  const bool pattern = is(words[0], "PSUBSCRIBE");
-  const auto executor = client_.get_executor();
-  const auto deliver = [weak = weak_from_this(), executor](std::string message) {
-    asio::post(executor, [weak, message = std::move(message)]() mutable {
-      if (const auto self = weak.lock()) self->push(std::move(message));
-    });
-  };
+  co_await begin_feed(server_->channels.feed());
+  const std::string what = lower(words[0]);
+  const Index since = newest_index(db_);
   for (std::size_t i = 1; i < words.size(); ++i) {
-    if ((pattern ? patterns_ : channels_).emplace(words[i]).second) {
-      const ReadResult now = db_.read();
-      server_->channels.subscribe(words[i], pattern, {id_, now ? now->index() : Index(), deliver});
-    }
-    // A message that is sent after the confirmation must not be missed.
-    while (!server_->channels.ready() && !db_.status().fault) {
-      co_await sleep_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(1));
-    }
-    confirm(lower(words[0]), words[i]);
+    join(kind_of_subscription(what), words[i], since);
+    confirm(what, words[i]);
   }
 }
 
+asio::awaitable<void> Session::monitor(const Words&) {
+  co_await begin_feed(server_->channels.feed());
+  join(Channels::monitor, "", newest_index(db_));
+  status("OK");
+}
+
 asio::awaitable<void> Session::unsubscribe(const Words& words) {
-  // The client first gets all messages that were sent before.
-  const ReadResult txn = db_.read();
-  const Index now = txn ? txn->index() : Index();
-  while (is_subscribed() && !server_->channels.heard(now) && !db_.status().fault) {
-    co_await sleep_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(1));
-  }
-  co_await asio::post(client_.get_executor(), asio::use_awaitable);  // messages that are on their way to this thread
-  out_ += std::exchange(pushed_, {});
-  const bool pattern = is(words[0], "PUNSUBSCRIBE");
-  std::set<std::string, std::less<>>& names = pattern ? patterns_ : channels_;
+  co_await catch_up(server_->channels.feed());  // the client first gets all messages that were sent before
+  const std::string what = lower(words[0]);
+  const Channels::Kind kind = kind_of_subscription(what);
   std::vector<std::string> wanted(words.begin() + 1, words.end());
-  if (wanted.empty()) wanted.assign(names.begin(), names.end());
-  if (wanted.empty()) confirm(lower(words[0]), std::nullopt);
+  if (wanted.empty()) wanted.assign(channels_[kind].begin(), channels_[kind].end());
+  for (const std::string& name : wanted) server_->channels.unsubscribe(kind, name, mailbox_);
+  take_mail();  // after the confirmation, the client would take a message for a reply
+  if (wanted.empty()) confirm(what, std::nullopt);
   for (const std::string& name : wanted) {
-    names.erase(name);
-    server_->channels.unsubscribe(name, pattern, id_);
-    confirm(lower(words[0]), name);
+    channels_[kind].erase(name);
+    confirm(what, name);
   }
 }
 
 void Session::unsubscribe_all() {
-  for (const std::string& name : channels_) server_->channels.unsubscribe(name, false, id_);
-  for (const std::string& name : patterns_) server_->channels.unsubscribe(name, true, id_);
-  channels_.clear();
-  patterns_.clear();
+  for (unsigned char kind = 0; kind < Channels::kinds; ++kind) {
+    for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channels::Kind(kind), name, mailbox_);
+    channels_[kind].clear();
+  }
 }
 
-asio::awaitable<void> Session::publish(const Words& words) {
-  Entry entry(database_);
-  entry.add(words);
-  const Result<Bytes> replies = co_await run_entry(entry);
-  if (!replies) {
-    refuse(text_of(replies.error()));
-    co_return;
+void Session::pubsub(const Words& words, Writer& out) {
+  std::string what = lower(words[1]);
+  const Channels::Kind kind = what.starts_with("shard") ? Channels::shard : Channels::plain;
+  if (what == "numpat") return out.integer(std::ssize(server_->channels.names(Channels::pattern, "*")));
+  if (what.ends_with("channels")) {
+    if (words.size() > 3) throw Refusal{std::string(syntax_error)};
+    return write_all(out, server_->channels.names(kind, words.size() == 3 ? words[2] : "*"));
   }
-  Writer out;
-  out.integer(static_cast<std::int64_t>(server_->channels.receivers(words[1])));
-  append(out);
-}
-
-asio::awaitable<void> Session::pubsub(const Words& words) {
-  Writer out;
-  if (is(words[1], "CHANNELS") && words.size() <= 3) {
-    auto all = server_->channels.names(false);
-    std::erase_if(all, [&](const auto& one) { return words.size() == 3 && !matches(words[2], one.first); });
-    out.array(all.size());
-    for (const auto& [name, clients] : all) out.bulk(name);
-  } else if (is(words[1], "NUMSUB")) {
-    const auto all = server_->channels.names(false);
-    out.array(2 * (words.size() - 2));
-    for (std::size_t i = 2; i < words.size(); ++i) {
-      const auto at = std::find_if(all.begin(), all.end(), [&](const auto& one) { return one.first == words[i]; });
-      out.bulk(words[i]);
-      out.integer(at == all.end() ? 0 : static_cast<std::int64_t>(at->second));
-    }
-  } else if (is(words[1], "NUMPAT") && words.size() == 2) {
-    out.integer(static_cast<std::int64_t>(server_->channels.names(true).size()));
-  } else {
-    out.error(fmt::format("ERR unknown subcommand or wrong number of arguments for '{}'. Try PUBSUB HELP.", words[1]));
+  out.array(2 * (words.size() - 2));
+  for (std::size_t i = 2; i < words.size(); ++i) {
+    out.bulk(words[i]);
+    out.integer(static_cast<std::int64_t>(server_->channels.subscribers(kind, words[i])));
   }
-  append(out);
-  co_return;
 }
 
 }  // namespace flotilla::redis

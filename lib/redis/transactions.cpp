@@ -20,10 +20,9 @@ const Session::Own* Session::find_own(std::string_view name) {
   return at == own_commands().end() ? nullptr : &at->second;
 }
 
-/// Keeps a command for EXEC.
+/// Keeps a command for EXEC. It has passed check().
 void Session::queue(const Words& words) {
   const Command* const command = server_->table->find(words[0]);
-  const Own* const own = find_own(words[0]);
   const auto is_another = [&](const std::vector<std::string>& other) {
     const Command* const queued = server_->table->find(other[0]);
     return queued != nullptr && queued->entry != common_entry && queued->entry != command->entry;
@@ -32,10 +31,11 @@ void Session::queue(const Words& words) {
       std::any_of(transaction_.begin(), transaction_.end(), is_another)) {
     spoilt_ = true;
     return refuse(
-        "ERR a transaction can have only one kind of the application's own commands; add one that does the work of "
-        "both");
+        "ERR a transaction can have only one kind of the application's own commands, or else scripts; add a command "
+        "that does the work of both");
   }
-  const bool known = command != nullptr || (own != nullptr && (own->when & Own::at_exec) != 0);
+  if (command == nullptr && (find_own(words[0])->when & Own::at_exec) == 0)
+    return reject(words, "ERR Command not allowed inside a transaction");
   queued_bytes_ = transaction_.empty() ? 0 : queued_bytes_;
   for (const std::string_view word : words) queued_bytes_ += word.size();
   if (queued_bytes_ > transaction_bytes_max) {
@@ -43,18 +43,8 @@ void Session::queue(const Words& words) {
     transaction_.clear();
     return refuse(fmt::format("ERR a transaction has at most {} MiB", transaction_bytes_max >> 20));
   }
-  if (known && (command != nullptr ? command->accepts(words.size()) : fits(words.size(), own->arity))) {
-    transaction_.emplace_back(words.begin(), words.end());
-    return status("QUEUED");
-  }
-  spoilt_ = true;
-  if (known) {
-    refuse(fmt::format("ERR wrong number of arguments for '{}' command", lower(words[0])));
-  } else if (own != nullptr) {
-    refuse("ERR Command not allowed inside a transaction");
-  } else {
-    refuse(fmt::format("ERR unknown command '{}', with args beginning with: ", words[0].substr(0, 128)));
-  }
+  transaction_.emplace_back(words.begin(), words.end());
+  status("QUEUED");
 }
 
 void Session::end_transaction() {
@@ -64,83 +54,74 @@ void Session::end_transaction() {
   watched_.clear();
 }
 
-asio::awaitable<void> Session::multi(const Words&) {
+void Session::multi(const Words&, Writer& out) {
   if (in_transaction_) {
-    refuse("ERR MULTI calls can not be nested");
+    out.error("ERR MULTI calls can not be nested");
   } else {
     in_transaction_ = true;
-    status("OK");
+    out.status("OK");
   }
-  co_return;
 }
 
-asio::awaitable<void> Session::discard(const Words&) {
+void Session::discard(const Words&, Writer& out) {
   if (!in_transaction_) {
-    refuse("ERR DISCARD without MULTI");
+    out.error("ERR DISCARD without MULTI");
   } else {
     end_transaction();
-    status("OK");
+    out.status("OK");
   }
-  co_return;
 }
 
 asio::awaitable<void> Session::exec(const Words&) {
-  if (!in_transaction_) {
-    refuse("ERR EXEC without MULTI");
-    co_return;
-  }
+  if (!in_transaction_) throw Refusal{"ERR EXEC without MULTI"};
   const bool spoilt = spoilt_;
-  const auto commands = std::exchange(transaction_, {});
+  const auto queued = std::exchange(transaction_, {});
   const auto watched = std::exchange(watched_, {});
   end_transaction();
-  if (spoilt) {
-    refuse("EXECABORT Transaction discarded because of previous errors.");
-    co_return;
+  if (spoilt) throw Refusal{"EXECABORT Transaction discarded because of previous errors."};
+  std::vector<Words> commands;
+  for (const auto& command : queued) {
+    commands.emplace_back(command.begin(), command.end());
+    if (user_ && user_->rights.objection(commands.back()))
+      throw Refusal{"NOPERM the rights of this user have changed since MULTI. The transaction took no effect"};
   }
+  in_exec_ = true;
+  co_await run_transaction(commands, watched);
+  in_exec_ = false;
+}
+
+asio::awaitable<void> Session::run_transaction(const std::vector<Words>& commands, std::span<const Watched> watched) {
   Entry entry(database_, watched);
-  const auto runs_here = [this](const std::vector<std::string>& command) {
-    return server_->table->find(command[0]) == nullptr;
-  };
   std::string_view entry_command = common_entry;
-  for (const auto& command : commands) {
-    if (runs_here(command)) continue;
-    entry.add(Words(command.begin(), command.end()));
-    const std::string& needed = server_->table->find(command[0])->entry;
-    if (needed != common_entry) entry_command = needed;
+  for (const Words& words : commands) {
+    const Command* const command = server_->table->find(words[0]);
+    if (command == nullptr) continue;
+    announce(words);
+    entry.add(words);
+    if (command->entry != common_entry) entry_command = command->entry;
   }
+  const Clock::time_point begin = Clock::now();
   const Result<Bytes> replies = co_await run_entry(entry, entry_command);
-  if (!replies) {
-    refuse(text_of(replies.error()));
-    co_return;
-  }
-  if (replies->ends_with("*-1\r\n") && replies->size() == 6) {  // a watched key has changed
-    append(*replies);
-    co_return;
-  }
-  for (const auto& command : commands) note_written(Words(command.begin(), command.end()));
-  if (!written_.empty()) co_await let_waiters_go_first();
-  // Commands about this connection or this member run after the others, but have their replies in their places.
+  if (!replies) co_return refuse(text_of(replies.error()));
   std::string_view rest = std::string_view(*replies).substr(1);
+  if (rest == "*-1\r\n") co_return append(*replies);  // a watched key has changed
+  const Clock::duration time = Clock::now() - begin;
   rest.remove_prefix(rest.find('\n') + 1);
-  out_ += fmt::format("*{}\r\n", commands.size());
-  for (const auto& command : commands) {
-    if (runs_here(command)) {
-      const Words words(command.begin(), command.end());
-      co_await (this->*find_own(words[0])->run)(words);
+  Writer head;
+  head.array(commands.size());
+  append(head);
+  // Commands about this connection or this member run after the others, but have their replies in their places.
+  for (const Words& words : commands) {
+    if (const Command* const command = server_->table->find(words[0])) {
+      finish(*command, words, time / entry.size(), replies->front(), take_replies(rest, 1));
+      if (command->name == "select" && !failed_) database_ = static_cast<unsigned>(integer_of(words[1]).value());
     } else {
-      const std::string_view reply = take_replies(rest, 1);
-      if (is(command[0], "PUBLISH")) {
-        out_ += fmt::format(":{}\r\n", server_->channels.receivers(command[1]));
-      } else {
-        append(Bytes(1, (*replies)[0]).append(reply));
-      }
+      co_await run_own(*find_own(words[0]), words);
     }
   }
-  for (const auto& command : commands) {
-    if (!is(command[0], "SELECT")) continue;
-    const auto database = integer_of(command[1]);
-    if (database && *database >= 0 && *database < databases_max) database_ = static_cast<unsigned>(*database);
-  }
+  failed_ = false;
+  for (const Words& words : commands) note_written(words);
+  if (!written_.empty()) co_await let_waiters_go_first();
 }
 
 asio::awaitable<void> Session::watch(const Words& words) {
@@ -166,10 +147,9 @@ asio::awaitable<void> Session::watch(const Words& words) {
   status("OK");
 }
 
-asio::awaitable<void> Session::unwatch(const Words&) {
+void Session::unwatch(const Words&, Writer& out) {
   watched_.clear();
-  status("OK");
-  co_return;
+  out.status("OK");
 }
 
 }  // namespace flotilla::redis

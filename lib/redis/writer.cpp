@@ -131,9 +131,11 @@ std::string_view take_replies(std::string_view& replies, std::size_t count) {
 }
 
 void convert(std::string_view replies, int protocol, std::string& out) {
-  if (replies.empty()) return;
-  const int differs = replies[0] - '0';
-  replies.remove_prefix(1);
+  if (!replies.empty()) convert(replies[0], replies.substr(1), protocol, out);
+}
+
+void convert(char form, std::string_view replies, int protocol, std::string& out) {
+  const int differs = form - '0';
   if ((differs & (protocol == 2 ? 1 : 2)) == 0) {
     out += replies;
     return;

@@ -62,6 +62,8 @@ class Writer {
 
   /// The replies, with a first byte that says whether they must be converted.
   std::string take();
+  /// The same, valid until the next change.
+  std::string_view view() const { return text_; }
 
  private:
   void line(char type, std::string_view text);
@@ -77,10 +79,19 @@ class Writer {
   std::size_t limit_;
 };
 
+/// Writes an array of strings.
+template <class Texts>
+void write_all(Writer& out, const Texts& texts) {
+  out.array(texts.size());
+  for (const std::string_view text : texts) out.bulk(text);
+}
+
 /// Removes the first replies from `replies`, and returns them. Both are without the first byte that Writer::take() adds.
 std::string_view take_replies(std::string_view& replies, std::size_t count);
 
 /// Appends what Writer::take() returned to `out`, as version `protocol` has it.
 void convert(std::string_view replies, int protocol, std::string& out);
+/// Does the same with some of these replies. `form`: the first byte that Writer::take() adds.
+void convert(char form, std::string_view replies, int protocol, std::string& out);
 
 }  // namespace flotilla::redis

@@ -3,14 +3,16 @@ test('redis', executable('test_redis', 'redis_test.cpp', dependencies: [flotilla
 # The same random commands for a real redis-server.
 test('redis_compare', find_program('compare.py'), args: [flotilla_program, '20000', '1'], suite: 'release', timeout: 120)
 test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program, '5000', '1', '4'], suite: 'release', timeout: 120)
-# `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
-test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
-  args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol'])
 test('redis_hostile', find_program('hostile.py'), args: flotilla_program, suite: 'release', timeout: 300)
 test('redis_waiting', find_program('waiting.py'), args: flotilla_program, suite: 'release', timeout: 120)
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
 if lua_dep.found()
+  # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
+  test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
+    args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol',
+      'unit/functions', 'unit/pubsub', 'unit/tracking', 'unit/slowlog'])
   test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)
+  test('redis_across_members', find_program('across_members.py'), args: flotilla_program, suite: 'release', timeout: 300)
   test('redis_script_fuzz', find_program('script_fuzz.py'), args: [flotilla_program, '500', '3'], suite: 'release', timeout: 300)
 endif
 if get_option('examples')

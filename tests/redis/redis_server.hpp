@@ -64,6 +64,7 @@ class RedisClient {
     switch (line[0]) {
       case '$': return text == "-1" ? "nil" : read_bytes(std::stoul(text));
       case '*':
+      case '>':
       case '~': return text == "-1" ? "nil" : list(std::stol(text));
       case '%': return "%" + list(2 * std::stol(text));
       case '_': return "null";

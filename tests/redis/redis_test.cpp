@@ -2,6 +2,7 @@
 #include "redis/redis_server.hpp"
 
 #include <chrono>
+#include <future>
 #include <string>
 #include <thread>
 
@@ -444,4 +445,28 @@ TEST_CASE("the rows are stored as lib/redis/FORMAT.md says") {
   REQUIRE(client.ask({"RPUSH", "l", "x"}) == "1");
   const std::string list = server.db().get("redis:k0", std::string("l\0", 2)).value().value();
   CHECK(list.substr(9) == std::string("\x00\x08\x80\x00\x00\x00\x00\x00\x00\x00\x00\x01x", 13));
+}
+
+TEST_CASE("if a member misses changes, its subscribers are disconnected and its clients empty their caches") {
+  RedisServer server;
+  RedisClient client = server.client();
+  RedisClient subscriber = server.client();
+  RedisClient cache = server.client();
+  subscriber.ask({"SUBSCRIBE", "news"});
+  cache.ask({"HELLO", "3"});
+  REQUIRE(cache.ask({"CLIENT", "TRACKING", "ON"}) == "OK");
+  std::promise<void> stalled, written;
+  const auto stall = [&, first = true](const News&) mutable {
+    if (!std::exchange(first, false)) return;
+    stalled.set_value();
+    written.get_future().wait();
+  };
+  const Subscription slow = server.db().subscribe({.topic = "none"}, stall).value();
+  stalled.get_future().wait();
+  for (int i = 0; i < 10; ++i)
+    client.ask({"SETRANGE", "large", "8000000", std::to_string(i)});  // more than the feed keeps
+  written.set_value();
+  CHECK(subscriber.read() == "closed");
+  CHECK(subscriber.ask({"PING"}) == "closed");  // the read above has not just timed out
+  CHECK(cache.read() == "[invalidate null]");
 }

@@ -9,7 +9,9 @@ here=$(cd "$(dirname "$0")" && pwd)
 suite=${SUITE:-$here/../../build/redis-suite}
 units=("$@")
 [ ${#units[@]} -gt 0 ] || units=(unit/type/string unit/type/incr unit/type/hash unit/type/list unit/type/list-2 unit/type/list-3
-  unit/type/set unit/type/zset unit/keyspace unit/scan unit/expire unit/multi unit/protocol unit/quit unit/other)
+  unit/type/set unit/type/zset unit/keyspace unit/scan unit/expire unit/multi unit/protocol unit/quit unit/other
+  unit/type/stream unit/type/stream-cgroups unit/sort unit/bitops unit/bitfield unit/geo unit/hyperloglog unit/lazyfree
+  unit/scripting unit/functions unit/pubsub unit/tracking unit/slowlog unit/pause unit/introspection unit/introspection-2)
 
 fetch() {
   local lists=$suite.apt

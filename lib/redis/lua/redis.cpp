@@ -3,11 +3,13 @@
 #include <forward_list>
 
 #include "redis/catalogue.hpp"
+#include "redis/channels.hpp"
 #include "redis/entry.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
 #include "redis/lua/script.hpp"
 #include "redis/text.hpp"
+#include "redis/user.hpp"
 
 namespace flotilla::redis::lua {
 namespace {
@@ -35,6 +37,19 @@ struct GivenWords {
   Words words;
 };
 
+std::optional<std::string> objection(const Run& run, const Words& words) {
+  const User* const user = run.call->context->user;
+  return user != nullptr ? user->objection(words) : std::nullopt;
+}
+
+/// The lines stay in memory until the log entry has ended. So a long script shows only its first commands.
+void show_to_monitors(const Run& run, const Words& words) {
+  constexpr std::uint64_t shown_steps_max = 4'000'000;
+  const Call& call = *run.call;
+  if (!call.context->monitored || run.steps > shown_steps_max) return;
+  publish(*call.txn, "", monitor_line(call.txn->time(), call.space.selected(), "lua", words), Channels::monitor);
+}
+
 const Command& allowed_command(const Run& run, const Words& words) {
   constexpr std::string_view not_allowed = "ERR This Redis command is not allowed from script";
   const Command* const command = run.call->context->table.find(words[0]);
@@ -45,6 +60,7 @@ const Command& allowed_command(const Run& run, const Words& words) {
   if (waits(*command, words)) refuse("ERR " + command->name + " command is not allowed with BLOCK option from scripts");
   if (run.read_only && command->kind == Command::writes)
     refuse("ERR Write commands are not allowed from read-only scripts.");
+  if (const auto why = objection(run, words)) refuse("ERR ACL failure in script: " + *why);
   return *command;
 }
 
@@ -64,7 +80,9 @@ bool run_command(lua_State* state) {
               .read = run.call->read,
               .context = run.call->context,
               .in_script = true};
-    redis::run(allowed_command(run, given.words), call);
+    const Command& command = allowed_command(run, given.words);
+    show_to_monitors(run, given.words);
+    redis::run(command, call);
   } catch (const Refusal& refusal) {
     out.error(refusal.text);
   }
@@ -83,6 +101,18 @@ int call_or_raise(lua_State* state) {
 
 int call_or_return(lua_State* state) {
   run_command(state);
+  return 1;
+}
+
+int check_rights(lua_State* state) {
+  charge(state, command_steps);
+  try {
+    const GivenWords given(state);
+    if (describe(given.words) == nullptr) throw Mistake{"Invalid command passed to redis.acl_check_cmd()"};
+    lua_pushboolean(state, objection(Machine::of(state).run(), given.words) ? 0 : 1);
+  } catch (const Refusal& refusal) {
+    throw Mistake{refusal.text};
+  }
   return 1;
 }
 
@@ -154,6 +184,7 @@ void open_redis(lua_State* state) {
                         {"pcall", call_or_return},
                         {"error_reply", make_reply<true>},
                         {"status_reply", make_reply<false>},
+                        {"acl_check_cmd", check_rights},
                         {"sha1hex", hash_text},
                         {"setresp", set_protocol},
                         {"set_repl", check_replication},

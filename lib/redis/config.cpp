@@ -1,0 +1,54 @@
+// CONFIG. Some settings belong to the whole cluster (settings.hpp), and the others to this member (server.hpp).
+#include <algorithm>
+
+#include "redis/session.hpp"
+#include "redis/text.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+void write_settings(const Server& server, std::span<const std::string_view> patterns, Writer& out) {
+  std::map<std::string, std::string> all;
+  if (const ReadResult txn = server.db.read()) all = Settings(txn->table(meta_table)).all();
+  all.merge(server.settings());
+  std::erase_if(all, [patterns](const auto& setting) {
+    return std::none_of(patterns.begin(), patterns.end(),
+                        [&setting](std::string_view pattern) { return matches(pattern, setting.first, true); });
+  });
+  out.map(all.size());
+  for (const auto& [name, value] : all) {
+    out.bulk(name);
+    out.bulk(value);
+  }
+}
+
+Words settings_of_cluster(std::span<const std::string_view> pairs) {
+  Words shared;
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    if (Settings::has(pairs[i])) shared.insert(shared.end(), {pairs[i], pairs[i + 1]});
+  }
+  return shared;
+}
+
+}  // namespace
+
+asio::awaitable<void> Session::config(const Words& words) {
+  const std::span<const std::string_view> rest = std::span(words).subspan(2);
+  if (is(words[1], "GET")) {
+    // Without a leader, the settings of the cluster may be out of date.
+    if (db_.leader()) static_cast<void>(co_await async_barrier(db_, asio::use_awaitable));
+    Writer out;
+    write_settings(*server_, rest, out);
+    co_return append(out);
+  }
+  if (is(words[1], "RESETSTAT")) server_->counts.reset();
+  if (is(words[1], "SET")) {
+    Server::check_settings(rest);
+    const Words shared = settings_of_cluster(rest);
+    if (!shared.empty()) co_await run_or_refuse(Settings::command, shared);
+    for (std::size_t i = 0; i < rest.size(); i += 2) server_->set(rest[i], rest[i + 1]);
+  }
+  status("OK");
+}
+
+}  // namespace flotilla::redis

@@ -1,0 +1,239 @@
+#include "redis/user.hpp"
+
+#include <openssl/sha.h>
+
+#include <algorithm>
+
+#include <fmt/core.h>
+
+#include "access.hpp"
+#include "redis/call.hpp"
+#include "redis/catalogue.hpp"
+#include "redis/text.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+constexpr std::size_t rules_bytes_max = std::size_t{16} << 10;
+
+std::string password_hash(std::string_view password) {
+  unsigned char hash[SHA256_DIGEST_LENGTH];
+  if (SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), hash) == nullptr)
+    throw std::bad_alloc();
+  return hex_of({reinterpret_cast<const char*>(hash), sizeof(hash)});
+}
+
+bool is_one_word(std::string_view text) {
+  return !text.empty() && std::none_of(text.begin(), text.end(), [](unsigned char c) { return c <= ' '; });
+}
+
+std::string with_spaces(const std::vector<std::string>& words) {
+  std::string text;
+  for (const std::string& word : words) text += (text.empty() || word.empty() ? "" : " ") + word;
+  return text;
+}
+
+template <class Rule>
+void move_to_end(std::vector<Rule>& rules, Rule rule) {
+  std::erase(rules, rule);
+  rules.push_back(std::move(rule));
+}
+
+}  // namespace
+
+void refuse_rule(std::string_view rule, std::string_view why) {
+  refuse(fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", rule.substr(0, 128), why));
+}
+
+User::User(std::string_view rules) {
+  for (const std::string_view rule : split(rules)) apply(rule);
+}
+
+std::string User::without_password(std::string_view rule) {
+  if (!rule.starts_with('>') && !rule.starts_with('<')) return std::string(rule);
+  return (rule[0] == '>' ? '#' : '!') + password_hash(rule.substr(1));
+}
+
+void User::apply(std::string_view rule) {
+  if (rule.starts_with('(')) refuse_rule(rule, "this server has no selectors");
+  if (!is_one_word(rule)) refuse_rule(rule, "Syntax error");
+  const std::string rest(rule.substr(1));
+  switch (rule[0]) {
+    case '#':
+      if (rest.size() != 64 || rest.find_first_not_of("0123456789abcdef") != std::string::npos)
+        refuse_rule(
+            rule, "The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters");
+      hashes_.insert(rest);
+      any_password_ = false;
+      return;
+    case '!':
+      if (hashes_.erase(rest) == 0)
+        refuse_rule(rule, "The password you are trying to remove from the user does not exist");
+      return;
+    case '~':
+    case '%': return add_keys(rule);
+    case '&': return move_to_end(channels_, std::string(rule));
+    case '+':
+    case '-':
+      if (is(rest, "@ALL")) commands_.clear();
+      return move_to_end(commands_, lower(rule));
+    default: return apply_word(rule);
+  }
+}
+
+void User::apply_word(std::string_view rule) {
+  const std::string word = lower(rule);
+  if (word == "allkeys") return apply("~*");
+  if (word == "allchannels") return apply("&*");
+  if (word == "allcommands") return apply("+@all");
+  if (word == "nocommands") return apply("-@all");
+  if (word == "resetkeys") return keys_.clear();
+  if (word == "resetchannels") return channels_.clear();
+  if (word == "on" || word == "off") {
+    enabled_ = word == "on";
+  } else if (word == "nopass" || word == "resetpass") {
+    any_password_ = word == "nopass";
+    hashes_.clear();
+  } else if (word == "reset") {
+    *this = User("");
+  } else if (word != "sanitize-payload") {  // payloads are always checked
+    refuse_rule(rule, "Syntax error");
+  }
+}
+
+void User::add_keys(std::string_view rule) {
+  const std::size_t tilde = rule.find('~');
+  const std::string rights = tilde == 0 ? "rw" : lower(rule.substr(1, tilde - 1));
+  if (tilde == std::string_view::npos || (rights != "r" && rights != "w" && rights != "rw" && rights != "wr"))
+    refuse_rule(rule, "Syntax error");
+  move_to_end(keys_, KeyPattern{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))});
+}
+
+std::string User::key_rules() const {
+  std::vector<std::string> all;
+  for (const KeyPattern& one : keys_) all.push_back((!one.writes ? "%R~" : !one.reads ? "%W~" : "~") + one.pattern);
+  return with_spaces(all);
+}
+
+std::string User::rules() const {
+  std::string head = enabled_ ? "on" : "off";
+  if (any_password_) head += " nopass";
+  for (const std::string& hash : hashes_) head += " #" + hash;
+  return with_spaces(
+      {head, key_rules(), channels_.empty() ? "resetchannels" : with_spaces(channels_), with_spaces(commands_)});
+}
+
+void User::write(Writer& out) const {
+  out.map(6);
+  out.bulk("flags");
+  out.set(any_password_ ? 2 : 1);
+  out.bulk(enabled_ ? "on" : "off");
+  if (any_password_) out.bulk("nopass");
+  out.bulk("passwords");
+  write_all(out, hashes_);
+  out.bulk("commands");
+  out.bulk(with_spaces(commands_));
+  out.bulk("keys");
+  out.bulk(key_rules());
+  out.bulk("channels");
+  out.bulk(with_spaces(channels_));
+  out.bulk("selectors");
+  out.array(0);
+}
+
+bool User::accepts(std::string_view password) const {
+  const auto is_given = [given = password_hash(password)](const std::string& hash) {
+    return is_equal_secret(given, hash);
+  };
+  return enabled_ && (any_password_ || std::any_of(hashes_.begin(), hashes_.end(), is_given));
+}
+
+bool User::has_all_keys(bool to_write) const {
+  return std::any_of(keys_.begin(), keys_.end(), [to_write](const KeyPattern& one) {
+    return one.pattern == "*" && one.reads && (one.writes || !to_write);
+  });
+}
+
+/// A command of the application, such as put, can change any table, even that of the users. So it is allowed only by its
+/// name, or to a user who has no restrictions.
+bool User::may_run(std::span<const std::string_view> words) const {
+  const std::string name = lower(words[0]);
+  if (name == "auth" || name == "hello" || name == "quit" || name == "reset") return true;
+  const Description* const known = describe(words);
+  bool restricted = !has_all_keys(true);
+  for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
+    const bool allows = rule->front() == '+';
+    const std::string_view what = std::string_view(*rule).substr(1);
+    if (what == "@all") return allows && (known != nullptr || !restricted);
+    if (what == name) return allows;
+    if (known != nullptr && (what == known->name || (what.starts_with('@') && known->is_in(what.substr(1)))))
+      return allows;
+    restricted = restricted || !allows;
+  }
+  return false;
+}
+
+bool User::may_use_keys(std::span<const std::string_view> words) const {
+  const auto names_more_keys = [](std::string_view word) { return is(word, "BY") || is(word, "GET"); };
+  const bool sorts = words.size() > 2 && (is(words[0], "SORT") || is(words[0], "SORT_RO"));
+  if (sorts && std::any_of(words.begin() + 2, words.end(), names_more_keys) && !has_all_keys(false)) return false;
+  for (const KeyUse& use : keys_of(words)) {
+    const auto allows = [&](const KeyPattern& one) {
+      return (one.reads || !use.reads()) && (one.writes || !use.writes()) && matches(one.pattern, words[use.position]);
+    };
+    if (std::none_of(keys_.begin(), keys_.end(), allows)) return false;
+  }
+  return true;
+}
+
+bool User::may_use_channels(std::span<const std::string_view> words) const {
+  const bool literally = is(words[0], "PSUBSCRIBE");
+  const bool publishes = is(words[0], "PUBLISH") || is(words[0], "SPUBLISH");
+  if (!literally && !publishes && !is(words[0], "SUBSCRIBE") && !is(words[0], "SSUBSCRIBE")) return true;
+  for (std::size_t i = 1; i < words.size() && (i == 1 || !publishes); ++i) {
+    const auto allows = [&](std::string_view rule) {
+      return rule == "&*" || (literally ? rule.substr(1) == words[i] : matches(rule.substr(1), words[i]));
+    };
+    if (std::none_of(channels_.begin(), channels_.end(), allows)) return false;
+  }
+  return true;
+}
+
+std::optional<std::string> User::objection(std::span<const std::string_view> words) const {
+  if (!may_run(words)) {
+    const Description* const known = describe(words);
+    return fmt::format("this user has no permissions to run the '{}' command",
+                       known != nullptr ? known->name : lower(words[0].substr(0, 128)));
+  }
+  if (!may_use_keys(words)) return "this user has no permissions to access one of the keys used as arguments";
+  if (!may_use_channels(words)) return "this user has no permissions to access one of the channels used as arguments";
+  return std::nullopt;
+}
+
+Result<Bytes> User::change(WriteTxn& txn, const Args& args) {
+  Writer out;
+  try {
+    if (!is_one_word(args[0])) refuse("ERR Usernames can't contain spaces or null characters");
+    WriteTable users = txn.table(users_table);
+    User user(users.get(args[0]).value_or(""));
+    const bool few = args.size() < rules_bytes_max / 2;
+    for (std::size_t i = 1; few && i < args.size(); ++i) user.apply(args[i]);
+    if (!few || user.rules().size() > rules_bytes_max)
+      refuse("ERR the rules of a user have at most 16 KiB. The user is unchanged");
+    users.put(args[0], user.rules());
+    out.status("OK");
+  } catch (const Refusal& refusal) {
+    out.error(refusal.text);
+  }
+  return out.take();
+}
+
+Result<Bytes> User::remove(WriteTxn& txn, const Args& args) {
+  WriteTable users = txn.table(users_table);
+  Writer out;
+  out.integer(std::count_if(args.begin(), args.end(),
+                            [&users](std::string_view name) { return users.contains(name) && users.remove(name); }));
+  return out.take();
+}
+
+}  // namespace flotilla::redis

@@ -1,0 +1,68 @@
+// The users of ACL. They are in the database, so all members know the same ones.
+#pragma once
+
+#include <optional>
+#include <set>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "redis/writer.hpp"
+
+namespace flotilla::redis {
+
+inline constexpr std::string_view users_table = "redis:users";
+/// This user may do everything. Its password is redis::Options::password.
+inline constexpr std::string_view default_user = "default";
+
+class User {
+ public:
+  /// The commands of the database that run change() and remove().
+  static constexpr std::string_view change_command = "redis_set_user";
+  static constexpr std::string_view remove_command = "redis_remove_users";
+
+  /// `rules`: what rules() has returned. Without rules, the user may do nothing.
+  explicit User(std::string_view rules);
+  /// `args`: a name, and rules that without_password() has returned. Both return a reply as Writer::take() does.
+  static Result<Bytes> change(WriteTxn& txn, const Args& args);
+  /// `args`: names.
+  static Result<Bytes> remove(WriteTxn& txn, const Args& args);
+  /// Replaces the password in a rule by its hash, so that it does not get into the log.
+  static std::string without_password(std::string_view rule);
+
+  std::string rules() const;
+  /// Answers ACL GETUSER.
+  void write(Writer& out) const;
+  bool accepts(std::string_view password) const;
+  /// Returns why the user may not run this command, or nullopt.
+  std::optional<std::string> objection(std::span<const std::string_view> words) const;
+
+ private:
+  struct KeyPattern {
+    bool reads = true;
+    bool writes = true;
+    std::string pattern;
+    bool operator==(const KeyPattern&) const = default;
+  };
+  void apply(std::string_view rule);
+  void apply_word(std::string_view rule);
+  void add_keys(std::string_view rule);
+  std::string key_rules() const;
+  bool may_run(std::span<const std::string_view> words) const;
+  bool may_use_keys(std::span<const std::string_view> words) const;
+  bool may_use_channels(std::span<const std::string_view> words) const;
+  bool has_all_keys(bool to_write) const;
+
+  bool enabled_ = false;
+  bool any_password_ = false;
+  std::set<std::string> hashes_;
+  std::vector<KeyPattern> keys_;
+  std::vector<std::string> channels_;              ///< each with its "&"
+  std::vector<std::string> commands_ = {"-@all"};  ///< the last one that concerns a command decides
+};
+
+[[noreturn]] void refuse_rule(std::string_view rule, std::string_view why);
+
+}  // namespace flotilla::redis

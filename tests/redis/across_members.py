@@ -1,0 +1,151 @@
+#!/usr/bin/env python3
+"""What Redis' own tests cannot check, because they know one server: messages, tracking and users across three members.
+
+usage: across_members.py FLOTILLA [ARGUMENT OF unittest...]
+"""
+import sys
+import tempfile
+import unittest
+
+from member import Client, Cluster
+
+
+class AcrossMembers(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        cls.cluster = cls.enterClassContext(Cluster(program, cls.directory, 3))
+
+    def setUp(self):
+        self.here, self.there = self.connect(0), self.connect(1)
+
+    def connect(self, number):
+        client = Client(self.cluster.members[number].port)
+        self.addCleanup(client.close)
+        return client
+
+    def track(self, *options):
+        """Returns a function that waits for the next keys that are invalidated for `self.here`."""
+        listener = self.connect(0)
+        target = listener.ask('CLIENT', 'ID')[1:]
+        listener.ask('SUBSCRIBE', '__redis__:invalidate')
+        self.here.ask('DBSIZE')  # this member now has the writes of earlier tests
+        self.assertEqual(self.here.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', target, *options), b'+OK')
+        return lambda: listener.read()[2]
+
+    def sign_in(self, rules):
+        self.assertEqual(self.there.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', '>sesame-7', *rules.split()), b'+OK')
+        self.assertEqual(self.here.ask('AUTH', 'ann', 'sesame-7'), b'+OK')
+
+    def test_subscribers_get_each_message_once_and_in_one_order_while_the_leader_is_killed(self):
+        leader = self.cluster.leader()
+        others = [number for number, member in enumerate(self.cluster.members) if member is not leader]
+        listeners, senders = [[self.connect(number) for number in others] for _ in range(2)]
+        for listener in listeners:
+            listener.ask('SUBSCRIBE', 'news')
+        sent = []
+        for turn in range(40):
+            messages = [b'%d.%d' % (turn, number) for number in others]
+            for sender, message in zip(senders, messages):
+                sender.send(['PUBLISH', 'news', message])
+            if turn == 20:
+                leader.kill()
+                leader.start()
+            sent += [message for sender, message in zip(senders, messages) if sender.read() == b':1']
+        senders[0].ask('PUBLISH', 'news', 'end')
+        first, second = [list(iter(lambda: listener.read()[2], b'end')) for listener in listeners]
+        self.assertEqual(first, second)
+        self.assertGreater(len(sent), 70)
+        self.assertCountEqual([message for message in first if message in sent], sent)
+        self.cluster.wait_for(leader)
+
+    def test_shard_channels_are_apart_from_other_channels_and_patterns(self):
+        self.here.ask('PSUBSCRIBE', 's*')
+        self.assertEqual(self.here.ask('SSUBSCRIBE', 's'), [b'ssubscribe', b's', b':1'])
+        self.there.ask('SPUBLISH', 's', 1)
+        self.there.ask('PUBLISH', 's', 2)
+        self.assertEqual([self.here.read(), self.here.read()], [[b'smessage', b's', b'1'], [b'pmessage', b's*', b's', b'2']])
+        self.assertEqual(self.connect(0).ask('PUBSUB', 'SHARDNUMSUB', 's'), [b's', b':1'])
+        self.assertEqual(self.here.ask('SUNSUBSCRIBE'), [b'sunsubscribe', b's', b':0'])
+
+    def test_a_write_through_another_member_invalidates_a_key(self):
+        long = b'k' * 600
+        self.there.ask('SET', long, 1)
+        self.there.ask('HSET', 'large', 'a', 'x' * 5000)
+        invalidated = self.track()
+        self.here.ask('EXISTS', long, 'large')
+        for words, keys in (['HSET', 'large', 'a', 1], [b'large']), (['DEL', long], [long]), (['SWAPDB', 1, 2], None):
+            self.there.ask(*words)
+            self.assertEqual(invalidated(), keys)
+
+    def test_noloop_still_tracks_a_key_that_is_read_right_after_its_own_write(self):
+        invalidated = self.track('NOLOOP')
+        self.here.socket.sendall(b'MSET own 1 k 1\r\nMGET own k\r\n')
+        self.assertEqual([self.here.read(), self.here.read()], [b'+OK', [b'1', b'1']])
+        for key in b'k', b'own':
+            self.there.ask('SET', key, 2)
+            self.assertEqual(invalidated(), [key])
+
+    def test_a_user_has_the_same_rights_on_all_members_and_in_scripts(self):
+        self.sign_in('+@all -flushall -@admin ~ann:* %R~all:* &ann')
+        for line in 'SET ann:1 1', 'GET all:1', 'PUBLISH ann 1', 'CLIENT ID', 'SORT ann:2':
+            self.assertNotRegex(repr(self.here.ask(*line.split())), "^b.-", line)
+        for line in ('GET bob', 'SET all:1 1', 'MSET ann:1 1 bob 1', 'FLUSHALL', 'PUBLISH bob 1', 'PSUBSCRIBE *', 'CLIENT LIST',
+                     'BLPOP bob 0', 'SORT ann:2 GET bob', 'put redis:users ann +@all'):
+            self.assertRegex(self.here.ask(*line.split()), b'^-NOPERM', line)
+        for command in 'EVAL', 'EVAL_RO':
+            self.assertEqual(self.here.ask(command, "return redis.call('get', 'ann:1')", 0), b'1')
+            self.assertIn(b'no permissions', self.here.ask(command, "return redis.call('get', 'bob')", 0))
+        self.here.socket.sendall(b'MULTI\r\nSET bob 1\r\nEXEC\r\n')
+        self.assertEqual([self.here.read()[:7] for _ in range(3)], [b'+OK', b'-NOPERM', b'-EXECAB'])
+
+    def test_a_wrong_password_or_rule_changes_nothing(self):
+        self.sign_in('+acl|whoami')
+        self.assertRegex(self.here.ask('AUTH', 'ann', 'x'), b'^-WRONGPASS')
+        for wrong in '+nothing', 'nothing', '~a b':
+            self.assertRegex(self.there.ask('ACL', 'SETUSER', 'ann', '-@all', wrong), b'^-ERR')
+        self.assertEqual(self.here.ask('ACL', 'WHOAMI'), b'ann')
+        self.there.ask('ACL', 'SETUSER', 'ann', 'off')
+        self.assertRegex(self.here.ask('AUTH', 'ann', 'sesame-7'), b'^-WRONGPASS')
+
+    def test_a_subscriber_that_loses_its_rights_gets_no_more_messages(self):
+        for change in ['SETUSER', 'ann', 'resetchannels'], ['DELUSER', 'ann']:
+            self.here = self.connect(0)
+            self.sign_in('+@all &secret')
+            self.here.ask('SUBSCRIBE', 'secret')
+            self.there.ask('ACL', *change)
+            self.there.ask('PUBLISH', 'secret', 1)
+            self.assertRaises((EOFError, ConnectionError), self.here.read)
+
+    def test_passwords_appear_neither_in_the_slow_log_nor_in_monitors(self):
+        monitor = self.connect(0)
+        monitor.ask('MONITOR')
+        self.there.ask('CONFIG', 'SET', 'slowlog-log-slower-than', 0)
+        self.sign_in('+@all')
+        for shown in map(repr, [monitor.read(), self.there.ask('SLOWLOG', 'GET')]):
+            self.assertIn('(redacted)', shown)
+            self.assertNotIn('sesame', shown)
+
+    def test_latency_and_info_count_slow_and_failed_commands(self):
+        self.here.ask('CONFIG', 'RESETSTAT')
+        self.here.ask('CONFIG', 'SET', 'latency-monitor-threshold', 1)
+        self.here.ask('EVAL_RO', 'for i = 1, 5e6 do end error()', 0)
+        self.here.ask('EVAL_RO')
+        self.assertRegex(self.here.ask('INFO', 'commandstats'), b'cmdstat_eval_ro:calls=1,.*rejected_calls=1,failed_calls=1')
+        self.assertEqual(self.here.ask('LATENCY', 'HISTOGRAM', 'eval_ro')[1][:2], [b'calls', b':1'])
+        self.assertEqual(self.here.ask('LATENCY', 'LATEST')[0][0], b'command')
+        self.assertEqual(self.here.ask('LATENCY', 'RESET'), b':1')
+
+    def test_raftremovepeer_answers_when_the_member_is_removed(self):
+        with Cluster(program, self.directory, 3) as cluster:
+            leader = cluster.leader()
+            client = Client(leader.port)
+            self.addCleanup(client.close)
+            address = next(b'127.0.0.1:%d' % member.port for member in cluster.members if member is not leader)
+            self.assertEqual(client.ask('RAFTREMOVEPEER', address), b'+OK')
+            self.assertNotIn(address, client.ask('RAFTPEERS'))
+
+
+if __name__ == '__main__':
+    program = sys.argv.pop(1)
+    unittest.main()
