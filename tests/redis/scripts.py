@@ -5,6 +5,7 @@ usage: scripts.py FLOTILLA [ARGUMENT OF unittest...]      ALL=1: also the attack
 """
 import os
 import random
+import resource
 import shutil
 import subprocess
 import sys
@@ -96,6 +97,7 @@ class Scripts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = cls.enterClassContext(tempfile.TemporaryDirectory())
+        resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, 1 << 20))  # the threads of the member get stacks of this size
         cls.cluster = cls.enterClassContext(Cluster(program, cls.directory))
 
     def setUp(self):
@@ -133,7 +135,7 @@ class Scripts(unittest.TestCase):
         self.assertIn(b'malformed', self.eval("redis.call('set', 'a', 1) pcall(redis.pcall, 'get', 'damaged') return 1"))
         self.assertIsNone(self.eval("return redis.call('get', 'a')"))
 
-    def test_deep_recursion_is_an_error(self):
+    def test_deep_recursion_is_an_error_even_with_a_small_stack(self):
         for script in ['local function f() f() end f()', "local function f() ('x'):gsub('.', f) end f()",
                        'local function f() coroutine.wrap(f)() end f()', "('a'):rep(1e5):find(('a?'):rep(1e5))",
                        "cjson.decode_max_depth(1e9) cjson.decode(('['):rep(1e6))", r"cmsgpack.unpack(('\145'):rep(1e6))",

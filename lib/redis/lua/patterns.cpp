@@ -320,7 +320,8 @@ int replace_matches(lua_State* state) {
   if (matcher.anchored()) most = std::min(most, 1);
   luaL_argcheck(state, lua_isstring(state, 3) || lua_istable(state, 3) || lua_isfunction(state, 3), 3,
                 "string/function/table expected");
-  luaL_Buffer buffer;
+  // The buffer has 8 KiB, and replacements can nest 200 calls of this function. That is too much for some stacks.
+  luaL_Buffer& buffer = *static_cast<luaL_Buffer*>(lua_newuserdata(state, sizeof(luaL_Buffer)));
   luaL_buffinit(state, &buffer);
   std::size_t copied = 0;
   int count = 0;
