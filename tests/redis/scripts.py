@@ -143,6 +143,10 @@ class Scripts(unittest.TestCase):
                        'unpack({}, 0, 2^31 - 1)', 'unpack({}, -2^31, 2^31 - 1)']:
             self.assertRegex(self.eval(script), b'^-ERR .*user_script', script[:60])
 
+    def test_the_error_for_two_wrong_arguments_does_not_depend_on_the_compiler(self):
+        for script in 'unpack(1, {})', 'string.rep({}, {})':
+            self.assertIn(b'bad argument #1', self.eval(script))
+
     def test_nothing_leads_out_of_the_sandbox(self):
         for name in 'os io debug package require module dofile loadfile load getfenv setfenv newproxy print'.split():
             self.assertIn(b'nonexistent global', self.eval(f'return {name}'))

@@ -86,7 +86,8 @@ int collect_garbage(lua_State* state) {
 }
 
 std::uint64_t unpack_cost(lua_State* state) {
-  const std::uint64_t count = span_of(position_at(state, 2, 1), position_at(state, 3, table_length(state)));
+  const std::int64_t last = position_at(state, 3, table_length(state));
+  const std::uint64_t count = span_of(position_at(state, 2, 1), last);
   if (count > LUAI_MAXCSTACK) throw Mistake{"too many results to unpack"};  // Lua's own check overflows
   return count;
 }
@@ -194,7 +195,8 @@ void restrict_tables(lua_State* state) {
 }
 
 std::uint64_t repeat_cost(lua_State* state) {
-  return span_of(1, position_at(state, 2, 0)) * (1 + check_text(state, 1).size() / scanned_per_step);
+  const std::size_t size = check_text(state, 1).size();
+  return span_of(1, position_at(state, 2, 0)) * (1 + size / scanned_per_step);
 }
 
 std::uint64_t format_cost(lua_State* state) {
