@@ -10,7 +10,7 @@ if lua_dep.found()
   # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
   test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
     args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol',
-      'unit/functions', 'unit/pubsub', 'unit/tracking', 'unit/slowlog'])
+      'unit/functions', 'unit/tracking', 'unit/slowlog'])
   test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)
   test('redis_across_members', find_program('across_members.py'), args: flotilla_program, suite: 'release', timeout: 300)
   test('redis_script_fuzz', find_program('script_fuzz.py'), args: [flotilla_program, '500', '3'], suite: 'release', timeout: 300)

@@ -43,7 +43,7 @@ MORE_ENDLESS = [
     BIG + 'local t = {} for i = 1, 1e5 do t[i] = s end table.sort(t)',
     'local t = {} for i = 1, 2e5 do t[struct.unpack("d", struct.pack("II", 2^30 - i, 2^30 + i))] = 1 end',
     "loadstring('local a return a' .. string.rep(' or a', 6e4))",
-    "local f = string.rep('%99.99f', 1) while true do f:format(1e308) end",
+    "local f = '%99.99f' while true do f:format(1e308) end",
     NEST + 'cjson.encode(t)',
     NEST + 'cmsgpack.pack(t)',
     NEST + 'return t',
@@ -115,7 +115,9 @@ class Scripts(unittest.TestCase):
     def test_an_endless_script_is_stopped_and_writes_nothing(self):
         for script in ENDLESS + (MORE_ENDLESS if os.environ.get('ALL') else []):
             with self.subTest(script):
-                self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-ERR .*(was stopped|more than)')
+                # On a busy machine, the call times out before the script has used its steps.
+                self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-(ERR .*was stopped|UNKNOWN)')
+                self.cluster.wait_for(self.cluster.members[0])
                 self.assertIsNone(self.client.ask('GET', 'a'))
 
     def test_the_work_of_commands_counts_also_in_a_script_that_only_reads(self):

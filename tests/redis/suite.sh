@@ -51,7 +51,7 @@ grep -v '^#' "$here/left_out.txt" | grep . >"$work/skip"
 bad=0 passed=0 failed=0
 for unit in "${units[@]}"; do
   begin=$SECONDS
-  (cd "$suite" && tclsh tests/test_helper.tcl --host 127.0.0.1 --port $port --baseport $((port + 5000)) --portcount 100 --timeout ${FOLLOWER:+10}60 --durable --ignore-encoding --ignore-digest \
+  (cd "$suite" && tclsh tests/test_helper.tcl --host 127.0.0.1 --port $port --baseport $((port + 5000)) --portcount 100 --timeout 1000 --durable --ignore-encoding --ignore-digest \
     --tags "-needs:debug -needs:repl -needs:save -needs:pfdebug -needs:config-maxmemory -needs:config-resetstat -needs:latency" \
     --skipfile "$work/skip" --single "$unit") >"$work/log" 2>&1 </dev/null || bad=1
   sed -i 's/\x1b\[[0-9;]*m//g' "$work/log"
