@@ -1,7 +1,34 @@
-# Each example is built against the public headers alone, as an application would be.
+# Each example is built against the public headers alone, as an application would be. README.md describes them. They spend
+# their time in the library, so optimising them would only slow the build down.
+ladder = {}
+ladder_programs = [flotilla_program]
+foreach name, parts : {
+  'hello': ['hello.cpp', []],
+  'bank_demo': ['bank/main.cpp', []],
+  'bank_server': ['bank/server.cpp', []],
+  'bank_test': ['bank/test.cpp', flotilla_testing_dep],
+  'indexes': ['indexes.cpp', []],
+  'job_queue': ['job_queue.cpp', []],
+  'locks': ['locks.cpp', []],
+  'scores': ['scores.cpp', boost_dep],
+  'chat': ['chat.cpp', boost_dep],
+  'protocol': ['protocol.cpp', []],
+  'redis_bank': ['redis/bank.cpp', []],
+  'web': ['web.cpp', boost_dep],
+}
+  ladder += {name: executable(name, parts[0], dependencies: [flotilla_dep, parts[1]], cpp_args: '-O0')}
+  ladder_programs += ladder[name]
+endforeach
+alias_target('ladder', ladder_programs)
 one_member_example = executable('one_member', 'one_member.cpp', dependencies: flotilla_dep)
-chat_example = executable('chat', 'chat.cpp', dependencies: [flotilla_dep, boost_dep])
-web_example = executable('web', 'web.cpp', dependencies: [flotilla_dep, boost_dep])
-bank_example = executable('bank', 'redis/bank.cpp', dependencies: flotilla_dep)
+
+# docs/start.md uses this to compile a reader's first program.
+configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
+  'version': meson.project_version(),
+  'source': meson.project_source_root(),
+  'libraries': flotilla_testing_lib.full_path() + ' ' + flotilla_lib.full_path(),
+  'requires': ' '.join(needed),
+})
+
 subdir('catalog')
 subdir('bench')

@@ -1,4 +1,4 @@
-// A replicated bank for Redis clients of any language. README.md beside this file shows how to use it.
+// A replicated bank for Redis clients of any language. examples/README.md shows how to use it.
 #include <charconv>
 #include <csignal>
 #include <iostream>
@@ -32,8 +32,8 @@ redis::Reply transfer(flotilla::WriteTxn& txn, const flotilla::Args& args) {
 
 }  // namespace
 
-int main(int count, char** words) {  // bank DIR ADDRESS ALL_ADDRESSES...
-  if (count < 3) return std::cerr << "usage: bank DIR ADDRESS [ADDRESS OF EACH MEMBER...]\n", 64;
+int main(int count, char** words) {
+  if (count < 3) return std::cerr << "usage: redis_bank DIR ADDRESS [ADDRESS OF EACH MEMBER...]\n", 64;
   sigset_t end;  // for sigwait() below, so all threads block it
   sigemptyset(&end);
   sigaddset(&end, SIGTERM);
@@ -41,6 +41,7 @@ int main(int count, char** words) {  // bank DIR ADDRESS ALL_ADDRESSES...
   redis::Commands commands = redis::data_types();
   commands.write("transfer", 3, transfer);
   commands.write("deposit", 2, [](flotilla::WriteTxn& txn, const flotilla::Args& args) {
+    if (number(args[1]) <= 0) return redis::Reply::error("ERR the amount must be positive");
     const long balance = number(txn.table("accounts").get(args[0]).value_or("0")) + number(args[1]);
     txn.table("accounts").put(args[0], std::to_string(balance));
     return redis::Reply::integer(balance);
@@ -53,6 +54,7 @@ int main(int count, char** words) {  // bank DIR ADDRESS ALL_ADDRESSES...
   auto db = flotilla::DB::open(options, commands.for_database());
   if (!db) return std::cerr << db.error().message() << "\n", 1;
   if (auto served = redis::serve(*db, commands); !served) return std::cerr << served.error().message() << "\n", 1;
+  std::cout << "serving Redis clients at " << db->status().listen << std::endl;
   int signal = 0;
   sigwait(&end, &signal);
 }

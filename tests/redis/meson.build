@@ -16,5 +16,5 @@ if lua_dep.found()
   test('redis_script_fuzz', find_program('script_fuzz.py'), args: [flotilla_program, '500', '3'], suite: 'release', timeout: 300)
 endif
 if get_option('examples')
-  test('redis_bank', find_program('../../examples/redis/three_members.sh'), args: bank_example, suite: 'release', timeout: 120)
+  test('redis_bank', find_program('../../examples/redis/three_members.sh'), args: ladder['redis_bank'], suite: 'release', timeout: 120)
 endif

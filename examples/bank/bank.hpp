@@ -1,0 +1,43 @@
+// The tables and commands of a small bank. main.cpp calls them, server.cpp serves them, and test.cpp tests them.
+#pragma once
+
+#include <cstdint>
+#include <limits>
+#include <string>
+
+#include <flotilla/flotilla.hpp>
+#include <flotilla/typed.hpp>
+
+namespace bank {
+
+using namespace flotilla;
+using Cents = std::int64_t;
+
+inline constexpr TableOf<std::string, Cents> accounts{"accounts"};
+inline constexpr Command<Cents(std::string, Cents)> deposit{"deposit"};
+inline constexpr Command<Cents(std::string, std::string, Cents)> transfer{"transfer"};
+
+/// Returns the new balance.
+inline Result<Cents> run_deposit(WriteTxn& txn, const std::string& to, Cents amount) {
+  const Cents balance = accounts(txn).get(to).value_or(0);
+  if (amount <= 0) return fail(Errc::invalid_argument, "the amount must be positive");
+  if (amount > std::numeric_limits<Cents>::max() - balance) return fail(Errc::command_failed, "the account is full");
+  accounts(txn).put(to, balance + amount);
+  return balance + amount;
+}
+
+/// Returns the sender's new balance.
+inline Result<Cents> run_transfer(WriteTxn& txn, const std::string& from, const std::string& to, Cents amount) {
+  const Cents balance = accounts(txn).get(from).value_or(0);
+  if (amount <= 0) return fail(Errc::invalid_argument, "the amount must be positive");
+  if (amount > balance) return fail(Errc::command_failed, from + " has only " + std::to_string(balance));
+  accounts(txn).put(from, balance - amount);
+  if (auto paid = run_deposit(txn, to, amount); !paid) return paid;  // an error rolls back the line above, too
+  return *accounts(txn).get(from);
+}
+
+inline Commands commands() {
+  return Commands().add(deposit, run_deposit).add(transfer, run_transfer);
+}
+
+}  // namespace bank
