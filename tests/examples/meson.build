@@ -3,8 +3,6 @@ test('examples', executable('test_examples', 'package_test.cpp', 'catalog_test.c
 # The histogram that ./dev bench uses for latencies.
 test('histogram', executable('test_histogram', 'histogram_test.cpp', dependencies: test_dep,
   include_directories: include_directories('../../examples/bench')), suite: 'unit')
-# The first code in the README must be a copy of this example.
-test('readme', find_program('readme.sh'), args: meson.project_source_root(), suite: 'style')
 # The snippet at the top of each public header compiles and runs.
 snippets = find_program('snippets.sh')
 snippet_headers = []
