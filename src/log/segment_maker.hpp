@@ -21,6 +21,12 @@ struct Segment {
   std::unique_ptr<files::File> file;
 };
 
+/// How a segment gets its zeros.
+enum class Zeros : std::uint8_t {
+  written,   ///< The syncs of its blocks are faster, because they change nothing but data.
+  reserved,  ///< The disk writes half as much. If the file system cannot reserve space, the zeros are written.
+};
+
 /// Ids have no gaps, and a segment gets its final name only after the segment before it. So a gap among the names is
 /// always damage. Thread: that of the log. With `ahead`, the maker also has a thread of its own.
 class SegmentMaker {
@@ -32,7 +38,7 @@ class SegmentMaker {
 
   /// Orders the next segment, which will be needed soon. Returns immediately. Does nothing without `ahead`, or if the
   /// segment was ordered before.
-  void want(std::uint64_t bytes);
+  void want(std::uint64_t bytes, Zeros zeros = Zeros::written);
   /// Returns the next segment. If it is ready, it keeps the size that it was ordered with. Otherwise the maker creates
   /// one of `bytes` now, or a smaller one if the thread can make a further one in time. disk_full: there is no segment,
   /// and the call may be repeated.
@@ -44,9 +50,9 @@ class SegmentMaker {
   enum class Stage : std::uint8_t { idle, wanted, naming, ready };
 
   void run(const std::stop_token& stop);
-  void make_ahead(std::uint64_t bytes, const std::stop_token& stop);
+  void make_ahead(std::uint64_t bytes, Zeros zeros, const std::stop_token& stop);
   Result<Segment> make_now(std::uint64_t wanted_bytes);
-  Result<std::unique_ptr<files::File>> write_zeros(const std::string& path, std::uint64_t bytes,
+  Result<std::unique_ptr<files::File>> write_zeros(const std::string& path, std::uint64_t bytes, Zeros how,
                                                    const std::stop_token& stop);
   Result<void> put_in_place(const std::string& temporary, std::uint64_t id);
 
@@ -58,6 +64,7 @@ class SegmentMaker {
   std::condition_variable_any changed_;
   Stage stage_ = Stage::idle;
   std::uint64_t wanted_bytes_ = 0;
+  Zeros wanted_zeros_ = Zeros::written;
   bool making_now_ = false;  ///< take() is naming segment `next_`, so the thread must not name a later one
   std::uint64_t next_;
   std::optional<Segment> ready_;

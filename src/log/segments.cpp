@@ -102,12 +102,18 @@ bool Segments::has_room(std::uint64_t block_bytes) {
   if (!fits) return false;
   // The next segment is ordered late, because a database that is rarely written to needs only one.
   const bool wanted = offset_ + block_bytes > capacity / 4;
-  if (wanted && !next_wanted_) maker_->want(next_segment_bytes());
+  if (wanted && !next_wanted_) {
+    // For blocks of this size, writing zeros first takes longer than what it saves their sync.
+    constexpr std::uint64_t large_block_bytes = 128u << 10;
+    const bool has_large_blocks = (written_bytes_ + block_bytes) / (blocks_ + 1) >= large_block_bytes;
+    maker_->want(next_segment_bytes(), has_large_blocks ? Zeros::reserved : Zeros::written);
+  }
   next_wanted_ = wanted;
   return true;
 }
 
 Result<void> Segments::begin_next() {
+  blocks_ = written_bytes_ = 0;
   Result<Segment> segment = maker_->take(next_segment_bytes());
   if (!segment) return fail(std::move(segment.error()));
   FLOTILLA_ASSERT(segments_.empty() || segment->id == active_id() + 1);
@@ -133,6 +139,8 @@ Result<void> Segments::write(const std::vector<iovec>& parts) {
 
 void Segments::advance(std::uint64_t bytes) {
   FLOTILLA_ASSERT(bytes % sector_bytes == 0);
+  ++blocks_;
+  written_bytes_ += bytes;
   offset_ += bytes;
   segments_.back().bytes = std::max(segments_.back().bytes, offset_);
 }

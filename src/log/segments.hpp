@@ -73,9 +73,10 @@ class Segments {
   files::FileSystem& files_;
   const LogOptions& options_;
 
-  std::deque<SegmentFile> segments_;     ///< oldest first; the last is the active one
-  std::unique_ptr<files::File> active_;  ///< file of the active segment
-  std::uint64_t offset_ = 0;             ///< where the next block goes
+  std::deque<SegmentFile> segments_;              ///< oldest first; the last is the active one
+  std::unique_ptr<files::File> active_;           ///< file of the active segment
+  std::uint64_t offset_ = 0;                      ///< where the next block goes
+  std::uint64_t blocks_ = 0, written_bytes_ = 0;  ///< that this run has written to the active segment
   std::optional<SegmentMaker> maker_;
   /// The maker has its order. It gets one for each segment; otherwise each append would try a full disk again.
   bool next_wanted_ = false;

@@ -77,7 +77,12 @@ TEST_CASE("a segment that was prepared ahead is durable and filled with zeros") 
   REQUIRE(memory.sync_directory("."));
   SegmentMaker maker(files, "log", true, 5, std::nullopt);
   CHECK(maker.bytes_ready() == 0);
-  maker.want(8192);
+  SUBCASE("that were written") {
+    maker.want(8192, Zeros::written);
+  }
+  SUBCASE("that were only reserved") {
+    maker.want(8192, Zeros::reserved);
+  }
   wait_until_ready(maker);
   const std::unique_ptr<MemoryFileSystem> after = memory.clone();
   after->crash([] { return false; });
