@@ -13,6 +13,8 @@ namespace flotilla {
 /// Monotonic time since an arbitrary origin. The consensus core never sees the wall clock.
 using Duration = std::chrono::nanoseconds;
 
+class Loop;
+
 class Executor {
  public:
   virtual ~Executor() = default;
@@ -21,6 +23,9 @@ class Executor {
   virtual void post(Task task) = 0;
   /// Whether the caller is on this executor's thread.
   virtual bool is_current() const = 0;
+  /// Lets this thread take the next turn of the loop after the running task, if it has nothing else to do then. Until
+  /// the task ends, what it posts does not wake the loop. Requires: at most one call per task, and no HoldWakes.
+  virtual void continue_with(Loop&) {}
 };
 
 /// The executor of the loop thread, which also has a clock and timers.
@@ -36,6 +41,9 @@ class Loop : public Executor {
   /// See HoldWakes.
   virtual void hold_wakes() {}
   virtual void release_wakes() {}
+  /// Like release_wakes(), but if the loop sleeps, the calling thread runs its tasks instead of waking it. During this
+  /// time, the caller is the loop thread.
+  virtual void take_turn() {}
 };
 
 /// Delays waking the loop. While this object lives, tasks that the calling thread posts run if the loop is awake. A

@@ -54,6 +54,12 @@ struct InvariantBroken : std::logic_error {
 
 }  // namespace
 
+DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const net::Port& port)
+    : work_pool({.name = "flotilla-work", .failed = failed, .started = [threads = port.threads()] { threads.join(); }}),
+      bulk_pool({.name = "flotilla-bulk", .failed = failed}),
+      checkpoint_pool({.name = "flotilla-ckpt", .failed = failed}),
+      feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
+
 Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& commands) {
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   if (auto valid = db::check_options(options); !valid) return fail(valid.error());
@@ -111,7 +117,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                             .dial = options.dial,
                             .log_sink = options.log_sink},
                            failed, std::move(secrets));
-  threads_ = std::make_unique<Threads>(failed);
+  threads_ = std::make_unique<Threads>(failed, *port_);
   streams_.emplace(
       net::make_stream_mux(port_, false, true, [this](Stream stream) { db::serve_client(*this, std::move(stream)); }));
   Result<void> started = fail(Errc::stopped, "the member could not be started");

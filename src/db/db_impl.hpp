@@ -70,13 +70,10 @@ class DbImpl {
     /// While commands keep coming, the feed thread looks for changes this often, so that the apply thread need not wake
     /// it for each transaction.
     static constexpr std::chrono::microseconds feed_pause{1000};
-    explicit Threads(const std::function<void(const Error&)>& failed)
-        : log("flotilla-log", failed),
-          apply("flotilla-apply", failed),
-          bulk("flotilla-bulk", failed),
-          checkpoint("flotilla-ckpt", failed),
-          feed("flotilla-feed", failed, feed_pause) {}
-    db::ThreadExecutor log, apply, bulk, checkpoint, feed;
+    /// The threads of log and apply also take turns of the loop, so they count as threads of the port.
+    Threads(const std::function<void(const Error&)>& failed, const net::Port& port);
+    db::ThreadPool work_pool, bulk_pool, checkpoint_pool, feed_pool;
+    db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, checkpoint{checkpoint_pool}, feed{feed_pool};
   };
   DbImpl(std::unique_ptr<member::Member> member, std::vector<CommandInfo> commands)
       : commands_(std::move(commands)), member_(std::move(member)) {}

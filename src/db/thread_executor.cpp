@@ -3,72 +3,109 @@
 #include <pthread.h>
 
 #include <exception>
+#include <utility>
 
 #include "base/assert.hpp"
 
 namespace flotilla::db {
 
-ThreadExecutor::ThreadExecutor(const std::string& name, std::function<void(const Error&)> failed,
-                               std::chrono::microseconds pause)
-    : failed_(std::move(failed)), pause_(pause), thread_([this, name] { run(name); }) {}
+void ThreadPool::run() {
+  pthread_setname_np(pthread_self(), settings_.name.c_str());
+  if (settings_.started) settings_.started();
+  std::unique_lock lock(mutex_);
+  for (;;) {
+    has_work_.wait(lock, [this] { return !waiting_.empty() || executors_ == 0; });
+    if (waiting_.empty()) return;
+    ThreadExecutor& executor = *waiting_.front();
+    waiting_.erase(waiting_.begin());
+    serve(executor, lock);
+  }
+}
+
+/// Runs the tasks of `executor` until none is left.
+void ThreadPool::serve(ThreadExecutor& executor, std::unique_lock<std::mutex>& lock) {
+  Loop* next = nullptr;
+  while (!executor.queue_.empty()) {
+    executor.batch_.swap(executor.queue_);
+    lock.unlock();
+    if (next != nullptr) next->release_wakes();  // this thread has more to do, so the loop works beside it
+    next = executor.run_batch();
+    if (settings_.pause.count() > 0) std::this_thread::sleep_for(settings_.pause);
+    lock.lock();
+  }
+  executor.busy_ = false;
+  if (executor.stopping_) became_idle_.notify_all();
+  if (next == nullptr) return;
+  ++returning_;
+  lock.unlock();
+  next->take_turn();
+  lock.lock();
+  --returning_;
+}
+
+ThreadExecutor::ThreadExecutor(ThreadPool& pool) : pool_(pool) {
+  const std::lock_guard lock(pool_.mutex_);
+  pool_.waiting_.reserve(pool_.executors_ + 1);  // so that post() cannot fail half-way
+  pool_.threads_.emplace_back([&pool] { pool.run(); });
+  ++pool_.executors_;
+}
 
 ThreadExecutor::~ThreadExecutor() {
   stop();
 }
 
 void ThreadExecutor::post(Task task) {
-  bool wake = false;
   {
-    const std::lock_guard lock(mutex_);
+    const std::lock_guard lock(pool_.mutex_);
     if (stopping_) return;
     queue_.push_back(std::move(task));
-    wake = sleeping_;
+    if (std::exchange(busy_, true)) return;
+    pool_.waiting_.push_back(this);
+    if (pool_.waiting_.size() <= pool_.returning_) return;
   }
-  if (wake) wake_.notify_one();
+  pool_.has_work_.notify_one();
 }
 
 bool ThreadExecutor::is_current() const {
-  return std::this_thread::get_id() == thread_id_.load();
+  return std::this_thread::get_id() == thread_id_.load(std::memory_order_relaxed);
+}
+
+void ThreadExecutor::continue_with(Loop& loop) {
+  FLOTILLA_ASSERT_ON(*this);
+  loop.hold_wakes();
+  next_ = &loop;
 }
 
 void ThreadExecutor::stop() {
   FLOTILLA_ASSERT(!is_current());
+  std::vector<std::thread> threads;
   {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
+    std::unique_lock lock(pool_.mutex_);
+    if (std::exchange(stopping_, true)) return;
+    pool_.became_idle_.wait(lock, [this] { return !busy_; });
+    if (--pool_.executors_ > 0) return;
+    threads.swap(pool_.threads_);
   }
-  wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  pool_.has_work_.notify_all();
+  for (std::thread& thread : threads) thread.join();
 }
 
-void ThreadExecutor::run(const std::string& name) {
-  pthread_setname_np(pthread_self(), name.c_str());
-  thread_id_.store(std::this_thread::get_id());
-  std::vector<Task> batch;
-  while (true) {
-    {
-      std::unique_lock lock(mutex_);
-      while (queue_.empty() && !stopping_) {
-        sleeping_ = true;
-        wake_.wait(lock);
-        sleeping_ = false;
-      }
-      if (queue_.empty()) return;
-      batch.swap(queue_);
+Loop* ThreadExecutor::run_batch() {
+  thread_id_.store(std::this_thread::get_id(), std::memory_order_relaxed);
+  for (Task& task : batch_) {
+    if (next_ != nullptr) std::exchange(next_, nullptr)->release_wakes();
+    try {
+      task();
+    } catch (const std::exception& thrown) {
+      pool_.settings_.failed(Error(Errc::stopped, std::string("an exception left a task: ") + thrown.what()));
+    } catch (...) {
+      pool_.settings_.failed(Error(Errc::stopped, "something that is not a std::exception left a task"));
     }
-    for (Task& task : batch) {
-      try {
-        task();
-      } catch (const std::exception& thrown) {
-        failed_(Error(Errc::stopped, std::string("an exception left a task: ") + thrown.what()));
-      } catch (...) {
-        failed_(Error(Errc::stopped, "something that is not a std::exception left a task"));
-      }
-      task = Task();  // destroys what the task captured, without waiting for the rest of the batch
-    }
-    batch.clear();
-    if (pause_.count() > 0) std::this_thread::sleep_for(pause_);
+    task = Task();  // destroys what the task captured, without waiting for the rest of the batch
   }
+  batch_.clear();
+  thread_id_.store(std::thread::id(), std::memory_order_relaxed);
+  return std::exchange(next_, nullptr);
 }
 
 }  // namespace flotilla::db

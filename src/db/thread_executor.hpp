@@ -1,4 +1,8 @@
-// A thread that runs posted tasks in order.
+// Executors that run their tasks on real threads.
+//
+// Waking a thread takes as long as applying a command. So a thread that has finished one step of a command, and has
+// nothing else to do, also takes the next steps: the turn of a sleeping loop, and then the tasks of another executor of
+// its pool. No task waits for that of another executor, because a pool has a thread for each executor.
 #pragma once
 
 #include <atomic>
@@ -15,33 +19,63 @@
 
 namespace flotilla::db {
 
-/// Thread: any.
+class ThreadExecutor;
+
+/// The threads of one or more executors. Must outlive them. Thread: any.
+class ThreadPool {
+ public:
+  struct Settings {
+    std::string name;                          ///< of the threads, at most 15 bytes
+    std::function<void(const Error&)> failed;  ///< called if a task throws; later tasks still run
+    std::function<void()> started = {};        ///< runs first on each thread
+    /// A thread sleeps this long after it has run tasks. Threads that post during this time need not wake it.
+    std::chrono::microseconds pause = {};
+  };
+  explicit ThreadPool(Settings settings) : settings_(std::move(settings)) {}
+
+ private:
+  friend class ThreadExecutor;
+  void run();
+  void serve(ThreadExecutor& executor, std::unique_lock<std::mutex>& lock);
+
+  const Settings settings_;
+  std::mutex mutex_;
+  std::condition_variable has_work_, became_idle_;
+  // All guarded by mutex_:
+  std::vector<ThreadExecutor*> waiting_;  ///< have tasks, but no thread yet
+  std::size_t returning_ = 0;             ///< threads that take a turn of a loop, and look at waiting_ after it
+  std::size_t executors_ = 0;             ///< that have not stopped; the threads end with the last one
+  std::vector<std::thread> threads_;
+};
+
+/// Runs posted tasks in order, one at a time, on any thread of its pool. Thread: any.
 class ThreadExecutor final : public Executor {
  public:
-  /// Starts the thread under `name` (at most 15 bytes). If a task throws, the thread calls `failed` and continues. After
-  /// it has run all tasks, it sleeps for `pause`. Those who post meanwhile need not wake it.
-  ThreadExecutor(const std::string& name, std::function<void(const Error&)> failed,
-                 std::chrono::microseconds pause = {});
+  /// Adds a thread to the pool.
+  explicit ThreadExecutor(ThreadPool& pool);
   ~ThreadExecutor() override;
 
   void post(Task task) override;
   bool is_current() const override;
-  /// Runs the tasks that were posted so far, then ends the thread. Later tasks are dropped. A second call does nothing.
-  /// Requires: the caller is not on this thread.
+  void continue_with(Loop& loop) override;
+  /// Waits until the tasks that were posted so far have run. Later tasks are dropped. A second call does nothing.
+  /// Requires: the caller is not a thread of the pool.
   void stop();
 
  private:
-  void run(const std::string& name);
+  friend class ThreadPool;
+  /// Returns the loop with which the last task wants to continue, if any.
+  Loop* run_batch();
 
-  const std::function<void(const Error&)> failed_;
-  const std::chrono::microseconds pause_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
+  ThreadPool& pool_;
+  // Guarded by the mutex of the pool:
   std::vector<Task> queue_;
-  bool sleeping_ = false;
+  bool busy_ = false;  ///< runs tasks, or waits for a thread
   bool stopping_ = false;
+  // Written by the thread that runs the tasks:
+  std::vector<Task> batch_;
+  Loop* next_ = nullptr;
   std::atomic<std::thread::id> thread_id_;
-  std::thread thread_;
 };
 
 }  // namespace flotilla::db

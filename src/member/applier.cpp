@@ -2,6 +2,7 @@
 
 #include <exception>
 #include <iterator>
+#include <span>
 #include <utility>
 
 #include <fmt/format.h>
@@ -80,7 +81,14 @@ void Applier::drain() {
   if (full_ != was_full) {
     loop_.post([this, why = applied ? std::nullopt : std::optional(applied.error())] { events_.full(why); });
   }
-  if (applied) executor_.post([this] { drain(); });
+  if (applied && has_more()) executor_.post([this] { drain(); });
+}
+
+/// If nothing is left to apply, the next submit() schedules drain().
+bool Applier::has_more() {
+  const std::lock_guard lock(mutex_);
+  scheduled_ = !batch_.empty() || !queued_.empty();
+  return scheduled_;
 }
 
 void Applier::retry() {
@@ -133,13 +141,15 @@ Result<void> Applier::apply() {
   entries_.fetch_add(static_cast<std::uint64_t>(rest - batch_.begin()), std::memory_order_relaxed);
   batch_entries_.add(Duration(rest - batch_.begin()));
   batch_.erase(batch_.begin(), rest);
-  for (auto at = outcomes->begin(); at != outcomes->end();) {
-    // Callers may issue their next call immediately. The loop is woken only after this group, so one turn serves many
-    // of these calls.
+  // Callers may issue their next call immediately. The loop is woken only after a group of them, so one turn serves many
+  // of these calls.
+  std::span<state::Outcome> untold(*outcomes);
+  for (; untold.size() > told_together; untold = untold.subspan(told_together)) {
     const HoldWakes hold(loop_);
-    for (std::size_t told = 0; at != outcomes->end() && told < told_together; ++at, ++told)
-      end_call(*at, applied, progress_);
+    for (state::Outcome& outcome : untold.first(told_together)) end_call(outcome, applied, progress_);
   }
+  executor_.continue_with(loop_);
+  for (state::Outcome& outcome : untold) end_call(outcome, applied, progress_);
   if (!progress_.ended.empty()) completion_.add(loop_.now() - applied);
   store_.feed().announce();
   tell();

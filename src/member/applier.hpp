@@ -91,6 +91,7 @@ class Applier {
   };
   void drain();
   void take_batch();
+  bool has_more();
   Result<std::vector<state::Outcome>> apply_to_store();
   Result<void> apply();
   void show();

@@ -55,6 +55,7 @@ void LogWriter::drain() {
   std::uint64_t entries = 0;
   for (const Write& write : group_) entries += write.entries.size();
   entries_.fetch_add(entries, std::memory_order_relaxed);
+  executor_.continue_with(loop_);
   write_group();
 }
 
@@ -93,7 +94,7 @@ void LogWriter::write_group() {
   note_durable();
 }
 
-/// Called after Events::durable was posted, so that no call waits for it.
+/// Called after Events::durable was posted, so that a loop that is awake does not wait for it.
 void LogWriter::note_durable() {
   if (auto noted = guarded([&] { return log_.note_durable(); }); !noted) end(noted.error());
 }

@@ -68,6 +68,18 @@ void AsioLoop::release_wakes() {
   if (std::exchange(owed_by_this_thread, false)) wake();
 }
 
+void AsioLoop::take_turn() {
+  FLOTILLA_ASSERT(held_by_this_thread == this);
+  if (const std::unique_lock turn(turn_mutex_, std::try_to_lock); turn && owed_by_this_thread && !stopping_) {
+    const std::thread::id own = thread_id_.exchange(std::this_thread::get_id(), std::memory_order_relaxed);
+    end_turn();
+    guarded([this] { arm_timer(); });
+    owed_by_this_thread = !is_idle();
+    thread_id_.store(own, std::memory_order_relaxed);
+  }
+  release_wakes();
+}
+
 bool AsioLoop::is_current() const {
   return thread_id_.load(std::memory_order_relaxed) == std::this_thread::get_id();
 }
@@ -123,9 +135,11 @@ void AsioLoop::stop() {
 
 void AsioLoop::run() {
   pthread_setname_np(pthread_self(), name_);
+  awake_.lock();
   thread_id_.store(std::this_thread::get_id(), std::memory_order_relaxed);
   while (!stopping_) {
     guarded([this] { wait(); });
+    end_sleep();
     end_turn();
     bool more = false;
     for (int count = 0; count < handlers_per_turn; ++count) {
@@ -138,23 +152,30 @@ void AsioLoop::run() {
   }
   shut_endpoints();
   thread_id_.store(std::thread::id(), std::memory_order_relaxed);
+  awake_.unlock();
+}
+
+bool AsioLoop::is_idle() {
+  if (!unflushed_.empty() || !listening_.empty()) return false;
+  const std::lock_guard lock(mutex_);
+  return posted_.empty();
+}
+
+void AsioLoop::end_sleep() {
+  sleeping_.store(false, std::memory_order_relaxed);
+  if (!awake_) awake_.lock();
 }
 
 void AsioLoop::wait() {
   arm_timer();
   sleeping_.store(true);
-  bool idle = unflushed_.empty() && listening_.empty();
-  if (idle) {
-    const std::lock_guard lock(mutex_);
-    idle = posted_.empty();
-  }
-  if (idle) {
+  if (is_idle()) {
+    awake_.unlock();
     io_.run_one();
   } else {
-    sleeping_.store(false);
+    end_sleep();
     io_.poll_one();
   }
-  sleeping_.store(false);
 }
 
 void AsioLoop::run_posted() {
@@ -195,11 +216,11 @@ void AsioLoop::arm_timer() {
   if (first >= armed_) return;  // the timer fires early enough; after a cancelled timer it fires once in vain
   armed_ = first;
   timer_.expires_at(std::chrono::steady_clock::time_point(first));
-  timer_.async_wait([this](const boost::system::error_code& error) {
+  timer_.async_wait(handler([this](const boost::system::error_code& error) {
     if (error) return;  // armed again for an earlier time
     armed_ = Duration::max();
     run_timers();
-  });
+  }));
 }
 
 void AsioLoop::run_timers() {

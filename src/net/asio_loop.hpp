@@ -4,6 +4,8 @@
 // after that do connections wait for new data. So everything that one turn queues for a connection leaves together, and
 // a task that a handler posts runs in the same turn. The handler that ends a sleep has a turn of its own, so that its
 // answer leaves first. Everything else that became ready during the sleep shares the next turn.
+//
+// While the thread sleeps, another one may take a turn in its place (Loop::take_turn()). A lock keeps the two apart.
 #pragma once
 
 #include <atomic>
@@ -49,6 +51,7 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   TimerId after(Duration delay, Task task) override;
   void hold_wakes() override;
   void release_wakes() override;
+  void take_turn() override;
   void cancel(TimerId id) override;
 
   void start_thread();
@@ -57,6 +60,14 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
 
   // Thread: loop. After stop(), any thread, because the loop does not run any more.
   boost::asio::io_context& io() { return io_; }
+  /// Makes a handler for an operation on io(). It waits for the end of a turn that another thread takes.
+  template <class F>
+  auto handler(F function) {
+    return [this, function = std::move(function)](const boost::system::error_code& error) {
+      end_sleep();
+      function(error);
+    };
+  }
   void add(Endpoint& endpoint) { endpoints_.insert(&endpoint); }
   void remove(Endpoint& endpoint) { endpoints_.erase(&endpoint); }
   void flush_later(std::shared_ptr<Endpoint> endpoint) { unflushed_.push_back(std::move(endpoint)); }
@@ -71,6 +82,8 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   void run();
   void wake();
   void wait();
+  bool is_idle();
+  void end_sleep();
   void end_turn();
   void run_posted();
   template <class F>
@@ -92,8 +105,11 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   bool stopped_ = false;        // under mutex_: the thread has ended
   std::atomic<bool> sleeping_;  // the loop may be asleep, so post() must wake it
   std::atomic<std::thread::id> thread_id_;
+  std::mutex turn_mutex_;  // held by the thread that takes a turn
   std::mutex stop_mutex_;
   std::thread thread_;  // under stop_mutex_
+
+  std::unique_lock<std::mutex> awake_{turn_mutex_, std::defer_lock};  // used by thread_ only
 
   // Thread: loop.
   bool stopping_ = false;

@@ -282,8 +282,9 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
     read_scheduled_ = false;
     if (reading_ || !wants_data() || ended_ || broken_) return;
     reading_ = true;
-    socket_.async_wait(Tcp::socket::wait_read,
-                       [self = shared_from_this()](const ErrorCode& error) { self->on_readable(error); });
+    socket_.async_wait(Tcp::socket::wait_read, loop_->handler([self = shared_from_this()](const ErrorCode& error) {
+      self->on_readable(error);
+    }));
   }
 
   void on_readable(const ErrorCode& error) {
@@ -332,12 +333,12 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
 
   void wait_writable() {
     writing_ = true;
-    socket_.async_wait(Tcp::socket::wait_write, [self = shared_from_this()](const ErrorCode& error) {
+    socket_.async_wait(Tcp::socket::wait_write, loop_->handler([self = shared_from_this()](const ErrorCode& error) {
       self->writing_ = false;
       if (self->dead_ || self->broken_) return;
       if (error) return self->fail(socket_error("writing", error.value()));
       self->flush_later();
-    });
+    }));
   }
 
   const std::shared_ptr<AsioLoop> loop_;

@@ -103,9 +103,9 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
         continue;
       }
       fd.release();
-      socket_.async_wait(Tcp::socket::wait_write, [self = shared_from_this()](const ErrorCode& failed) {
+      socket_.async_wait(Tcp::socket::wait_write, loop_->handler([self = shared_from_this()](const ErrorCode& failed) {
         if (!self->ended_) self->on_writable(failed);
-      });
+      }));
       return;
     }
     const bool nothing_listens = refusals_ > 0 && refusals_ == addresses_.size();

@@ -34,11 +34,11 @@ class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<T
   }
 
   void wait() {
-    acceptor_.async_wait(Tcp::acceptor::wait_read, [self = shared_from_this()](const ErrorCode& error) {
+    acceptor_.async_wait(Tcp::acceptor::wait_read, loop_->handler([self = shared_from_this()](const ErrorCode& error) {
       if (self->dead_) return;
       if (error) return self->back_off(error.value());
       self->accept_some();
-    });
+    }));
   }
   Address address() { return local_address(acceptor_.native_handle()); }
   void drop() {

@@ -66,12 +66,12 @@ TEST_CASE("the threads of a member stay below their limits of allocations per en
   for (std::uint64_t i = 0; i < rounds; ++i) put_batch(db, pending);
   const auto after = counts_by_thread();
   REQUIRE_FALSE(pending.failed);
-  for (const auto& [thread, bound] :
-       {std::pair{"flotilla-loop", 0.17}, {"flotilla-apply", 0.19}, {"flotilla-log", 0.07}}) {
-    const double per_entry = static_cast<double>(after.at(thread) - before.at(thread)) / (rounds * batch);
-    MESSAGE(std::string(thread) << ": " << per_entry << " allocations for each entry, at most " << bound);
-    CHECK(per_entry <= bound);
-  }
+  // These threads take over each other's steps, so only their sum is the same in each run.
+  std::uint64_t allocations = 0;
+  for (const char* thread : {"flotilla-loop", "flotilla-work"}) allocations += after.at(thread) - before.at(thread);
+  const double per_entry = static_cast<double>(allocations) / (rounds * batch);
+  MESSAGE(per_entry << " allocations for each entry");
+  CHECK(per_entry <= 0.43);
 }
 
 TEST_CASE("a local read allocates nothing") {

@@ -31,7 +31,8 @@ void post_and_wait(benchmark::State& state, Executor& executor) {
 
 /// Posts to an executor as the log and apply threads use it.
 void executor_post(benchmark::State& state) {
-  db::ThreadExecutor executor("bench", ignore);
+  db::ThreadPool pool({.name = "bench", .failed = ignore});
+  db::ThreadExecutor executor(pool);
   post_and_wait(state, executor);
 }
 BENCHMARK(executor_post)->Arg(1)->Arg(64)->UseRealTime();
