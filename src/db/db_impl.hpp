@@ -48,7 +48,7 @@ class DbImpl {
            (threads_ && threads_->feed.is_current());
   }
   /// Whether this process is a fork of the one that opened the database.
-  bool forked() const { return fork_generation() != fork_generation_; }
+  bool forked() const { return forked_since(fork_generation_); }
 
   const std::vector<CommandInfo>& commands() const { return commands_; }
   Status status() const;

@@ -64,6 +64,7 @@ Database::~Database() {
 
 Result<void> Database::start(detail::ReadTxnState& reader) {
   if (reader.txn_ != nullptr) {
+    mdb_txn_reset(reader.txn_);
     const int code = mdb_txn_renew(reader.txn_);
     if (code == 0) return {};
     mdb_txn_abort(std::exchange(reader.txn_, nullptr));
@@ -104,7 +105,10 @@ Result<detail::ReadTxnStateOwner> Database::begin_read(std::shared_ptr<Database>
       reader = std::move(stripe.idle.back());
       stripe.idle.pop_back();
     }
-    for (;;) {
+    // An idle transaction that is still the newest one is used as it is. It has already looked up its tables.
+    const bool is_newest =
+        std::exchange(reader->kept_open_, false) && mdb_txn_id(reader->txn_) == database->environment_->newest_txn_id();
+    while (!is_newest) {
       if (auto started = database->start(*reader); !started) return fail(started.error());
       if (stripe.announced == 0 || mdb_txn_id(reader->txn_) < stripe.announced) break;
       mdb_txn_reset(reader->txn_);
@@ -131,17 +135,34 @@ void Database::end_read(detail::ReadTxnState::Owner reader) noexcept {
   FLOTILLA_ASSERT(database != nullptr);
   reader->detach_cursors();                      // LMDB requires this before the transaction ends
   if (database->environment_->forked()) return;  // the slot and the lock belong to the parent
-  mdb_txn_reset(reader->txn_);
   Stripe& stripe = database->stripes_[reader->stripe_];
   {
     const std::lock_guard lock(stripe.mutex);
     stripe.unlink(reader.get());
-    if (stripe.idle.size() < idle_readers_max / stripe_count) stripe.idle.push_back(std::move(reader));
+    if (stripe.idle.size() < idle_readers_max / stripe_count) {
+      reader->kept_open_ = !reader->fault();
+      if (!reader->kept_open_) mdb_txn_reset(reader->txn_);
+      stripe.idle.push_back(std::move(reader));
+    }
   }
   if (reader != nullptr) mdb_txn_abort(reader->txn_);
   // Last, so that the reader that takes this place finds a free slot.
   [[maybe_unused]] const unsigned count = database->open_.fetch_sub(1, std::memory_order_release);
   FLOTILLA_ASSERT(count > 0);
+}
+
+void Database::release_idle_readers() {
+  const std::size_t newest = environment_->newest_txn_id();
+  for (Stripe& stripe : stripes_) {
+    // The writer does not wait for a reader that lost its processor. The next call gets this stripe.
+    const std::unique_lock lock(stripe.mutex, std::try_to_lock);
+    if (!lock) continue;
+    for (const auto& reader : stripe.idle) {
+      if (!reader->kept_open_ || mdb_txn_id(reader->txn_) == newest) continue;
+      reader->kept_open_ = false;
+      mdb_txn_reset(reader->txn_);
+    }
+  }
 }
 
 void Database::Stripe::link(detail::ReadTxnState* reader) noexcept {

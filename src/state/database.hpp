@@ -40,6 +40,9 @@ class Database {
   /// or an error of LMDB.
   static Result<detail::ReadTxnStateOwner> begin_read(std::shared_ptr<Database> database);
   static void end_read(detail::ReadTxnState::Owner reader) noexcept;
+  /// To be called before each write transaction. Idle transactions stay open in the pool, but they must not keep LMDB
+  /// from reusing pages.
+  void release_idle_readers();
 
   unsigned readers() const;
   std::chrono::milliseconds oldest_reader_age() const;

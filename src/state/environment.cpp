@@ -141,6 +141,12 @@ Environment::Pin::~Pin() {
   if (txn_ != nullptr && !environment_->forked()) mdb_txn_abort(txn_);
 }
 
+std::size_t Environment::newest_txn_id() const noexcept {
+  MDB_envinfo info{};
+  mdb_env_info(env_.get(), &info);  // fails only for null pointers
+  return info.me_last_txnid;
+}
+
 Result<Environment::Pin> Environment::pin() const {
   if (forked()) return fail(Error(Errc::forked));
   MDB_txn* txn = nullptr;

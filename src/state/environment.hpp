@@ -64,7 +64,7 @@ class Environment {
   /// The file system of the directory. LMDB itself writes past it.
   files::FileSystem& files() const noexcept { return files_; }
   /// True in a child that this process forked. Nothing here may be used or closed there.
-  bool forked() const noexcept { return fork_generation() != fork_generation_; }
+  bool forked() const noexcept { return forked_since(fork_generation_); }
 
   /// Handle of the reserved table.
   MDB_dbi reserved() const noexcept { return reserved_; }
@@ -73,6 +73,8 @@ class Environment {
   /// The memory to which LMDB has mapped the file; empty if unknown.
   std::string_view map() const noexcept { return map_; }
 
+  /// Changes before any read transaction can see a commit.
+  std::size_t newest_txn_id() const noexcept;
   /// Pins the newest committed transaction.
   Result<Pin> pin() const;
   /// Pins the newest committed transaction, and returns its meta page with it.

@@ -90,6 +90,7 @@ Result<void> StateMachine::apply_without_exceptions(Database& database, std::spa
 Result<void> StateMachine::apply_range(Database& database, std::span<const raft::Entry> entries,
                                        std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
+  database.release_idle_readers();
   auto progress = Progress::again;
   for (int runs = 0; progress == Progress::again && runs < runs_max; ++runs) {
     auto txn = lmdb::Txn::begin_write(database.environment().handle());

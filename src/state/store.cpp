@@ -41,20 +41,6 @@ struct Store::Parts {
 
 namespace {
 
-/// Whether the newest transaction is another one than at the last call.
-class Commits {
- public:
-  explicit Commits(const Environment& env) : env_(env.handle()) {}
-  bool operator()() {
-    MDB_envinfo info{};
-    return mdb_env_info(env_, &info) == 0 && std::exchange(newest_, info.me_last_txnid) != info.me_last_txnid;
-  }
-
- private:
-  MDB_env* env_;
-  std::size_t newest_ = 0;
-};
-
 /// Copies the newest transaction, without unused pages, to a new file.
 Result<Copied> copy_newest(const Databases& databases, const std::filesystem::path& path, std::uint64_t reserve_bytes,
                            bool stays_cached) {
@@ -73,7 +59,11 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
   if (!pinned) return fail(pinned.error());
   const auto file = env.files().open(path, files::FileSystem::Mode::create);
   if (!file) return fail(file.error());
-  return copy_compacted(**data, pinned->second, **file, {.yields = Commits(env), .stays_cached = stays_cached});
+  const auto has_new_commits = [&env, seen = std::size_t{0}]() mutable {
+    const std::size_t newest = env.newest_txn_id();
+    return std::exchange(seen, newest) != newest;
+  };
+  return copy_compacted(**data, pinned->second, **file, {.yields = has_new_commits, .stays_cached = stays_cached});
 }
 
 /// `before`: the checkpoint in force when this began.

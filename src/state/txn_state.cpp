@@ -105,6 +105,7 @@ ReadTxnState::Owner ReadTxnState::make() {
 
 void ReadTxnState::Retire::operator()(ReadTxnState* state) const noexcept {
   state->txn_ = nullptr;
+  state->kept_open_ = false;
   state->catalog_ = nullptr;
   const std::lock_guard lock(retired().mutex);
   state->older_ = std::exchange(retired().first, state);

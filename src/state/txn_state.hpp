@@ -112,6 +112,7 @@ class ReadTxnState final : public TxnState {
   std::optional<Index> index_;
   // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
   std::size_t stripe_ = 0;
+  bool kept_open_ = false;                       ///< it is in the pool, and its LMDB transaction was not reset
   std::chrono::steady_clock::time_point begun_;  ///< up to a few milliseconds too early
   ReadTxnState* older_ = nullptr;
   ReadTxnState* newer_ = nullptr;
