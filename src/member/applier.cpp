@@ -36,14 +36,14 @@ Applier::Applier(Loop& loop, Executor& executor, state::Store& store, Calls& cal
       events_(std::move(events)),
       paused_(store.fenced().has_value()) {}
 
-void Applier::submit(std::vector<raft::Entry> entries) {
+void Applier::submit(std::vector<raft::Entry> entries, unsigned batches) {
   FLOTILLA_ASSERT_ON(loop_);
   if (entries.empty()) return;
   const Duration now = loop_.now();
   bool schedule = false;
   {
     const std::lock_guard lock(mutex_);
-    submitted_.push_back({entries.back().index, now});
+    submitted_.push_back({entries.back().index, now, batches});
     std::move(entries.begin(), entries.end(), std::back_inserter(queued_));
     schedule = !std::exchange(scheduled_, true);
   }
@@ -53,7 +53,8 @@ void Applier::submit(std::vector<raft::Entry> entries) {
 void Applier::take_batch() {
   std::size_t bytes = 0;
   const std::lock_guard lock(mutex_);
-  while (!queued_.empty() && batch_.size() < options_.batch_entries_max && bytes < options_.batch_bytes_max) {
+  while (!queued_.empty() && batch_.size() / submitted_.front().batches < options_.batch_entries_max &&
+         bytes < options_.batch_bytes_max) {
     bytes += queued_.front().payload.size();
     batch_.push_back(std::move(queued_.front()));
     queued_.pop_front();

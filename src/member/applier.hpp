@@ -53,8 +53,9 @@ class Applier {
   };
   Applier(Loop& loop, Executor& executor, state::Store& store, Calls& calls, const Options& options, Events events);
 
-  /// The entries must follow those that were submitted before without a gap.
-  void submit(std::vector<raft::Entry> entries);
+  /// The entries must follow those that were submitted before without a gap. One transaction may have `batches` times
+  /// Options::batch_entries_max of them.
+  void submit(std::vector<raft::Entry> entries, unsigned batches = 1);
   /// Tries a waiting batch again. To be called when there may be space again, or when `hold_back` may have changed.
   void retry();
   bool held_back() const { return held_back_.load(std::memory_order_relaxed); }
@@ -88,6 +89,7 @@ class Applier {
   struct Submitted {
     Index last;
     Duration at;
+    unsigned batches;
   };
   void drain();
   void take_batch();

@@ -1,13 +1,33 @@
 #include "member/apply_queue.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <iterator>
+#include <utility>
 
 namespace flotilla::member {
+namespace {
+
+/// A follower whose data was not used for this long applies `batches_if_unused` batches as one.
+constexpr Duration unused_after = std::chrono::seconds(1);
+constexpr unsigned batches_if_unused = 20;
+
+}  // namespace
 
 void ApplyQueue::add(std::vector<raft::Entry> committed) {
   FLOTILLA_ASSERT_ON(loop_);
+  for (const raft::Entry& entry : committed) bytes_ += entry.payload.size();
   std::move(committed.begin(), committed.end(), std::back_inserter(entries_));
+}
+
+void ApplyQueue::tick(std::uint64_t reads, bool is_watched) {
+  FLOTILLA_ASSERT_ON(loop_);
+  if (std::exchange(reads_, reads) != reads || is_watched) used_at_ = loop_.now();
+}
+
+unsigned ApplyQueue::batches_to_gather(std::uint64_t count, Duration now) const {
+  const bool saves_work = count * batches_if_unused >= options_.batch_entries_max && bytes_ < options_.batch_bytes_max;
+  return saves_work && now - used_at_ >= unused_after ? batches_if_unused : 1;
 }
 
 void ApplyQueue::pass_on(Index stable_index, bool is_waiting) {
@@ -18,10 +38,12 @@ void ApplyQueue::pass_on(Index stable_index, bool is_waiting) {
   if (last < first) return;
   const std::uint64_t count = last - first + 1;
   const Duration now = loop_.now();
-  const Duration due = passed_on_at_ + options_.apply_interval;
-  if (now < due && count < options_.batch_entries_max && !is_waiting) {
+  if (is_waiting) used_at_ = now;
+  const unsigned batches = batches_to_gather(count, now);
+  const Duration due = passed_on_at_ + batches * options_.apply_interval;
+  if (now < due && count / batches < options_.batch_entries_max && !is_waiting) {
     if (timer_ != 0) return;
-    timer_ = loop_.after(due - now, [this] {
+    timer_ = loop_.after(std::min<Duration>(due - now, options_.apply_interval), [this] {
       timer_ = 0;
       due_();
     });
@@ -29,13 +51,16 @@ void ApplyQueue::pass_on(Index stable_index, bool is_waiting) {
   }
   passed_on_at_ = now;
   const auto end = entries_.begin() + static_cast<std::ptrdiff_t>(count);
-  applier_.submit({std::make_move_iterator(entries_.begin()), std::make_move_iterator(end)});
+  for (auto at = entries_.begin(); at != end; ++at) bytes_ -= at->payload.size();
+  applier_.submit({std::make_move_iterator(entries_.begin()), std::make_move_iterator(end)}, batches);
   entries_.erase_front(static_cast<std::size_t>(count));
 }
 
 void ApplyQueue::drop_until(Index index) {
   FLOTILLA_ASSERT_ON(loop_);
-  while (!entries_.empty() && entries_.front().index <= index) entries_.pop_front();
+  for (; !entries_.empty() && entries_.front().index <= index; entries_.pop_front()) {
+    bytes_ -= entries_.front().payload.size();
+  }
 }
 
 void ApplyQueue::stop() {

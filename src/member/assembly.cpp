@@ -333,10 +333,12 @@ void Assembly::tick() {
   if (stopped_) return;
   healing_.tick();
   checkpoints_.tick();
+  state::Store& store = *storage_.started.store;
+  apply_queue_.tick(store.reads(), driver_.core().role() != Role::follower || store.feed().recording());
   const bool disk_is_short = space_.refusal() && *space_.refusal() == Errc::disk_full;
   if (idle_compaction_.due(disk_is_short) && !compaction_.running()) compact([](const Result<void>&) {});
   log_upkeep_.tick();
-  slow_command_.tick(platform_.loop.now(), storage_.started.store->running());
+  slow_command_.tick(platform_.loop.now(), store.running());
   space_watch_.tick();
   if (consensus_) consensus_->tell_shortage(space_.refusal());
   snapshots_.tick();

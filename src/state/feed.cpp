@@ -8,7 +8,7 @@
 namespace flotilla::state {
 
 void Feed::begin(Index applied) {
-  if (std::exchange(recording_, true)) return;
+  if (recording_.exchange(true)) return;
   const std::lock_guard lock(mutex_);
   begin_ = end_ = applied;
 }

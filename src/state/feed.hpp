@@ -39,6 +39,7 @@ class Feed {
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
   /// Records what is committed after the entry `applied`. Does nothing if it records already.
   void begin(Index applied);
+  /// Thread: any.
   bool recording() const noexcept { return recording_; }
   void committed(EventList& events, Index last);
   /// Wakes the listener if there is news. Separate from committed(), so that callers get their results first.
@@ -52,7 +53,7 @@ class Feed {
  private:
   const std::size_t bytes_max_;
   std::function<void()> listener_;
-  bool recording_ = false;
+  std::atomic<bool> recording_ = false;
   bool news_ = false;  ///< since the last announce()
   mutable std::mutex mutex_;
   // Guarded by mutex_:

@@ -57,6 +57,29 @@ TEST_CASE("an idle follower applies all entries of one apply_interval together, 
   CHECK(follower->status().applied_index == members.leader()->status().applied_index);
 }
 
+TEST_CASE("under load, a follower from which no one reads applies 20 intervals together, until a read comes") {
+  Members members([](MemberOptions& options) {
+    options.apply_interval = 5ms;
+    options.subscribes = false;
+    options.checkpoint_log_bytes = options.checkpoint_growth_bytes = 256u << 10;
+  });
+  SimMember* const follower = members.follower();
+  REQUIRE(follower != nullptr);
+  const auto largest_batch = [&] {
+    std::uint64_t largest = 0;
+    Index applied = follower->status().applied_index;
+    load(members, 250, [&] {
+      const Index now = follower->status().applied_index;
+      largest = std::max(largest, now - std::exchange(applied, now));
+    });
+    return largest;
+  };
+  CHECK(largest_batch() == doctest::Approx(100).epsilon(0.1));
+  follower->read_local("k");
+  load(members, 30, [] {});  // the follower notices the read at its next tick
+  CHECK(largest_batch() <= 10);
+}
+
 TEST_CASE("apply_interval does not delay calls, reads, full batches or the first command after a pause") {
   Members members([](MemberOptions& options) { options.apply_interval = 10s; });
   SimMember* const follower = members.follower();
