@@ -7,17 +7,24 @@
 #include <utility>
 
 #include "base/log_sink.hpp"
+#include "state/new_checkpoint.hpp"
 
 namespace flotilla::member {
 namespace {
 
 /// Time until the next try after a checkpoint failed because space or a free reader slot was missing.
 constexpr Duration patience = std::chrono::seconds(5);
-/// A checkpoint is due when the replaced pages add up to this many times the size of the contents. A smaller value
-/// writes pages to the disk more often. A larger value lets the file grow more.
-constexpr std::uint64_t growth_per_content = 32;
+/// A checkpoint is due when the replaced pages add up to this many times the size of the contents. A copy is then
+/// cheaper than writing these pages.
+constexpr std::uint64_t growth_per_content = 2;
 constexpr std::uint64_t growth_bytes_min = 4u << 20;
 constexpr std::uint64_t no_limit = std::numeric_limits<std::uint64_t>::max();
+
+/// `growth` is what Checkpoints::growth_allowed() returned, so the disk has room for a copy of this size.
+state::CheckpointKind cheaper_kind(std::uint64_t replaced, std::uint64_t contents, std::uint64_t growth) {
+  const bool copies = contents <= growth && 2 * replaced >= std::max(3 * contents, growth);
+  return copies ? state::CheckpointKind::copy : state::CheckpointKind::in_place;
+}
 
 }  // namespace
 
@@ -68,7 +75,8 @@ bool Checkpoints::due() const {
   // the last checkpoint and apply the log correctly.
   if (store_.fenced()) return false;
   if (running_ || loop_.now() < not_before_ || store_.applied_index() <= index()) return false;
-  return hastened_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
+  // The log of a small database stays small, too.
+  return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
          loop_.now() - last_at_ >= options_.checkpoint_interval || store_.grown_bytes() >= growth_bytes_;
 }
 
@@ -118,7 +126,8 @@ void Checkpoints::finish(const std::shared_ptr<Running>& running) {
     // The checkpoint leaves half of the disk's time to the syncs of the log. It stops doing so when the database has
     // since grown by half of what makes the next checkpoint due.
     const auto hurry = [&] { return *ending || store.grown_bytes() >= 3 * growth / 2; };
-    const auto result = store.finish_checkpoint(*running->checkpoint, hurry);
+    const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
+    const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
     loop.post([this, running, ending, result, next = growth_allowed(store, options)] {
       if (!*ending) finished(running, result, next);

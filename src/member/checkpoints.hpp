@@ -1,7 +1,8 @@
 // Decides when the database gets a checkpoint. Checkpoints keep restarts short, limit the growth of the database file,
 // and allow the log to be trimmed.
 //
-// Pages that are replaced after a checkpoint cannot be used again before the next one is durable. Under load, a disk
+// Pages that are replaced after a checkpoint in place cannot be used again before the next one is durable. If they are
+// more than the whole database, the next checkpoint is a copy instead (state::CheckpointKind). Under load, a disk
 // may take longer for a checkpoint than apply takes to replace as many pages again. Apply then has to wait for it, or
 // the file would grow without a limit.
 #pragma once

@@ -155,8 +155,8 @@ class Examiner {
 
   void look_at_content() {
     if (!options_.content || !found_.checkpoint) return;
-    const auto file = files_.open(database() / "data.mdb", files::FileSystem::Mode::read);
-    if (!file) return problem("database", file.error());
+    const auto file = state::open_pages(database(), *found_.checkpoint, files_);
+    if (!file) return problem("database", state::with_advice(file.error(), database()));
     auto content = state::read_content(**file, found_.checkpoint->meta);
     if (!content) {
       const state::MetaPage& meta = found_.checkpoint->meta;

@@ -20,7 +20,6 @@ namespace flotilla::member {
 namespace {
 
 constexpr std::size_t history_bytes = 16u << 20;
-constexpr std::size_t copy_bytes = 1u << 20;
 
 std::uint64_t microseconds_of(LogTime time) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(time.time_since_epoch().count(), 0));
@@ -195,18 +194,15 @@ Result<void> History::copy_checkpoint(const std::filesystem::path& from, const s
   if (auto made = files.make_directory(to); !made) return made;
   const std::uint64_t bytes = (checkpoint.meta.last_page() + 1) * checkpoint.meta.page_bytes();
   if (auto room = files::check_room(files, to, bytes, 0); !room) return room;
-  const auto source = files_.open(from / "data.mdb", files::FileSystem::Mode::read);
+  const auto source = state::open_pages(from, checkpoint, files_);
   if (!source) return fail(source.error());
   const auto target = files.open(to / "data.mdb", files::FileSystem::Mode::create);
   if (!target) return fail(target.error());
-  for (std::uint64_t offset = 0; offset < bytes;) {
-    const auto part = (*source)->read_at(offset, std::min<std::uint64_t>(copy_bytes, bytes - offset));
-    if (!part) return fail(part.error());
-    if (part->empty()) break;  // opening the database finds that pages are missing
-    if (auto written = (*target)->write_at(offset, *part); !written) return written;
-    offset += part->size();
-  }
-  return state::write_checkpoint(to, checkpoint, false, files);
+  // If pages are missing, opening the database finds that.
+  if (auto copied = state::copy_pages(**source, checkpoint.meta, **target); !copied) return fail(copied.error());
+  state::Checkpoint in_place = checkpoint;
+  in_place.copy = 0;
+  return state::write_checkpoint(to, in_place, false, files);
 }
 
 /// Finds the last entry to apply. `base` is the database to begin with.

@@ -99,7 +99,8 @@ void Member::protect_log() {
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
   if (!started_.log->sync()) return;  // the checkpoint would be ahead of the log
-  if (started_.store->last_checkpoint().index == started_.store->applied_index()) return;
+  const state::Checkpoint last = started_.store->last_checkpoint();
+  if (last.index == started_.store->applied_index() && last.copy == 0) return;
   if (auto done = started_.store->checkpoint(); !done) {
     log_line(options_.log_sink, LogLevel::warning,
              "no checkpoint was taken when the database was closed, so the next start replays the log: {}",

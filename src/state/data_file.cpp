@@ -131,6 +131,19 @@ Result<void> write_meta_pages(files::File& file, const MetaPage& meta) {
   return {};
 }
 
+Result<bool> copy_pages(files::File& from, const MetaPage& meta, files::File& to) {
+  constexpr std::uint64_t piece_bytes = 16u << 10;  // see Environment::extend()
+  const std::uint64_t bytes = (meta.last_page() + 1) * meta.page_bytes();
+  for (std::uint64_t offset = 0; offset < bytes;) {
+    const auto piece = from.read_at(offset, std::min(piece_bytes, bytes - offset));
+    if (!piece) return fail(piece.error());
+    if (piece->empty()) return false;
+    if (auto written = to.write_at(offset, *piece); !written) return fail(written.error());
+    offset += piece->size();
+  }
+  return true;
+}
+
 Result<void> check_roots(files::File& file, const MetaPage& meta) {
   const auto bytes = file.size();
   if (!bytes) return fail(bytes.error());

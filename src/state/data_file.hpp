@@ -48,4 +48,7 @@ std::optional<MetaPage> to_meta_page(std::string bytes);
 /// read the other pages.
 [[nodiscard]] Result<void> check_data_file(files::File& file);
 
+/// Copies all pages up to the last one of `meta`, each to the same place. Returns false if `from` ends before that.
+[[nodiscard]] Result<bool> copy_pages(files::File& from, const MetaPage& meta, files::File& to);
+
 }  // namespace flotilla::state

@@ -141,7 +141,8 @@ Result<void> Directory::check_removable(const std::filesystem::path& data_dir, f
     const auto inside = files.list(data_dir / name);
     if (!inside) return refuse(data_dir / name, "is not a database of a member");
     for (const std::string& file : *inside) {
-      constexpr std::array ours = {"data.mdb", "lock.mdb", "checkpoint", "checkpoint.tmp"};
+      constexpr std::array ours = {"data.mdb",       "lock.mdb",         "checkpoint",
+                                   "checkpoint.tmp", "checkpoint.1.mdb", "checkpoint.2.mdb"};
       if (std::find(ours.begin(), ours.end(), file) == ours.end())
         return refuse(data_dir / name / file, "was not made by a member");
     }

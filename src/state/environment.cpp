@@ -90,6 +90,32 @@ std::string_view map_around(MDB_txn* txn, MDB_dbi dbi, std::string_view row) {
   return {page - get_fixed<std::uint64_t>(page) * stat.ms_psize, info.me_mapsize};
 }
 
+/// Makes `checkpoint` the only transaction of the data file. It changes no page of the checkpoint, so after a crash it
+/// can be done again.
+Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& checkpoint) {
+  const MetaPage& meta = checkpoint.meta;
+  const auto data = options.files->open(options.directory / "data.mdb", files::FileSystem::Mode::open);
+  if (!data) return fail(data.error());
+  const auto pages = open_pages(options.directory, checkpoint, *options.files);
+  if (!pages) return fail(pages.error());
+  const auto damaged_copy = [&](std::string_view what) {
+    return fail(Errc::damaged, fmt::format("{}, the durable copy of data.mdb, is damaged: {}",
+                                           pages_path(options.directory, checkpoint.copy).string(), what));
+  };
+  if ((meta.last_page() + 1) * meta.page_bytes() <= options.verify_bytes_max) {
+    const auto content = read_content(**pages, meta);
+    if (!content && content.error() == Errc::damaged && checkpoint.copy != 0)
+      return damaged_copy(content.error().message());
+    if (!content) return fail(content.error());
+  }
+  if (checkpoint.copy != 0) {
+    const auto complete = copy_pages(**pages, meta, **data);
+    if (!complete) return fail(complete.error());
+    if (!*complete) return damaged_copy("it ends before its last page");
+  }
+  return write_meta_pages(**data, meta);
+}
+
 }  // namespace
 
 Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {
@@ -105,12 +131,7 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
     return fail(taken.error());
   }
   if (options.back_to) {
-    auto file = options.files->open(data, files::FileSystem::Mode::open);
-    if (!file) return fail(file.error());
-    if ((options.back_to->last_page() + 1) * options.back_to->page_bytes() <= options.verify_bytes_max) {
-      if (const auto content = read_content(**file, *options.back_to); !content) return fail(content.error());
-    }
-    if (auto written = write_meta_pages(**file, *options.back_to); !written) return fail(written.error());
+    if (auto taken_back = take_back(options, *options.back_to); !taken_back) return fail(taken_back.error());
   }
   auto env = open_env(options);
   if (!env) return fail(env.error());
@@ -177,6 +198,7 @@ void Environment::hold(Pin pin) {
   FLOTILLA_ASSERT(pin.environment_ == this);
   const std::lock_guard lock(held_mutex_);
   FLOTILLA_ASSERT(!held_ || held_->txn_id() <= pin.txn_id());
+  held_txn_id_ = pin.txn_id();
   held_.reset();  // safe, because the state that `pin` keeps is durable
   held_.emplace(std::move(pin));
 }
@@ -186,14 +208,19 @@ void Environment::let_go() {
   held_.reset();
 }
 
+bool Environment::holds() const {
+  const std::lock_guard lock(held_mutex_);
+  return held_.has_value();
+}
+
+std::uint64_t Environment::replaced_bytes() const {
+  return freed_.bytes_since(held_txn_id_ + 1);
+}
+
 std::uint64_t Environment::held_bytes() const {
-  std::size_t held = 0;
-  {
-    const std::lock_guard lock(held_mutex_);
-    if (!held_) return 0;
-    held = held_->txn_id();
-  }
-  return freed_.bytes_since(held + 1);
+  const bool was_held = holds();
+  const std::uint64_t replaced = replaced_bytes();
+  return was_held ? replaced : 0;
 }
 
 std::uint64_t Environment::used_bytes() const noexcept {

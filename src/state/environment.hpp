@@ -1,6 +1,7 @@
 // Environment: one open LMDB environment, that is, one database file and its lock file.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -12,6 +13,7 @@
 
 #include "base/fork.hpp"
 #include "flotilla/error.hpp"
+#include "state/checkpoint.hpp"
 #include "state/data_file.hpp"
 #include "state/file_claim.hpp"
 #include "state/freed_pages.hpp"
@@ -26,7 +28,7 @@ struct EnvironmentOptions {
   std::filesystem::path directory;
   std::size_t map_size = 0;
   unsigned readers_max = 0;
-  std::optional<MetaPage> back_to;     ///< the transaction to return to; LMDB then knows of no other
+  std::optional<Checkpoint> back_to;   ///< the transaction to return to; LMDB then knows of no other
   std::uint64_t verify_bytes_max = 0;  ///< read_content() checks all pages of a file up to this size first
   files::FileSystem* files = &files::posix_file_system();
 };
@@ -83,7 +85,11 @@ class Environment {
   void hold(Pin pin);
   /// Ends the pin that is kept.
   void let_go();
-  /// Bytes of pages that cannot be reused because of the pin that is kept. Reads LMDB's list of free pages.
+  bool holds() const;
+  /// Bytes of pages that were replaced since the transaction of the last hold(). Reads LMDB's list of free pages. After
+  /// let_go(), it is exact only if it is called after each commit, because LMDB then takes pages from that list.
+  std::uint64_t replaced_bytes() const;
+  /// Bytes of pages that cannot be reused because of the pin that is kept. Calls replaced_bytes().
   std::uint64_t held_bytes() const;
 
   /// Size of the file up to the last page of the newest committed transaction.
@@ -115,7 +121,8 @@ class Environment {
   std::string_view map_;
   std::uint64_t extended_bytes_ = 0;  ///< length of the file, as far as extend() knows
   mutable std::mutex held_mutex_;
-  std::optional<Pin> held_;  // guarded by held_mutex_
+  std::optional<Pin> held_;                   // guarded by held_mutex_
+  std::atomic<std::size_t> held_txn_id_ = 0;  ///< of the last hold()
   mutable FreedPages freed_;
 };
 

@@ -27,15 +27,26 @@ Result<std::shared_ptr<NewCheckpoint>> LastCheckpoint::begin(const std::shared_p
     // Until an entry is applied to a received database, the log may still end before it.
     installed = checkpoint_.installed && checkpoint_.index == applied.index;
   }
-  return NewCheckpoint::begin(env, applied, installed);
+  auto begun = NewCheckpoint::begin(env, applied, installed);
+  if (!begun || env->holds()) return begun;
+  // No page is reused until the new checkpoint is finished. A second pin lets grown_bytes() count these pages.
+  auto pin = env->pin();
+  if (!pin) return fail(pin.error());
+  env->hold(std::move(*pin));
+  return begun;
 }
 
-Result<Index> LastCheckpoint::finish(NewCheckpoint& checkpoint, const std::function<bool()>& hurry) {
+Result<Index> LastCheckpoint::finish(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
+                                     CheckpointKind kind) {
+  std::uint8_t unused_copy = 0;
   {
     const std::lock_guard lock(mutex_);
     if (fault_) return fail(*fault_);
+    if (checkpoint.env() != env_.lock()) return Index{};
+    unused_copy = checkpoint_.copy == 1 ? 2 : 1;
   }
-  const auto done = checkpoint.make_durable(hurry, progress_, sync_);
+  auto done = kind == CheckpointKind::copy ? checkpoint.make_copy(unused_copy, sync_) : Result<void>();
+  if (done) done = checkpoint.make_durable(hurry, progress_, sync_);
   progress_ = 0;
   const std::lock_guard lock(mutex_);
   if (checkpoint.env() != env_.lock()) return Index{};  // the database was replaced, and its directory may be gone

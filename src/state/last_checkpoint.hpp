@@ -27,7 +27,8 @@ class LastCheckpoint {
   [[nodiscard]] Result<std::shared_ptr<NewCheckpoint>> begin(const std::shared_ptr<Environment>& env,
                                                              const Applied& applied) const;
   /// See Store::finish_checkpoint().
-  [[nodiscard]] Result<Index> finish(NewCheckpoint& checkpoint, const std::function<bool()>& hurry);
+  [[nodiscard]] Result<Index> finish(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
+                                     CheckpointKind kind);
 
   Checkpoint get() const;
   /// See Store::grown_bytes().

@@ -143,7 +143,7 @@ Result<Loaded> load(EnvironmentOptions options, bool sync) {
   if (sync) {
     if (auto synced = options.files->sync_directory(options.directory); !synced) return fail(synced.error());
   }
-  options.back_to = (*checkpoint)->meta;
+  options.back_to = *checkpoint;
   auto env = Environment::open(options);
   if (!env) return fail(env.error());
   // Before the first write transaction, which would otherwise reuse pages of the checkpoint.

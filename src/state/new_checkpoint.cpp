@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "state/compact_copy.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -28,7 +29,8 @@ NewCheckpoint::NewCheckpoint(std::shared_ptr<Environment> env, Environment::Pin 
       pin_(std::move(pin)),
       file_(std::move(file)),
       checkpoint_(std::move(checkpoint)),
-      used_bytes_(env_->used_bytes()) {}
+      used_bytes_(env_->used_bytes()),
+      replaced_bytes_(env_->replaced_bytes()) {}
 
 Result<std::shared_ptr<NewCheckpoint>> NewCheckpoint::begin(std::shared_ptr<Environment> env, const Applied& applied,
                                                             bool installed) {
@@ -50,8 +52,36 @@ Result<std::shared_ptr<NewCheckpoint>> NewCheckpoint::begin(std::shared_ptr<Envi
                         Checkpoint{applied.index, applied.term, installed, std::move(*meta)}));
 }
 
-Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std::atomic<double>& progress, bool sync) {
+Result<void> NewCheckpoint::make_copy(std::uint8_t copy, bool sync) {
+  FLOTILLA_ASSERT(copy != 0 && checkpoint_.copy == 0);
+  const std::filesystem::path path = pages_path(env_->directory(), copy);
+  auto meta = write_copy(path, sync);
+  if (!meta && meta.error() == Errc::disk_full) return files::remove_if_exists(env_->files(), path);
+  if (!meta) return fail(meta.error());
+  checkpoint_.meta = std::move(*meta);
+  checkpoint_.copy = copy;
+  return {};
+}
+
+/// Returns the meta page of the copy.
+Result<MetaPage> NewCheckpoint::write_copy(const std::filesystem::path& path, bool sync) const {
+  files::FileSystem& files = env_->files();
+  if (auto removed = files::remove_if_exists(files, path); !removed) return fail(removed.error());
+  const auto copy = files.open(path, files::FileSystem::Mode::create);
+  if (!copy) return fail(copy.error());
+  if (auto copied = copy_compacted(*file_, checkpoint_.meta, **copy); !copied) return fail(copied.error());
+  // The system writes the data file when it likes. If that failed, it may have dropped pages, and the copy has their old
+  // contents. Writing any page reports such a failure.
+  if (auto sound = files::write_out(*file_, 0, checkpoint_.meta.page_bytes()); !sound) return fail(sound.error());
   if (sync) {
+    if (auto synced = (*copy)->sync(); !synced) return fail(synced.error());
+    if (auto named = files.sync_directory(env_->directory()); !named) return fail(named.error());
+  }
+  return read_meta_page(**copy);
+}
+
+Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std::atomic<double>& progress, bool sync) {
+  if (sync && checkpoint_.copy == 0) {
     auto synced = write_out(hurry, progress);
     if (synced) synced = file_->sync();
     // Never disk_full: after any failed sync, the system may have lost pages that it now calls clean.
@@ -61,11 +91,23 @@ Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std
                               synced.error().message()));
     }
   }
-  return write_checkpoint(env_->directory(), checkpoint_, sync, env_->files());
+  if (auto written = write_checkpoint(env_->directory(), checkpoint_, sync, env_->files()); !written) return written;
+  return remove_other_copies();
+}
+
+/// Never returns disk_full, because this checkpoint is already in force. The next one tries again.
+Result<void> NewCheckpoint::remove_other_copies() const {
+  for (std::uint8_t copy = 1; copy <= 2; ++copy) {
+    if (copy == checkpoint_.copy) continue;
+    auto removed = files::remove_if_exists(env_->files(), pages_path(env_->directory(), copy));
+    if (!removed && removed.error() != Errc::disk_full) return removed;
+  }
+  return {};
 }
 
 void NewCheckpoint::hold() {
   env_->hold(std::move(pin_));
+  if (checkpoint_.copy != 0) env_->let_go();
 }
 
 /// Writes the changed pages in small steps, because the log's syncs would have to wait behind one large write. The sync

@@ -162,8 +162,9 @@ Result<std::shared_ptr<NewCheckpoint>> Store::begin_checkpoint() {
   return parts_->last_checkpoint.begin(parts_->databases.current()->shared_environment(), parts_->machine.applied());
 }
 
-Result<Index> Store::finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry) {
-  return parts_->last_checkpoint.finish(checkpoint, hurry);
+Result<Index> Store::finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
+                                       CheckpointKind kind) {
+  return parts_->last_checkpoint.finish(checkpoint, hurry, kind);
 }
 
 Result<void> Store::checkpoint() {

@@ -99,8 +99,9 @@ class Store {
   ///
   /// disk_full means that the previous checkpoint is still in force and that another one may be tried later. After any
   /// other error this store takes no more checkpoints, and the member must stop.
-  [[nodiscard]] Result<Index> finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry);
-  /// Begins and finishes a checkpoint as fast as the disk allows. Thread: apply.
+  [[nodiscard]] Result<Index> finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
+                                                CheckpointKind kind = CheckpointKind::in_place);
+  /// Begins and finishes a checkpoint in place, as fast as the disk allows. Thread: apply.
   [[nodiscard]] Result<void> checkpoint();
   /// The checkpoint in force, to which a restart would return.
   Checkpoint last_checkpoint() const;

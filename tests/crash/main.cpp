@@ -30,6 +30,7 @@ const std::map<std::string, Planted>& planted_faults() {
       {"no-sync-of-blocks", {.ignored_syncs = "*.seg"}},
       {"no-sync-of-zeros", {.ignored_syncs = "*.tmp"}},
       {"no-sync-of-data-file", {.ignored_syncs = "data.mdb"}},
+      {"no-sync-of-copy", {.ignored_syncs = "checkpoint.[12].mdb"}},
       {"no-sync-of-log-directory", {.ignored_syncs = "log"}},
       {"no-sync-of-data-directory", {.ignored_syncs = "data"}},
       {"no-sync-of-parent-directory", {.ignored_syncs = "/"}},

@@ -264,7 +264,14 @@ Result<void> CrashMember::trim(std::uint64_t first) {
 Result<void> CrashMember::checkpoint() {
   if (checkpoint_) {
     const auto begun = std::exchange(checkpoint_, nullptr);
-    return started().store->finish_checkpoint(*begun, [] { return true; }).map([](Index) {});
+    // Each kind must follow each kind.
+    const bool copies = flotilla::Random(started().store->applied_index().value).next() % 2 == 0;
+    const auto kind = copies ? flotilla::state::CheckpointKind::copy : flotilla::state::CheckpointKind::in_place;
+    return started()
+        .store
+        ->finish_checkpoint(
+            *begun, [] { return true; }, kind)
+        .map([](Index) {});
   }
   auto begun = started().store->begin_checkpoint();
   if (!begun) return fail(begun.error());

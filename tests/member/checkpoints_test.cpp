@@ -155,8 +155,13 @@ class Busy {
       scheduler_.run_for(20ms);
     }
   }
-  /// Pauses the disk, so that no checkpoint is finished during `time`.
-  void stall_disk(Duration time) { scheduler_.pause(&writer_, scheduler_.now() + time); }
+  /// Begins a checkpoint and pauses the disk, so that it is not finished during `time`.
+  void stall_disk(Duration time) {
+    scheduler_.pause(&writer_, scheduler_.now() + time);
+    submit(1, 1, 1);
+    checkpoints_->hasten();
+    run_for(100ms);
+  }
   bool done() const { return store_->applied_index() == Index{last_}; }
   const state::Store& store() const { return *store_; }
 
@@ -200,6 +205,20 @@ TEST_CASE("the file of a small database stays small when its rows are overwritte
     REQUIRE(busy.done());
   }
   CHECK(busy.store().file_bytes() < 14'000'000);
+}
+
+TEST_CASE("a checkpoint is a copy only if more pages were replaced than the database has") {
+  Busy busy(512u << 20);
+  const auto is_copy_after = [&](std::uint64_t entries) {
+    busy.submit(entries, 100, 100);
+    busy.run_for(1s);
+    busy.stall_disk(0s);
+    return busy.store().last_checkpoint().copy != 0;
+  };
+  CHECK_FALSE(is_copy_after(10));
+  CHECK(is_copy_after(50'000));
+  CHECK(is_copy_after(5000));  // although no page was kept from being reused
+  CHECK_FALSE(is_copy_after(10));
 }
 
 TEST_CASE("an idle member compacts a database file that is nearly all free, but not again soon afterwards") {

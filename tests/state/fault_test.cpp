@@ -83,7 +83,9 @@ int __wrap_fdatasync(int descriptor) {
 }
 int __real_sync_file_range(int descriptor, off_t offset, off_t bytes, unsigned flags);
 int __wrap_sync_file_range(int descriptor, off_t offset, off_t bytes, unsigned flags) {
-  if (const int code = write_out_plan.next(); code != 0) {
+  std::error_code ignored;
+  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
+  if (const int code = path.filename() == "data.mdb" ? write_out_plan.next() : 0; code != 0) {
     errno = code;
     return -1;
   }
@@ -283,6 +285,23 @@ TEST_CASE("if a checkpoint cannot be made durable, the previous one stays in for
   rig.crash();
   rig.open();
   CHECK(rig.table("t")->get("k") == "1");
+}
+
+TEST_CASE("a copy and its name are durable before the checkpoint refers to it, unless the data file lost pages (E6)") {
+  Rig rig;
+  rig.options().sync = true;
+  rig.reopen();
+  const auto copy = [&] {
+    REQUIRE(rig.command("put", {"t", "k", "v"}));
+    const auto begun = rig.store().begin_checkpoint().value();
+    return rig.store().finish_checkpoint(*begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
+  };
+  synced.clear();
+  CHECK(copy() == Index{1});
+  CHECK(synced == std::vector<std::string>{"checkpoint.1.mdb", "state", "checkpoint.tmp", "state"});
+  write_out_plan = {0, EIO, 1};
+  CHECK_FALSE(copy());
+  CHECK(rig.store().last_checkpoint().index == Index{1});
 }
 
 TEST_CASE("each step of installing a snapshot is durable before the next one (F6)") {
