@@ -1,6 +1,6 @@
 # Tests with a `priority` take longest and start first. The highest mostly waits, so the others run beside it.
 # Suites: `process` starts real processes. `sim` runs in one thread. Only `threads` runs under the thread sanitizer.
-# `style` checks the sources and the installed files. Only the release build runs `style`, `crash` and `release`.
+# `style` checks the sources. Only the release build runs `style`, `crash` and `release`.
 # `./dev test` runs `unit`, `process` and `style`, which find most mistakes. With --all, it runs everything.
 
 # Assertions are calls instead of inline try blocks, which halves the compile time of the tests. An exception from a
@@ -54,6 +54,7 @@ subdir('lib')
 subdir('redis')
 subdir('testing')
 subdir('api')
+subdir('c')
 subdir('crash')
 if get_option('examples')
   subdir('examples')

@@ -1,0 +1,101 @@
+#include "c/boundary.hpp"
+
+#include <cstring>
+#include <new>
+
+namespace flotilla::c {
+namespace {
+
+// This is not a std::string, because functions of atexit() run after the destructors of thread-local objects.
+thread_local char last_message[4096];
+thread_local unsigned long shortages = 0;
+
+}  // namespace
+
+unsigned long memory_shortages() noexcept {
+  return shortages;
+}
+
+int report_exception() noexcept {
+  try {
+    throw;
+  } catch (const std::bad_alloc&) {
+    ++shortages;
+    return flotilla_fail(FLOTILLA_NO_MEMORY, "this process is out of memory");
+  } catch (const std::invalid_argument& thrown) {
+    return flotilla_fail(FLOTILLA_INVALID_ARGUMENT, thrown.what());
+  } catch (const std::exception& thrown) {
+    return flotilla_fail(FLOTILLA_EXCEPTION, thrown.what());
+  }
+}
+
+int report(const Error& error) noexcept {
+  return flotilla_fail(static_cast<int>(error.errc()), error.message().c_str());
+}
+
+int report(const Result<void>& result) noexcept {
+  return result ? FLOTILLA_OK : report(result.error());
+}
+
+std::string_view view_of(flotilla_bytes bytes) {
+  if (bytes.size == 0) return "";
+  require(bytes.data);
+  return {bytes.data, bytes.size};
+}
+
+std::vector<std::string_view> views_of(const flotilla_bytes* all, std::size_t count) {
+  if (count > 0) require(all);
+  std::vector<std::string_view> views(count);
+  for (std::size_t i = 0; i < count; ++i) views[i] = view_of(all[i]);
+  return views;
+}
+
+flotilla_bytes bytes_of(std::string_view view) noexcept {
+  return {or_empty(view.data()), view.size()};
+}
+
+const char* or_empty(const char* text) noexcept {
+  return text == nullptr ? "" : text;
+}
+
+void give(std::string_view bytes, flotilla_buffer* buffer) {
+  if (buffer == nullptr) return;
+  *buffer = {new char[bytes.size() + 1], bytes.size()};
+  buffer->data[bytes.copy(buffer->data, bytes.size())] = '\0';
+}
+
+}  // namespace flotilla::c
+
+using namespace flotilla::c;
+
+const char* flotilla_version() {
+  return FLOTILLA_VERSION_STRING;
+}
+
+flotilla_bytes flotilla_text(const char* text) {
+  return bytes_of(or_empty(text));
+}
+
+void flotilla_buffer_free(flotilla_buffer* buffer) {
+  if (buffer != nullptr) delete[] std::exchange(*buffer, {}).data;
+}
+
+const char* flotilla_message() {
+  return last_message;
+}
+
+const char* flotilla_code_name(int code) {
+  switch (code) {
+    case FLOTILLA_OK: return "ok";
+    case FLOTILLA_NO_MEMORY: return "no_memory";
+    case FLOTILLA_EXCEPTION: return "exception";
+    default: return to_string(static_cast<flotilla::Errc>(code)).data();  // the names are literals
+  }
+}
+
+int flotilla_fail(int code, const char* message) {
+  const std::string_view kept = std::string_view(or_empty(message)).substr(0, sizeof(last_message) - 1);
+  std::memmove(last_message, kept.data(), kept.size());  // `message` may be the last message itself
+  last_message[kept.size()] = '\0';
+  return code;
+}

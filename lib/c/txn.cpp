@@ -1,0 +1,173 @@
+// The transactions, tables and cursors of flotilla.h.
+#include <algorithm>
+
+#include "c/boundary.hpp"
+#include "c/handles.hpp"
+
+using namespace flotilla;
+using namespace flotilla::c;
+
+namespace {
+
+WriteTxn& of_command(flotilla_txn* txn) {
+  require(txn);
+  if (txn->write == nullptr) throw std::invalid_argument("only a command can do this, and this is a read transaction");
+  return *txn->write;
+}
+
+WriteTable& of_command(flotilla_table* table) {
+  require(table);
+  of_command(table->txn);
+  return *table->writable;
+}
+
+/// A read transaction that has met damage finds nothing. That must not look like a key that does not exist.
+int check_reads(const flotilla_txn& txn) {
+  return txn.read != nullptr && txn.read->error() ? report(*txn.read->error()) : FLOTILLA_OK;
+}
+
+int not_found(const flotilla_txn& txn, const char* message) {
+  const int code = check_reads(txn);
+  return code != FLOTILLA_OK ? code : flotilla_fail(FLOTILLA_NOT_FOUND, message);
+}
+
+flotilla_table open_table(flotilla_txn* txn, const char* name, int kind) {
+  if (kind != FLOTILLA_PLAIN && kind != FLOTILLA_SORTED_DUPLICATES)
+    throw std::invalid_argument("no table has this kind");
+  if (txn->read != nullptr) return {txn, txn->read->table(name), std::nullopt};
+  const WriteTable table = kind == FLOTILLA_PLAIN ? txn->write->table(name) : txn->write->duplicates_table(name);
+  return {txn, table, table};
+}
+
+bool move_cursor(Cursor& cursor, int move, const flotilla_bytes& key) {
+  switch (move) {
+    case FLOTILLA_FIRST: return cursor.first();
+    case FLOTILLA_LAST: return cursor.last();
+    case FLOTILLA_NEXT: return cursor.next();
+    case FLOTILLA_PREVIOUS: return cursor.previous();
+    case FLOTILLA_SEEK: return cursor.seek(view_of(key));
+    default: throw std::invalid_argument("a cursor does not have this move");
+  }
+}
+
+}  // namespace
+
+int flotilla_txn_table(flotilla_txn* txn, const char* name, int kind, flotilla_table** table) {
+  return guarded([&] {
+    require(txn, name, table);
+    *table = &txn->tables.try_emplace({name, kind}, open_table(txn, name, kind)).first->second;
+  });
+}
+
+int flotilla_txn_index(flotilla_txn* txn, uint64_t* index) {
+  return guarded([&] {
+    require(txn, index);
+    *index = (txn->read != nullptr ? txn->read->index() : txn->write->index()).value;
+  });
+}
+
+void flotilla_txn_free(flotilla_txn* txn) {
+  if (txn != nullptr && txn->owned) delete txn;
+}
+
+int flotilla_table_get(flotilla_table* table, flotilla_bytes key, flotilla_bytes* value) {
+  return guarded([&]() -> int {
+    require(table, value);
+    const auto found = table->readable.get(view_of(key));
+    if (!found) return not_found(*table->txn, "the key does not exist");
+    *value = bytes_of(*found);
+    return FLOTILLA_OK;
+  });
+}
+
+int flotilla_table_size(flotilla_table* table, uint64_t* pairs) {
+  return guarded([&] {
+    require(table, pairs);
+    const std::uint64_t size = table->readable.size();
+    const int code = check_reads(*table->txn);
+    if (code == FLOTILLA_OK) *pairs = size;
+    return code;
+  });
+}
+
+int flotilla_table_cursor(flotilla_table* table, flotilla_cursor** cursor) {
+  return guarded([&] {
+    require(table, cursor);
+    *cursor = &table->txn->cursors.emplace_front(flotilla_cursor{table->txn, table->readable.cursor()});
+  });
+}
+
+int flotilla_cursor_move(flotilla_cursor* cursor, int move, flotilla_bytes* key, flotilla_bytes* value) {
+  return guarded([&]() -> int {
+    require(cursor, key, value);
+    if (!move_cursor(cursor->cursor, move, *key)) return not_found(*cursor->txn, "the table has no such pair");
+    const KeyValue pair{cursor->cursor.key(), cursor->cursor.value()};
+    *key = bytes_of(pair.first);
+    *value = bytes_of(pair.second);
+    return FLOTILLA_OK;
+  });
+}
+
+void flotilla_cursor_free(flotilla_cursor* cursor) {
+  if (cursor == nullptr) return;
+  auto& all = cursor->txn->cursors;
+  all.erase(std::find_if(all.begin(), all.end(), [&](const flotilla_cursor& one) { return &one == cursor; }));
+}
+
+int flotilla_table_put(flotilla_table* table, flotilla_bytes key, flotilla_bytes value) {
+  return guarded([&] { return report(of_command(table).put(view_of(key), view_of(value))); });
+}
+
+int flotilla_table_remove(flotilla_table* table, flotilla_bytes key, const flotilla_bytes* value) {
+  return guarded([&] {
+    WriteTable& rows = of_command(table);
+    const bool existed = value == nullptr ? rows.remove(view_of(key)) : rows.remove(view_of(key), view_of(*value));
+    return existed ? FLOTILLA_OK : not_found(*table->txn, "the table has no such pair");
+  });
+}
+
+int flotilla_table_clear(flotilla_table* table) {
+  return guarded([&] { return report(of_command(table).clear()); });
+}
+
+int flotilla_txn_set_result(flotilla_txn* txn, flotilla_bytes result) {
+  return guarded([&] {
+    of_command(txn);
+    txn->result = view_of(result);
+  });
+}
+
+int flotilla_txn_time(flotilla_txn* txn, int64_t* time_us) {
+  return guarded([&] {
+    require(time_us);
+    *time_us = of_command(txn).time().time_since_epoch().count();
+  });
+}
+
+int flotilla_txn_random(flotilla_txn* txn, uint64_t* bits) {
+  return guarded([&] {
+    require(bits);
+    *bits = of_command(txn).random();
+  });
+}
+
+int flotilla_txn_notify(flotilla_txn* txn, const char* topic, flotilla_bytes message) {
+  return guarded([&] {
+    require(topic);
+    of_command(txn).notify(topic, view_of(message));
+  });
+}
+
+int flotilla_txn_schedule(flotilla_txn* txn, int64_t time_us, const char* command, const flotilla_bytes* args,
+                          size_t count, flotilla_buffer* timer) {
+  return guarded([&] {
+    require(command);
+    give(of_command(txn).schedule(LogTime(std::chrono::microseconds(time_us)), command, views_of(args, count)), timer);
+  });
+}
+
+int flotilla_txn_cancel(flotilla_txn* txn, flotilla_bytes timer) {
+  return guarded([&] {
+    return of_command(txn).cancel(view_of(timer)) ? FLOTILLA_OK : not_found(*txn, "the timer does not exist");
+  });
+}

@@ -1,0 +1,162 @@
+// flotilla.h, used from C99. usage: c_test NEW_DIRECTORY
+#include <flotilla/flotilla.h>
+#include <semaphore.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define CHECK(holds) ((holds) ? (void)0 : failed(#holds, __LINE__))
+#define OK(call) CHECK((call) == FLOTILLA_OK)
+
+static void failed(const char* what, int line) {
+  fprintf(stderr, "line %d: %s does not hold; the last message: %s\n", line, what, flotilla_message());
+  _Exit(1);
+}
+
+static int is(flotilla_bytes bytes, const char* text) {
+  return bytes.size == strlen(text) && memcmp(bytes.data, text, bytes.size) == 0;
+}
+
+/// Stores its argument as a key, and then ends as this key says.
+static int store(void* runs, flotilla_txn* txn, const flotilla_bytes* args, size_t count) {
+  flotilla_table* table;
+  flotilla_cursor* forgotten;
+  CHECK(count == 1);
+  ++*(int*)runs;
+  OK(flotilla_txn_table(txn, "t", FLOTILLA_PLAIN, &table));
+  OK(flotilla_table_cursor(table, &forgotten));
+  flotilla_table_put(table, args[0], flotilla_text("stored"));
+  flotilla_txn_free(txn);  // has no effect
+  if (is(args[0], "loud")) return flotilla_fail(FLOTILLA_INVALID_ARGUMENT, "too loud");
+  if (is(args[0], "silent")) return -1;
+  if (is(args[0], "short") && *(int*)runs == 1) return FLOTILLA_NO_MEMORY;
+  return flotilla_txn_set_result(txn, args[0]);
+}
+
+static int runs;
+static flotilla_db* db;
+static sem_t happened;
+
+static int call(const char* key, const char* request_id, flotilla_buffer* result) {
+  const flotilla_bytes argument = flotilla_text(key);
+  return flotilla_command(db, "store", &argument, 1, request_id, 60000, result);
+}
+
+static int find(const char* key) {
+  flotilla_txn* txn;
+  flotilla_table* table;
+  flotilla_bytes value;
+  OK(flotilla_read(db, FLOTILLA_LINEARIZABLE, 60000, &txn));
+  OK(flotilla_txn_table(txn, "t", FLOTILLA_PLAIN, &table));
+  const int code = flotilla_table_get(table, flotilla_text(key), &value);
+  flotilla_txn_free(txn);
+  return code;
+}
+
+static void note_warning(void* context, int level, flotilla_bytes line) {
+  if (level == 2 && is(line, "command 'store' was registered twice; the last one is used")) sem_post(context);
+}
+
+static void a_database_opens_only_with_valid_options(const char* directory) {
+  flotilla_options* options;
+  OK(flotilla_options_new(&options));
+  CHECK(flotilla_open(options, &db) == FLOTILLA_INVALID_ARGUMENT && db == NULL);
+  CHECK(flotilla_options_set(options, "colour", "red") == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_options_set(options, "data_dir", directory));
+  OK(flotilla_options_set(options, "map_size", "100000000"));
+  CHECK(flotilla_options_set(options, "map_size", "1 GB") == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_options_set_log(options, note_warning, &happened));
+  for (int i = 0; i < 2; ++i) OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
+  OK(flotilla_open(options, &db));
+  flotilla_options_free(options);
+  CHECK(sem_trywait(&happened) == 0);
+  OK(flotilla_wait_ready(db, 1, FLOTILLA_DEFAULT_TIMEOUT));
+}
+
+static void a_named_request_runs_once(void) {
+  OK(call("a", NULL, NULL));
+  runs = 0;
+  for (int i = 0; i < 2; ++i) {
+    flotilla_buffer result;
+    OK(call("b", "request", &result));
+    CHECK(result.size == 1 && strcmp(result.data, "b") == 0 && runs == 1);
+    flotilla_buffer_free(&result);
+  }
+}
+
+static void a_failed_command_is_rolled_back_and_has_its_own_message(void) {
+  CHECK(call("loud", NULL, NULL) == FLOTILLA_INVALID_ARGUMENT && strstr(flotilla_message(), "too loud"));
+  CHECK(call("silent", NULL, NULL) == FLOTILLA_COMMAND_FAILED && !strstr(flotilla_message(), "too loud"));
+  CHECK(call("", NULL, NULL) == FLOTILLA_INVALID_ARGUMENT);  // although the command ignores the refused write
+  CHECK(find("loud") == FLOTILLA_NOT_FOUND);
+}
+
+static void a_command_without_memory_runs_again(void) {
+  runs = 0;
+  OK(call("short", NULL, NULL));
+  CHECK(runs == 2 && find("short") == FLOTILLA_OK);
+}
+
+static int hear(void* context, flotilla_txn* view, const flotilla_event* events, size_t count) {
+  CHECK(view ? count == 0 : count == 1 && events->operation == FLOTILLA_PUT && is(events->key, "news"));
+  return sem_post(context);
+}
+
+static void done(void* context, int code, flotilla_bytes result) {
+  CHECK(code == FLOTILLA_OK && is(result, "news"));
+  sem_post(context);
+}
+
+static void a_subscriber_and_a_completion_hear_of_a_command(void) {
+  flotilla_subscription* subscription;
+  const flotilla_bytes key = flotilla_text("news");
+  OK(flotilla_subscribe(db, "t", flotilla_text("n"), NULL, hear, &happened, &subscription));
+  sem_wait(&happened);
+  OK(call("other", NULL, NULL));
+  OK(flotilla_command_async(db, "store", &key, 1, NULL, INT64_MAX, done, &happened));
+  for (int i = 0; i < 2; ++i) sem_wait(&happened);
+  flotilla_subscription_free(subscription);
+}
+
+static void null_pointers_are_errors(void) {
+  const flotilla_bytes nowhere = {NULL, 1};
+  CHECK(flotilla_close(NULL) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_read(db, FLOTILLA_LOCAL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_command(db, "store", NULL, 1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_command(db, "store", &nowhere, 1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  flotilla_free(NULL);
+}
+
+static void a_read_transaction_outlives_its_database(void) {
+  flotilla_txn* txn;
+  flotilla_table* table;
+  flotilla_cursor* cursor;
+  flotilla_bytes key = flotilla_text("aa"), value;
+  OK(flotilla_read(db, FLOTILLA_LOCAL, FLOTILLA_DEFAULT_TIMEOUT, &txn));
+  OK(flotilla_close(db));
+  CHECK(strcmp(flotilla_code_name(call("late", NULL, NULL)), "shutting_down") == 0);
+  flotilla_free(db);
+  OK(flotilla_txn_table(txn, "t", FLOTILLA_PLAIN, &table));
+  CHECK(flotilla_table_put(table, key, key) == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_table_cursor(table, &cursor));
+  CHECK(flotilla_cursor_move(cursor, FLOTILLA_SEEK, &key, &value) == FLOTILLA_OK && is(key, "b") &&
+        is(value, "stored"));
+  CHECK(flotilla_cursor_move(cursor, FLOTILLA_PREVIOUS, &key, &value) == FLOTILLA_OK && is(key, "a"));
+  CHECK(flotilla_cursor_move(cursor, FLOTILLA_PREVIOUS, &key, &value) == FLOTILLA_NOT_FOUND);
+  CHECK(flotilla_cursor_move(cursor, FLOTILLA_FIRST, &key, &value) == FLOTILLA_OK && is(key, "a"));
+  flotilla_cursor_free(cursor);
+  flotilla_txn_free(txn);
+}
+
+int main(int count, char** words) {
+  CHECK(count == 2 && sem_init(&happened, 0, 0) == 0);
+  CHECK(strcmp(flotilla_version(), FLOTILLA_VERSION_STRING) == 0);
+  a_database_opens_only_with_valid_options(words[1]);
+  a_named_request_runs_once();
+  a_failed_command_is_rolled_back_and_has_its_own_message();
+  a_command_without_memory_runs_again();
+  a_subscriber_and_a_completion_hear_of_a_command();
+  null_pointers_are_errors();
+  a_read_transaction_outlives_its_database();
+  return 0;
+}
