@@ -43,7 +43,6 @@ redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
 flotilla_parts += [standard_lib, http_lib, redis_lib]
-install_headers('flotilla/call_json.hpp', 'flotilla/health.hpp', 'flotilla/http.hpp', 'flotilla/redis.hpp', 'flotilla/standard.hpp', 'flotilla/survey.hpp', subdir: 'flotilla')
 # The C interface is a library of its own, because its name must not change with the C++ interface.
 flotilla_c_lib = static_library('flotilla-c', 'c/boundary.cpp', 'c/db.cpp', 'c/options.cpp', 'c/txn.cpp',
-  include_directories: [flotilla_include, lib_include], dependencies: expected_dep)
+  include_directories: [flotilla_include, lib_include], dependencies: expected_dep, kwargs: product)

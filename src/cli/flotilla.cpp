@@ -12,6 +12,7 @@
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "flotilla/replay.hpp"
+#include "flotilla/version.h"
 
 namespace flotilla::cli {
 namespace {
@@ -58,6 +59,7 @@ int run(int count, char** words, const Commands& commands) {
   CLI::App app("Runs, watches and repairs members of a Flotilla cluster.", "flotilla");
   app.formatter(std::make_shared<HelpFormatter>());
   app.set_help_flag("-h,--help", "print this help");
+  app.set_version_flag("--version", "flotilla " FLOTILLA_VERSION_STRING, "print the version");
   app.require_subcommand(1);
   app.footer(
       "`flotilla VERB --help` explains a verb.\n\n"
@@ -75,6 +77,9 @@ int run(int count, char** words, const Commands& commands) {
     app.parse(count, words);
   } catch (const CLI::CallForHelp&) {
     print(stdout, app.help());
+    return Exit::done;
+  } catch (const CLI::CallForVersion&) {
+    print(stdout, app.version() + "\n");
     return Exit::done;
   } catch (const CLI::ParseError& error) {
     const auto verbs = app.get_subcommands();  // the chosen one

@@ -5,4 +5,4 @@ cli_lib = static_library('cli', 'bench.cpp', 'bytes.cpp', 'compare.cpp', 'comple
   include_directories: lib_include, link_with: [standard_lib, http_lib, redis_lib, redis_scripts_lib, redis_types_lib], dependencies: [db_dep, cli11_dep])
 flotilla_parts += cli_lib
 flotilla_program = executable('flotilla', 'main.cpp', link_with: cli_lib, include_directories: lib_include,
-  dependencies: db_dep, install: true)
+  dependencies: db_dep, kwargs: product)

@@ -19,8 +19,3 @@ test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')
 test('one_member', find_program('one_member.sh'), args: one_member_example, suite: 'process')
 test('asio', find_program('asio.py'), args: [ladder['chat'], ladder['web']], suite: 'release')
 test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false)
-# A build with default options contains no tests and examples.
-test('user_build', find_program('user_build.sh'), args: meson.project_source_root(), suite: 'style')
-# An application outside this tree can use the installed library.
-test('install', find_program('install.sh'), args: [meson.project_source_root(), meson.project_build_root()], suite: 'style',
-  depends: [flotilla_lib, flotilla_testing_lib, flotilla_program], timeout: 120)

@@ -1,0 +1,54 @@
+#!/usr/bin/env bash
+# Makes a Debian package of a finished build, and prints its path.
+# usage: deb.sh BUILD_DIRECTORY OUTPUT_DIRECTORY
+set -euo pipefail
+umask 022
+source=$(realpath "$(dirname "$0")/..") build=$(realpath "$1") output=$(realpath -m "$2")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cd "$work"
+tree=debian/flotilla  # where dpkg-shlibdeps expects it
+mkdir -p $tree/DEBIAN "$output"
+touch debian/control
+
+# The package is for /usr, whichever prefix the build has. Only the files for pkg-config depend on it.
+meson install -C "$build" --destdir "$work/installed" --no-rebuild --strip --quiet
+mv "installed$(pkg-config --variable=prefix "$(find installed -name flotilla.pc)")" $tree/usr
+find $tree -name '*.pc' -exec sed -i 's|^prefix=.*|prefix=/usr|' {} +
+install -D -m 644 "$source/LICENSE" $tree/usr/share/doc/flotilla/copyright
+gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/changelog.gz
+$tree/usr/bin/flotilla completion | install -D -m 644 /dev/stdin $tree/usr/share/bash-completion/completions/flotilla
+
+description=$(find $tree -name flotilla.pc)
+version=$(pkg-config --modversion "$description")
+architecture=$(dpkg --print-architecture)
+printf '%s\n' "libflotilla ${version%.*} flotilla (>= $version), flotilla (<< ${version%.*}.999)" \
+  "libflotilla-c 1 flotilla (>= $version)" >$tree/DEBIAN/shlibs
+echo 'activate-noawait ldconfig' >$tree/DEBIAN/triggers
+(cd $tree && find usr -type f -exec md5sum {} + | sort -k 2 >DEBIAN/md5sums)
+
+mapfile -t binaries < <(find $tree/usr/bin/flotilla $tree/usr/lib -type f \( -name flotilla -o -name '*.so.*' \))
+to_run=$(dpkg-shlibdeps -O -xflotilla "${binaries[@]}")
+to_compile="libexpected-dev, pkg-config"
+for module in $(pkg-config --print-requires-private "$description"); do
+  to_compile+=", $(dpkg-query -S "$(pkg-config --variable=pcfiledir "$module")/$module.pc" | cut -d : -f 1)"
+done
+
+cat >$tree/DEBIAN/control <<TEXT
+Package: flotilla
+Version: $version
+Architecture: $architecture
+Maintainer: ${DEBFULLNAME:-The Flotilla authors} <${DEBEMAIL:-flotilla@localhost}>
+Installed-Size: $(du -sk $tree/usr | cut -f 1)
+Depends: ${to_run#shlibs:Depends=}
+Recommends: $to_compile
+Suggests: libboost-dev, python3 (>= 3.11)
+Section: database
+Priority: optional
+Description: embedded, replicated, programmable database
+ Flotilla replicates an LMDB database with Raft. This package has the program,
+ the libraries and headers for C++ and C, and the module for Python.
+TEXT
+package=$output/flotilla_${version}_$architecture.deb
+dpkg-deb --root-owner-group -Zgzip -z6 --build $tree "$package" >/dev/null
+echo "$package"

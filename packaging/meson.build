@@ -1,0 +1,52 @@
+# What `meson install` installs besides the program. docs/install.md describes it. The shared libraries are linked from
+# the objects of the static ones, so nothing is compiled twice.
+version = meson.project_version()
+numbers = version.split('.')
+abi_version = numbers[0] + '.' + numbers[1]  # see docs/compatibility.md
+libdir = get_option('libdir')
+
+exports = custom_target('exports', output: 'flotilla.map', capture: true,
+  depend_files: 'exports.py',
+  command: [find_program('exports.py'), find_program('nm'), version, flotilla_lib, flotilla_testing_lib])
+flotilla_shared = shared_library('flotilla', link_whole: flotilla_parts, dependencies: [threads_dep, flotilla_links],
+  link_args: ['-Wl,--version-script=' + exports.full_path(), '-Wl,-Bsymbolic-functions'], link_depends: exports,
+  include_directories: [flotilla_include, lib_include],  # for flotilla-uninstalled.pc
+  version: version, soversion: abi_version, install: true)
+flotilla_c_shared = shared_library('flotilla-c', link_whole: flotilla_c_lib, link_with: flotilla_shared,
+  link_args: '-Wl,--version-script=' + meson.current_source_dir() / 'c.map', link_depends: 'c.map',
+  soversion: '1', install: true, install_rpath: '$ORIGIN')
+installed_targets = [flotilla_lib, flotilla_c_lib, flotilla_testing_lib, flotilla_shared, flotilla_c_shared, flotilla_program]
+
+install_subdir('../include/flotilla', install_dir: get_option('includedir'))
+install_subdir('../lib/flotilla', install_dir: get_option('includedir'))
+
+# The packages of pkg-config that the users of the static library must link.
+needed = []
+foreach link : flotilla_links
+  if link.found() and link.type_name() == 'pkgconfig'
+    needed += link.name()
+  endif
+endforeach
+needed_by_testing = []
+foreach name : ['fmt', 'libxxhash']
+  needed_by_testing += name in needed ? [name] : []
+endforeach
+
+pkg = import('pkgconfig')
+pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++20',
+  libraries: [flotilla_shared, '-pthread'], requires_private: needed)
+pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',
+  libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla')
+pkg.generate(name: 'flotilla-testing', version: version,
+  description: 'Tests of the commands of a Flotilla application, in a simulated cluster',
+  libraries: ['-L${libdir}', '-lflotilla-testing'], requires: ['flotilla', needed_by_testing])
+
+foreach name : ['flotilla-config.cmake', 'flotilla-config-version.cmake']
+  configure_file(input: name + '.in', output: name, install_dir: libdir / 'cmake/flotilla', configuration: {
+    'version': version,
+    'abi_version': abi_version,
+    'needed': ' '.join(needed),
+    'libdir': get_option('prefix') / libdir,
+    'includedir': get_option('prefix') / get_option('includedir'),
+  })
+endforeach
