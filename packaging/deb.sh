@@ -15,6 +15,7 @@ touch debian/control
 meson install -C "$build" --destdir "$work/installed" --no-rebuild --strip --quiet
 mv "installed$(pkg-config --variable=prefix "$(find installed -name flotilla.pc)")" $tree/usr
 find $tree -name '*.pc' -exec sed -i 's|^prefix=.*|prefix=/usr|' {} +
+install -D -m 644 -t $tree/usr/lib/python3/dist-packages/flotilla "$source"/lib/python/flotilla/*.py
 install -D -m 644 "$source/LICENSE" $tree/usr/share/doc/flotilla/copyright
 gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/changelog.gz
 $tree/usr/bin/flotilla completion | install -D -m 644 /dev/stdin $tree/usr/share/bash-completion/completions/flotilla
@@ -25,6 +26,7 @@ architecture=$(dpkg --print-architecture)
 printf '%s\n' "libflotilla ${version%.*} flotilla (>= $version), flotilla (<< ${version%.*}.999)" \
   "libflotilla-c 1 flotilla (>= $version)" >$tree/DEBIAN/shlibs
 echo 'activate-noawait ldconfig' >$tree/DEBIAN/triggers
+printf '#!/bin/sh\nset -e\nrm -rf /usr/lib/python3/dist-packages/flotilla/__pycache__\n' | install /dev/stdin $tree/DEBIAN/prerm
 (cd $tree && find usr -type f -exec md5sum {} + | sort -k 2 >DEBIAN/md5sums)
 
 mapfile -t binaries < <(find $tree/usr/bin/flotilla $tree/usr/lib -type f \( -name flotilla -o -name '*.so.*' \))

@@ -24,6 +24,8 @@ else
   export PKG_CONFIG_PATH=$libdir/pkgconfig
   cmake_options+=("-DCMAKE_PREFIX_PATH=$work/root/usr")
   [ "$("$work/root/usr/bin/flotilla" --version)" = "flotilla $version" ]
+  FLOTILLA_LIBRARY=$libdir/libflotilla-c.so.1 PYTHONPATH=$work/root/usr/lib/python3/dist-packages \
+    python3 -c "import flotilla; flotilla.DB('$work/python').command('noop')"
   sed -n '/^```c$/,/^```$/{/^```/!p}' "$source/docs/c.md" >"$work/install/make/visits.c"
   make -C "$work/install/make"
   LD_LIBRARY_PATH=$libdir "$work/install/make/service"

@@ -1,0 +1,206 @@
+"""The declarations of flotilla.h, and conversions between its types and Python's."""
+import ctypes
+import itertools
+import math
+import os
+import traceback
+from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
+
+OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION = 0, 10, 11, 45, 100, 101
+FIRST, LAST, NEXT, PREVIOUS, SEEK = range(5)
+
+
+class Error(Exception):
+    """An error of the database. `code` is a name from error.hpp, such as "no_leader" or "outcome_unknown".
+
+    A command raises it to fail with a message, and with the code "command_failed", "invalid_argument" or "not_found".
+    """
+
+    __module__ = "flotilla"
+
+    def __init__(self, message, code="command_failed"):
+        super().__init__(message)
+        self.code = code
+
+
+class Bytes(ctypes.Structure):
+    """A flotilla_bytes or a flotilla_buffer. If view() made it, it keeps its bytes alive."""
+
+    _fields_ = [("data", c_char_p), ("size", c_size_t)]
+
+    def copy(self):
+        # Reading `data` as a field would search for a zero byte, which a view need not have.
+        return ctypes.string_at(c_void_p.from_buffer(self), self.size)
+
+    def take(self):
+        """Copies a flotilla_buffer, and frees it."""
+        try:
+            return self.copy()
+        finally:
+            library.flotilla_buffer_free(self)
+
+
+class Event(ctypes.Structure):
+    _fields_ = [("index", c_uint64), ("time_us", c_int64), ("operation", c_int),
+                ("table", Bytes), ("key", Bytes), ("value", Bytes)]
+
+
+Handle, NewHandle, BytesAt = c_void_p, POINTER(c_void_p), POINTER(Bytes)
+CommandFn = CFUNCTYPE(c_int, c_void_p, Handle, BytesAt, c_size_t)
+DoneFn = CFUNCTYPE(None, c_void_p, c_int, Bytes)
+FeedFn = CFUNCTYPE(c_int, c_void_p, Handle, POINTER(Event), c_size_t)
+
+# The result of each function, and then its parameters.
+FUNCTIONS = {
+    "version": [c_char_p],
+    "buffer_free": [None, BytesAt],
+    "message": [c_char_p],
+    "code_name": [c_char_p, c_int],
+    "fail": [c_int, c_int, c_char_p],
+    "txn_table": [c_int, Handle, c_char_p, c_int, NewHandle],
+    "txn_index": [c_int, Handle, POINTER(c_uint64)],
+    "txn_free": [None, Handle],
+    "txn_set_result": [c_int, Handle, Bytes],
+    "txn_time": [c_int, Handle, POINTER(c_int64)],
+    "txn_random": [c_int, Handle, POINTER(c_uint64)],
+    "txn_notify": [c_int, Handle, c_char_p, Bytes],
+    "txn_schedule": [c_int, Handle, c_int64, c_char_p, BytesAt, c_size_t, BytesAt],
+    "txn_cancel": [c_int, Handle, Bytes],
+    "table_get": [c_int, Handle, Bytes, BytesAt],
+    "table_size": [c_int, Handle, POINTER(c_uint64)],
+    "table_cursor": [c_int, Handle, NewHandle],
+    "table_put": [c_int, Handle, Bytes, Bytes],
+    "table_remove": [c_int, Handle, Bytes, BytesAt],
+    "table_clear": [c_int, Handle],
+    "cursor_move": [c_int, Handle, c_int, BytesAt, BytesAt],
+    "cursor_free": [None, Handle],
+    "options_new": [c_int, NewHandle],
+    "options_free": [None, Handle],
+    "options_set": [c_int, Handle, c_char_p, c_char_p],
+    "options_add_command": [c_int, Handle, c_char_p, c_uint32, c_uint32, CommandFn, c_void_p],
+    "options_add_standard_commands": [c_int, Handle],
+    "open": [c_int, Handle, NewHandle],
+    "close": [c_int, Handle],
+    "free": [None, Handle],
+    "wait_ready": [c_int, Handle, c_uint32, c_int64],
+    "status": [c_int, Handle, BytesAt],
+    "command": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_char_p, c_int64, BytesAt],
+    "command_async": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_char_p, c_int64, DoneFn, c_void_p],
+    "read": [c_int, Handle, c_int, c_int64, NewHandle],
+    "subscribe": [c_int, Handle, c_char_p, Bytes, c_char_p, FeedFn, c_void_p, NewHandle],
+    "subscription_free": [None, Handle],
+}
+
+
+def load():
+    try:
+        loaded = ctypes.CDLL(os.environ.get("FLOTILLA_LIBRARY", "libflotilla-c.so.1"))
+    except OSError as cause:
+        raise ImportError(f"{cause}. Install Flotilla and run ldconfig, or set FLOTILLA_LIBRARY to the path of "
+                          "libflotilla-c.so.1") from None
+    for name, (result, *parameters) in FUNCTIONS.items():
+        function = getattr(loaded, "flotilla_" + name)
+        function.restype, function.argtypes = result, parameters
+    return loaded
+
+
+library = load()
+
+# The context of a callback is a key of this dictionary, so the library never holds the address of a Python object.
+contexts = {}
+_numbers = itertools.count(1)
+
+
+def new_context(target):
+    number = next(_numbers)
+    contexts[number] = target
+    return number
+
+
+class Uncopyable:
+    """The copy of an object with a handle would not learn that the handle was freed."""
+
+    def __reduce_ex__(self, protocol):
+        raise TypeError(f"a {type(self).__name__} cannot be copied or pickled")
+
+
+def error(code, message):
+    if code == NO_MEMORY:
+        return MemoryError()
+    return Error(message.decode(errors="replace"), library.flotilla_code_name(code).decode())
+
+
+def check(code):
+    if code != OK:
+        raise error(code, library.flotilla_message())
+
+
+def found(code):
+    if code != NOT_FOUND:
+        check(code)
+    return code == OK
+
+
+def output(kind, function, *args):
+    """Calls a function whose last parameter is an output, and returns that."""
+    value = kind()
+    check(function(*args, value))
+    return value
+
+
+def report(exception):
+    """Returns the code for a callback that raised an exception. It never raises, because ctypes would return garbage."""
+    if isinstance(exception, MemoryError):
+        return NO_MEMORY
+    try:
+        if isinstance(exception, Error):
+            codes = {"invalid_argument": INVALID_ARGUMENT, "not_found": NOT_FOUND, "exception": EXCEPTION}
+            code, message = codes.get(exception.code, COMMAND_FAILED), str(exception)
+        else:
+            *_, (frame, line) = traceback.walk_tb(exception.__traceback__)
+            code, message = EXCEPTION, f"{type(exception).__name__}: {exception} ({frame.f_code.co_filename}:{line})"
+        return library.flotilla_fail(code, message.encode(errors="replace"))
+    except MemoryError:
+        return NO_MEMORY
+    except BaseException:
+        return EXCEPTION
+
+
+def encode(value):
+    if isinstance(value, str):
+        return str.encode(value)
+    if isinstance(value, (bytes, bytearray, memoryview)):
+        return value if type(value) is bytes else memoryview(value).tobytes()
+    raise TypeError(f"bytes or str is needed, not {type(value).__name__}")
+
+
+def view(value):
+    data = encode(value)
+    return Bytes(data, len(data))
+
+
+def views(values):
+    """Returns the two parameters `args` and `count`."""
+    return (Bytes * len(values))(*map(view, values)), len(values)
+
+
+def text(value):
+    data = encode(value)
+    if b"\0" in data:
+        raise ValueError(f"{value!r} must not contain a zero byte")
+    return data
+
+
+def integer(kind, value):
+    """ctypes would silently cut off a number that is too large."""
+    if kind(value).value != value:
+        raise OverflowError(f"the number {value} is out of range")
+    return value
+
+
+def milliseconds(seconds):
+    if seconds is None:
+        return -1
+    if seconds < 0:
+        raise ValueError("a timeout must not be negative")
+    return integer(c_int64, math.ceil(seconds * 1000))

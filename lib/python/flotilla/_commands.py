@@ -1,0 +1,48 @@
+"""Commands that are written in Python."""
+import functools
+from ctypes import c_uint32
+
+from . import _c
+from ._c import library
+from ._txn import Lease, WriteTxn
+
+
+class Commands:
+    """The commands of an application. With `standard`, they include "put", "remove" and the others of standard.hpp."""
+
+    def __init__(self, *, standard=True):
+        self._standard = standard
+        self._added = []
+
+    def add(self, function=None, *, name=None, version=1, removing=False):
+        """Registers `function(txn, *args)`, which returns bytes, a str or None. This also works as a decorator.
+
+        Every member runs the function, perhaps more than once, so it may depend only on `txn` and `args`. If it raises an
+        exception, its writes are rolled back. A command that is `removing` is accepted even if the database is full.
+        """
+        if function is None:
+            return functools.partial(self.add, name=name, version=version, removing=removing)
+        if not callable(function):
+            raise TypeError("a command is a function; to give it another name, write add(function, name=...)")
+        self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), bool(removing)))
+        return function
+
+    def _register(self, options, contexts):
+        if self._standard:
+            _c.check(library.flotilla_options_add_standard_commands(options))
+        for function, *details in self._added:
+            contexts.append(_c.new_context(function))
+            _c.check(library.flotilla_options_add_command(options, *details, _run, contexts[-1]))
+
+
+@_c.CommandFn
+def _run(context, handle, args, count):
+    try:
+        lease = Lease(handle)
+        try:
+            result = _c.contexts[context](WriteTxn(lease), *[args[i].copy() for i in range(count)])
+        finally:
+            lease.end()
+        return _c.OK if result is None else library.flotilla_txn_set_result(handle, _c.view(result))
+    except BaseException as exception:
+        return _c.report(exception)

@@ -1,0 +1,138 @@
+"""A member of a cluster."""
+import json
+import os
+from concurrent.futures import Future
+from ctypes import c_uint32
+
+from . import _c, _exit, _feed
+from ._c import Error, library
+from ._commands import Commands
+from ._txn import Lease, ReadTxn
+
+
+class DB(_c.Uncopyable):
+    """An open member. It runs until close(), or until the interpreter ends. Any thread may use it.
+
+    `options` are the fields of options.hpp, such as listen="127.0.0.1:7481" and cluster=[...]. The name of a duration has
+    its unit: election_timeout_ms=500. The `timeout` of a single call is in seconds.
+    """
+
+    _handle = None
+    _free = library.flotilla_free  # the globals of a module may be gone when __del__ runs
+
+    def __init__(self, data_dir, commands=None, **options):
+        self._handle = _c.Handle()
+        self._contexts = []  # of the commands
+        self._subscriptions = {}  # handles by context
+        with _exit.delayed():
+            try:
+                self._open({"data_dir": data_dir, **options}, commands or Commands())
+                _exit.databases.add(self)
+            except BaseException:
+                self.close()
+                raise
+
+    def _open(self, values, commands):
+        options = _c.output(_c.Handle, library.flotilla_options_new)
+        try:
+            for name, value in values.items():
+                _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(value))))
+            commands._register(options, self._contexts)
+            _c.check(library.flotilla_open(options, self._handle))
+        finally:
+            library.flotilla_options_free(options)
+
+    def command(self, name, *args, request_id="", timeout=None):
+        """Runs a command on every member, and returns its result once it is durable on a majority and applied here.
+
+        After an Error with the code "outcome_unknown", it may still take effect. With a `request_id`, it takes effect at
+        most once, however often the call is repeated.
+        """
+        return _c.output(_c.Bytes, library.flotilla_command, *self._call(name, args, request_id, timeout)).take()
+
+    def submit(self, name, *args, request_id="", timeout=None):
+        """Runs a command without waiting, and returns a concurrent.futures.Future, whose callbacks must not block."""
+        call = self._call(name, args, request_id, timeout)
+        future = Future()
+        future.set_running_or_notify_cancel()  # a command cannot be taken back
+        with _exit.delayed():
+            context = _c.new_context(future)
+            if code := library.flotilla_command_async(*call, _complete, context):
+                del _c.contexts[context]
+                _c.check(code)
+        return future
+
+    def _call(self, name, args, request_id, timeout):
+        return self._handle, _c.text(name), *_c.views(args), _c.text(request_id), _c.milliseconds(timeout)
+
+    def read(self, *, linearizable=False, timeout=None):
+        """Opens a ReadTxn. It sees what this member has applied or, if `linearizable`, what has succeeded on any member."""
+        handle = _c.output(_c.Handle, library.flotilla_read, self._handle, bool(linearizable), _c.milliseconds(timeout))
+        return ReadTxn(Lease(handle))
+
+    def get(self, table, key, *, linearizable=False, timeout=None):
+        """Returns one value, or None if the key does not exist."""
+        with self.read(linearizable=linearizable, timeout=timeout) as txn:
+            return txn.table(table).get(key)
+
+    def subscribe(self, handler, *, table="", prefix=b"", topic=""):
+        """Calls `handler(view, events)` on a thread of the database with what commands change. Returns a Subscription.
+
+        In the first call, and whenever changes were missed, `view` is a ReadTxn that ends with the call. Otherwise it is
+        None. If the handler raises an exception, that is logged, and the subscription continues with a view.
+        """
+        if not callable(handler):
+            raise TypeError("the handler of a subscription is a function")
+        what = _c.text(table), _c.view(prefix), _c.text(topic)
+        context = _c.new_context(handler)
+        try:
+            self._subscriptions[context] = _c.output(
+                _c.Handle, library.flotilla_subscribe, self._handle, *what, _feed.tell, context)
+        except Error:
+            del _c.contexts[context]
+            raise
+        return _feed.Subscription(self._subscriptions, context)
+
+    def wait_ready(self, voters=1, *, timeout=None):
+        """Waits until commands can succeed and the cluster has so many voters, by default for at most 30 s."""
+        _c.check(library.flotilla_wait_ready(self._handle, _c.integer(c_uint32, voters), _c.milliseconds(timeout)))
+
+    def status(self):
+        """Returns a dict with the fields of status.hpp."""
+        return json.loads(_c.output(_c.Bytes, library.flotilla_status, self._handle).take())
+
+    def close(self):
+        """Closes the member, and waits until that is done. Open read transactions stay valid."""
+        if self._handle:
+            _c.check(library.flotilla_close(self._handle))
+        for context in list(self._subscriptions):
+            _feed.Subscription(self._subscriptions, context).close()
+        for context in self._contexts:
+            _c.contexts.pop(context, None)
+        _exit.databases.discard(self)
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.close()
+
+    def __del__(self):
+        # close() does not free the handle, because other threads may be using it.
+        handle, self._handle = self._handle, None
+        self._free(handle)
+
+
+def _option_text(value):
+    if isinstance(value, int):
+        return str(value).lower()  # a bool is an int
+    return ",".join(value) if isinstance(value, (list, tuple)) else os.fsencode(value)
+
+
+@_c.DoneFn
+def _complete(context, code, result):
+    future = _c.contexts.pop(context)
+    if code == _c.OK:
+        future.set_result(result.copy())
+    else:
+        future.set_exception(_c.error(code, result.copy()))

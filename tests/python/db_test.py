@@ -1,0 +1,108 @@
+"""What the package does when it is used as intended."""
+import asyncio
+import itertools
+import queue
+import re
+import subprocess
+import sys
+from datetime import timedelta
+from pathlib import Path
+
+from support import PATIENCE, Case
+
+
+def count(txn):
+    counters = txn.table("counters")
+    counters["n"] = str(int(counters.get("n", 0)) + 1)
+    return counters["n"]
+
+
+class DbTest(Case):
+    def test_any_bytes_survive_a_restart(self):
+        values = {b"\0": b"", b"a\0b": bytes(range(256)) * 999, "ä".encode(): b"\0"}
+        with self.open() as db:
+            for key, value in values.items():
+                db.command("put", "t", bytearray(key), memoryview(value))
+        db = self.open()
+        self.assertEqual(dict(db.read().table("t").items()), values)
+        self.assertEqual([db.get("t", key) for key in ("ä", "\0", "other")], [b"\0", b"", None])
+
+    def test_ranges_and_prefixes_agree_with_a_sorted_list(self):
+        db = self.open()
+        keys = [b"a", b"ab", b"a\xff", b"a\xff\xff", b"b", b"\xff", b"\xff\0"]
+        for key in keys:
+            db.command("put", "t", key, key)
+        table = db.read().table("t")
+        self.assertEqual((len(table), list(table)), (len(keys), keys))
+        bounds = [b"", b"aa", b"a" * 600, b"\xff\xff", *keys]
+        for low, high, reverse in itertools.product(bounds, [None, *bounds], [False, True]):
+            pairs = sorted(zip(keys, keys), reverse=reverse)
+            within = [pair for pair in pairs if low <= pair[0] and (high is None or pair[0] < high)]
+            self.assertEqual(list(table.items(low, high, reverse=reverse)), within)
+            self.assertEqual(list(table.prefix(low, reverse=reverse)), [pair for pair in pairs if pair[0].startswith(low)])
+
+    def test_a_command_removes_pairs_keys_and_everything(self):
+        @self.commands.add
+        def edit(txn):
+            tags = txn.table("tags", duplicates=True)
+            for key, value in ["a2", "a1", "a3", "b1", "b2"]:
+                tags.put(key, value)
+            self.assertEqual([tags.remove("a", "2"), tags.remove("a", "2")], [True, False])
+            del tags["b"]
+            self.assertEqual(list(tags.items()), [(b"a", b"1"), (b"a", b"3")])
+            tags.clear()
+            return str(len(tags))
+
+        self.assertEqual(self.open().command("edit"), b"0")
+
+    def test_the_newest_version_of_a_command_runs(self):
+        self.commands.add(lambda txn: "old", name="which")
+        self.commands.add(name="which", version=2)(lambda txn: "new")
+        self.assertEqual(self.open().command("which"), b"new")
+
+    def test_futures_give_results_and_errors_also_to_asyncio(self):
+        self.commands.add(count)
+        db = self.open()
+
+        async def many():
+            return await asyncio.gather(*(asyncio.wrap_future(db.submit("count")) for _ in range(100)))
+
+        self.assertEqual(sorted(map(int, asyncio.run(many(), debug=False))), list(range(1, 101)))
+        with self.fails("unknown_command", "missing"):
+            db.submit("missing").result()
+
+    def test_a_subscriber_gets_a_view_and_then_messages_and_the_changes_of_timers(self):
+        @self.commands.add
+        def later(txn):
+            self.assertTrue(txn.cancel(txn.schedule(txn.time(), "put", "t", "k", "cancelled")))
+            txn.schedule(txn.time() + timedelta(milliseconds=5), "put", "t", "k", "new")
+            txn.notify("news", str(txn.index()))
+
+        db, heard = self.open(), queue.Queue()
+        db.command("put", "t", "k", "old")
+        with db.subscribe(lambda view, events: list(map(heard.put, [view.table("t")["k"]] if view else events))):
+            self.assertEqual(heard.get(timeout=PATIENCE), b"old")
+            db.command("later")
+            message, change = heard.get(timeout=PATIENCE), heard.get(timeout=PATIENCE)
+        self.assertEqual(message[2:], ("notify", "news", b"", b"%d" % message.index))
+        self.assertEqual(change[2:], ("put", "t", b"k", b"new"))
+        self.assertGreaterEqual(change.time - message.time, timedelta(milliseconds=5))
+
+    def test_three_members_run_a_request_once_and_go_on_without_the_first(self):
+        self.commands.add(count)
+        self.commands.add(lambda txn: txn.table("t").put("k", f"{txn.random()} {txn.time()}"), name="draw")
+        first = self.open("1", listen="127.0.0.1:0", bootstrap=True)
+        second, third = (self.open(name, listen="127.0.0.1:0", join=[first.status()["listen"]]) for name in "23")
+        first.wait_ready(3, timeout=PATIENCE)
+        self.assertEqual(first.command("count", request_id="once"), b"1")
+        first.close()
+        self.assertEqual(second.command("count", request_id="once"), b"1")
+        self.assertEqual(third.command("count"), b"2")
+        second.command("draw")
+        self.assertEqual(third.read(linearizable=True).table("t")["k"], second.get("t", "k"))
+
+    def test_the_code_in_the_documentation_runs(self):
+        page = Path(__file__).parents[2] / "docs/python.md"
+        blocks = re.findall(r"```python\n(.*?)```", page.read_text(), re.DOTALL)
+        self.assertTrue(blocks)
+        subprocess.run([sys.executable, "-c", "".join(blocks)], cwd=self.folder, timeout=PATIENCE, check=True)

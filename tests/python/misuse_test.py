@@ -1,0 +1,183 @@
+"""Mistakes raise exceptions. They never crash the interpreter."""
+import copy
+import queue
+import subprocess
+import sys
+import textwrap
+import threading
+from concurrent.futures import ThreadPoolExecutor
+
+import flotilla
+from support import PATIENCE, Case
+
+
+class MisuseTest(Case):
+    def test_a_closed_database_refuses_calls(self):
+        db = self.open()
+        subscription = db.subscribe(lambda *_: None)
+        db.close()
+        subscription.close()
+        for call in [db.read, db.wait_ready, db.submit("noop").result, lambda: db.command("noop"), lambda: db.subscribe(id)]:
+            self.assertRaises(flotilla.Error, call)
+
+    def test_what_belongs_to_a_transaction_ends_with_it(self):
+        kept = queue.Queue()
+
+        def keep(txn, *_):
+            loop = txn.table("t").items()
+            kept.put((txn, txn.table("t"), loop, next(loop)))
+
+        self.commands.add(keep)
+        db = self.open()
+        db.command("put", "t", "k", "v")
+        with db.subscribe(keep):
+            of_feed = kept.get(timeout=PATIENCE)
+        db.command("keep")
+        with db.read() as txn:
+            keep(txn)
+        db.close()
+        for txn, table, loop, pair in [of_feed, kept.get(), kept.get()]:
+            self.assertEqual(pair, (b"k", b"v"))
+            for use in [txn.index, table.clear, table.__len__, loop.__next__, lambda: table["k"]]:
+                with self.fails("closed"):
+                    use()
+
+    def test_every_exception_fails_its_command_and_rolls_it_back(self):
+        class Unprintable(Exception):
+            __str__ = None
+
+        cases = [(flotilla.Error("no such order", "not_found"), "not_found", "no such order"),
+                 (flotilla.Error("forged", "outcome_unknown"), "command_failed", "forged"),
+                 (ValueError("\udc80"), "command_failed", "misuse_test.py:"),
+                 (SystemExit(), "command_failed", "SystemExit"),
+                 (MemoryError(), "command_failed", ""),
+                 (Unprintable(), "command_failed", "")]
+
+        @self.commands.add
+        def fail(txn, number):
+            txn.table("t")["k"] = "v"
+            raise cases[int(number)][0]
+
+        db = self.open()
+        for number, (_, code, text) in enumerate(cases):
+            with self.fails(code, text):
+                db.command("fail", str(number))
+        self.assertIsNone(db.get("t", "k"))
+
+    def test_a_command_fails_if_it_breaks_the_rules(self):
+        def endless(txn):
+            return endless(txn)
+
+        pool = self.enterContext(ThreadPoolExecutor())
+        wrong = {"bytes or str": lambda txn: 5, "RecursionError": endless, "argument": lambda: None,
+                 "another thread": lambda txn: pool.submit(txn.table("t").put, "k", "v").result(),
+                 "must not call": lambda txn: db.get("t", "k"), "thread": lambda txn: db.close()}
+        for number, function in enumerate(wrong.values()):
+            self.commands.add(function, name=str(number))
+        db = self.open()
+        for number, text in enumerate(wrong):
+            with self.fails("command_failed", text):
+                db.command(str(number))
+        db.command("noop")
+
+    def test_wrong_values_are_refused(self):
+        with self.fails("invalid_argument", "no option colour"):
+            self.open(colour="red")
+        db = self.open()
+        with self.fails("in_use"):
+            self.open()
+        with self.fails("invalid_argument", "only a command"):
+            db.read().table("t")["k"] = "v"
+        self.assertRaises(TypeError, db.command, "put", "t", "k", 5)
+        self.assertRaises(TypeError, copy.copy, db)
+        self.assertRaises(TypeError, copy.deepcopy, db.read())
+        self.assertRaises(ValueError, db.command, "noop\0")
+        self.assertRaises(OverflowError, db.wait_ready, 2**32)
+
+    def test_a_handler_may_raise_and_may_close_its_subscription(self):
+        db, subscriptions, closed = self.open(), queue.Queue(), threading.Event()
+        subscriptions.put(None)  # so the first call raises an AttributeError
+
+        def handler(view, events):
+            subscriptions.get().close()
+            closed.set()
+
+        subscriptions.put(db.subscribe(handler))
+        self.assertTrue(closed.wait(PATIENCE))
+
+    def test_a_database_and_a_transaction_can_be_closed_while_threads_use_them(self):
+        db = self.open()
+        db.command("put", "t", "k", "v")
+        txn = db.read()
+        uses = 2 * [lambda: db.command("noop"), lambda: db.get("t", "k"), lambda: list(txn.table("t")),
+                    lambda: db.subscribe(lambda *_: None).close()]
+        running = threading.Barrier(len(uses) + 1)
+
+        def repeat(use):
+            running.wait()
+            for _ in range(1_000_000):
+                use()
+
+        with ThreadPoolExecutor(len(uses)) as pool:
+            ends = [pool.submit(repeat, use) for use in uses]
+            running.wait()
+            for _ in range(10):
+                db.command("noop")
+            txn.close()
+            db.close()
+        for end in ends:
+            self.assertIsInstance(end.exception(), flotilla.Error)
+
+    def run_script(self, text):
+        start = """
+            import flotilla, os, sys, threading
+            commands = flotilla.Commands()
+            commands.add(lambda txn: txn.table("t").put("k", str(txn.index())), name="write")
+            db = flotilla.DB("data", commands)
+            db.command("write")
+            db.subscribe(lambda *_: None)
+            loop = db.read().table("t").items()
+            next(loop)"""
+        ended = subprocess.run([sys.executable, "-W", "ignore", "-c", textwrap.dedent(start + text)], cwd=self.folder,
+                               timeout=PATIENCE, capture_output=True, text=True)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertNotIn("Traceback", ended.stderr)
+
+    def test_the_interpreter_can_end_while_everything_is_in_use(self):
+        for _ in range(3):
+            self.run_script("""
+            def repeat(use):
+                for _ in range(1_000_000):
+                    try:
+                        use()
+                    except flotilla.Error:
+                        pass
+            table = db.read().table("t")
+            other_loop = table.items()
+            next(other_loop)
+            for use in [lambda: db.command("write"), lambda: db.submit("write"), lambda: table["k"]]:
+                threading.Thread(target=repeat, args=[use], daemon=True).start()
+            [db.submit("write") for _ in range(200)][0].result()""")
+
+    def test_the_interpreter_does_not_wait_for_a_daemon_thread_that_was_reading(self):
+        self.run_script("""
+            import collections, itertools
+            table = db.read().table("t")
+            other_loop = table.items()
+            next(other_loop)
+            reads = map(table.get, itertools.repeat("k", 10**7))
+            threading.Thread(target=collections.deque, args=[reads, 0], daemon=True).start()
+            db.command("write")""")
+
+    def test_a_forked_child_gets_errors_and_does_not_disturb_its_parent(self):
+        self.run_script("""
+            if os.fork() == 0:
+                for use in [db.read, db.close, loop.__next__, lambda: db.command("write")]:
+                    try:
+                        use()
+                        sys.exit("the child could use the database")
+                    except flotilla.Error:
+                        pass
+                sys.exit()
+            assert os.wait()[1] == 0
+            db.command("write")""")
