@@ -20,7 +20,6 @@ foreach name, parts : {
   ladder_programs += ladder[name]
 endforeach
 alias_target('ladder', ladder_programs)
-one_member_example = executable('one_member', 'one_member.cpp', dependencies: flotilla_dep)
 
 # docs/start.md uses this to compile a reader's first program.
 configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {

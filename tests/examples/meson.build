@@ -16,6 +16,5 @@ snippet_program = executable('snippets', snippet_source, dependencies: [standard
   # clang 14 cannot sanitize a coroutine that is a lambda.
   cpp_args: cpp.get_supported_arguments('-O0', '-Wno-shadow', '-Wno-shadow=local', '-fno-sanitize=all'))
 test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')
-test('one_member', find_program('one_member.sh'), args: one_member_example, suite: 'process')
 test('asio', find_program('asio.py'), args: [ladder['chat'], ladder['web']], suite: 'release')
 test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false)
