@@ -18,6 +18,7 @@ nav:
   - Overview: README.md
   - Start:
       - docs/start.md
+      - docs/install.md
       - docs/concepts.md
       - examples/README.md
   - Build:
@@ -27,6 +28,8 @@ nav:
       - docs/testing.md
       - docs/http.md
       - docs/redis.md
+      - docs/c.md
+      - docs/python.md
   - Run:
       - docs/operate.md
       - docs/troubleshooting.md
@@ -43,6 +46,7 @@ nav:
   - Reference:
       - docs/api.md
       - docs/formats.md
+      - docs/compatibility.md
       - CHANGELOG.md
   - Internals:
       - docs/design.md
