@@ -61,7 +61,10 @@ Trim read_trim(const Call& call, bool adds) {
 /// Returns how many entries it removed. With `~`, it removes whole batches only, so most calls touch no old page.
 std::int64_t remove_oldest(Call& call, StoredStream& stream, const Trim& trim) {
   const std::uint64_t batch = trim.roughly ? call.space.settings().stream_batch() : 1;
-  const auto whole = [&](std::uint64_t count) { return count == stream.size() ? count : count - count % batch; };
+  const std::uint64_t gone = stream.history.added - stream.size();  // batches count from the first entry ever added
+  const auto whole = [&](std::uint64_t count) {
+    return count == stream.size() ? count : count - std::min(count, (gone + count) % batch);
+  };
   std::uint64_t count = stream.size() - std::min(stream.size(), trim.size_max.value_or(0));
   if (trim.roughly && trim.limit != 0) count = std::min<std::uint64_t>(count, trim.limit.value_or(100 * batch));
   auto oldest = stream.entries({.high = trim.id_min.value_or(StreamId::max()), .count = whole(count)});
