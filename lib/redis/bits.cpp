@@ -90,9 +90,9 @@ std::pair<std::uint64_t, std::uint64_t> range_of(const Call& call, std::size_t p
 void count_ones(Call& call) {
   const auto row = call.find(call.key(), Type::string);
   if (!row) return call.out.integer(0);
-  if (call.args.size() == 2) refuse(syntax_error);
-  auto [at, end] = range_of(call, 1, row->payload.size());
+  if (call.args.size() == 2 || call.args.size() > 4) refuse(syntax_error);
   if (call.args.size() > 2 && call.integer(1) < 0 && call.integer(2) < call.integer(1)) return call.out.integer(0);
+  auto [at, end] = range_of(call, 1, row->payload.size());
   std::int64_t ones = 0;
   while (at < end) {
     const bool whole = at % 8 == 0 && end - at >= 64;

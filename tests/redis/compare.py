@@ -25,6 +25,9 @@ UNSORTED_PAIRS = {'HGETALL'}
 LOST = object()
 RANDOM = {'SPOP', 'SRANDMEMBER', 'HRANDFIELD', 'ZRANDMEMBER', 'RANDOMKEY'}
 TIMES = {'TTL', 'PTTL', 'EXPIRETIME', 'PEXPIRETIME'}
+# Each runs the command in its arguments, and passes the reply through Lua in another way.
+SCRIPTS = ['return redis.call(unpack(ARGV))', 'return redis.pcall(unpack(ARGV))', 'return cjson.encode({redis.call(unpack(ARGV))})',
+           'return cmsgpack.pack(redis.call(unpack(ARGV)))', 'redis.setresp(3) return {type(redis.pcall(unpack(ARGV))), redis.sha1hex(ARGV[1])}']
 
 
 def maybe(rnd, *words):
@@ -97,7 +100,10 @@ def analysis_command(rnd):
 def make_command(rnd):
     """A random command, which is often wrong in some way."""
     words = rnd.choices([basic_command, stream_command, geo_command, analysis_command], [12, 5, 1, 2])[0](rnd)
-    return words
+    # In scripts, Redis counts PFCOUNT as a write, and has other texts for a wrong subcommand.
+    if rnd.random() < 0.9 or words[0] in RANDOM | TIMES | UNSORTED | UNSORTED_PAIRS | {'XINFO', 'XPENDING', 'PFCOUNT', 'XGROUP'}:
+        return words
+    return [rnd.choice(['EVAL', 'EVAL', 'EVAL_RO']), rnd.choice(SCRIPTS), '0', *words]
 
 
 def basic_command(rnd):
