@@ -22,7 +22,7 @@ redis_types_lib = static_library('redis_types',
   'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   # Only some processors can multiply and add without rounding in between, and all members must get the same numbers.
-  cpp_args: '-ffp-contract=off')
+  cpp_args: '-ffp-contract=off', override_options: 'unity_size=19')
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', version: '==5.1.5', required: get_option('lua'), include_type: 'system')
