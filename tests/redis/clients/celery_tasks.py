@@ -1,15 +1,18 @@
 #!/usr/bin/python3
-"""Runs tasks of Celery. The server stores their results and counts the parts of a chord.
-The queue of the tasks is in the memory of this process, because Celery needs scripts for a queue in Redis.
-usage: celery_tasks.py redis://HOST:PORT [URL of the queue]
+"""Runs tasks of Celery. The server is their broker, stores their results and counts the parts of a chord.
+usage: celery_tasks.py redis://HOST:PORT
 """
 import sys
 
 from celery import Celery, chain, chord, group
 from celery.contrib.testing.worker import start_worker
 
-app = Celery('celery_tasks', backend=sys.argv[1], broker=(sys.argv + ['memory://'])[2])
-app.conf.broker_transport_options = {'polling_interval': 0.01}
+from rounds import rounds
+
+app = Celery('celery_tasks', backend=sys.argv[1], broker=sys.argv[1])
+app.conf.worker_redirect_stdouts = False
+app.conf.worker_prefetch_multiplier = 0
+runs = []
 
 
 @app.task
@@ -30,6 +33,11 @@ def third_time(self):
 
 
 @app.task
+def note(number):
+    runs.append(number)
+
+
+@app.task
 def fail():
     raise ValueError('no')
 
@@ -44,3 +52,9 @@ with start_worker(app, pool='threads', concurrency=4, perform_ping_check=False):
     assert add.apply_async((4, 4), countdown=1).get(timeout=60) == 8
     error = fail.delay().get(timeout=60, propagate=False)
     assert isinstance(error, ValueError) and str(error) == 'no', error
+    for number in rounds():
+        jobs = 10 * (number + 1)
+        for result in [note.delay(n) for n in range(jobs - 10, jobs)]:
+            result.get(timeout=60)
+print(f'{jobs} jobs: {jobs - len(set(runs))} lost, {len(runs) - len(set(runs))} ran more than once')
+assert sorted(runs) == list(range(jobs))

@@ -10,13 +10,8 @@ cd "$(dirname "$0")" || exit 1
 
 # Each script, and the library that it needs
 scripts=(redis_py.py:redis django_cache.py:django_redis celery_tasks.py:celery sidekiq_jobs.rb:sidekiq php_session.php:redis
-  node_redis.mjs:redis ioredis.mjs:ioredis sessions.mjs:connect-redis)
-# These are left out, because they need commands that the server does not have yet:
-#   RQ                               XADD and XREVRANGE, for results. `run.sh FLOTILLA rq_jobs.py` shows it.
-#   Celery with Redis as its broker  EVALSHA, as all locks of redis-py
-#   Sidekiq's scheduled jobs         SCRIPT LOAD and EVALSHA
-#   PHP's sessions with locks        EVALSHA
-#   BullMQ, Bee-Queue                EVAL and SCRIPT LOAD
+  node_redis.mjs:redis ioredis.mjs:ioredis sessions.mjs:connect-redis rq_jobs.py:rq django_channels.py:channels_redis
+  bullmq_jobs.mjs:bullmq redlock_locks.mjs:redlock rate_limiter.mjs:rate-limiter-flexible socket_io.mjs:socket.io)
 
 # The libraries for Python, Ruby and PHP are packages of Debian, so their interpreters must be Debian's, too.
 run() {  # run SCRIPT URL

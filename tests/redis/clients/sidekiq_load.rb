@@ -1,6 +1,6 @@
 #!/usr/bin/ruby
 # Sends jobs to workers of Sidekiq while they run, and checks that each job ran exactly once.
-# usage: sidekiq_load.rb redis://HOST:PORT JOBS
+# usage: sidekiq_load.rb redis://HOST:PORT
 require "sidekiq"
 require "sidekiq/api"
 Redis.silence_deprecations = true  # those of Sidekiq itself
@@ -8,6 +8,7 @@ Redis.silence_deprecations = true  # those of Sidekiq itself
 url = ENV["REDIS_URL"] ||= ARGV.fetch(0)
 Sidekiq.configure_client { |config| config.redis = {url: url} }
 Sidekiq.configure_server { |config| config.redis = {url: url} }
+Sidekiq.options[:poll_interval_average] = 0.5
 
 class Count
   include Sidekiq::Worker
@@ -19,10 +20,15 @@ class Count
 end
 
 unless Sidekiq.server?
-  jobs = ARGV.fetch(1).to_i
+  jobs = 0
   worker = spawn("sidekiq", "-r", File.expand_path(__FILE__), "-c", "5")
   begin
-    jobs.times { |number| Count.perform_async(number) }
+    # The jobs begin when the worker is there, and go on while leader_killed.py keeps its file.
+    60.times { Sidekiq::ProcessSet.new.size.zero? ? sleep(1) : break }
+    while jobs < 100 || File.exist?(ENV.fetch("WHILE_EXISTS", ""))
+      jobs % 50 == 0 ? Count.perform_in(0.5, jobs) : Count.perform_async(jobs)
+      jobs += 1
+    end
     last = 0
     1200.times do
       last = Sidekiq.redis { |redis| redis.hlen("runs") }
