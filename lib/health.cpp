@@ -63,6 +63,11 @@ std::string sentence(const Error& error) {
   return text.ends_with(".") ? text : text + ".";
 }
 
+/// Such an error has no code of its own, but it always names the option.
+bool refuses_the_secret(const MemberAnswer& answer) {
+  return !answer.status && answer.status.error().message().find("Options::secret_file") != std::string::npos;
+}
+
 /// Collects what is wrong with the members of one cluster.
 class Assessment {
  public:
@@ -136,6 +141,10 @@ class Assessment {
   }
 
   std::string what_restores_a_majority() const {
+    if (std::any_of(answers_.begin(), answers_.end(), refuses_the_secret)) {
+      return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
+             "members the same secret. Do not recover the cluster.";
+    }
     constexpr std::string_view recovery =
         "stop the members that are left, and run `flotilla recover DIR` on their data directories. It first says what "
         "may be lost.";

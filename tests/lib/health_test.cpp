@@ -112,6 +112,16 @@ TEST_CASE("without a majority, the first problem says how many members are missi
   }
 }
 
+TEST_CASE("a member with the wrong secret does not advise a recovery, because the others still run") {
+  Cluster cluster;
+  cluster.answers[1].status = cluster.answers[2].status =
+      fail(Errc::io_error, "the TLS handshake failed. Check Options::secret_file on both sides");
+  cluster.lose_leader();
+  const Health health = assess(cluster.answers);
+  says(health, "Give all members the same secret.");
+  CHECK(health.problems[0].next.find("flotilla recover") == std::string::npos);
+}
+
 TEST_CASE("two empty directories out of three cannot be repaired by a restart") {
   Cluster cluster;
   cluster.wipe(1);
