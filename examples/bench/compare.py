@@ -16,7 +16,7 @@ import time
 sys.dont_write_bytecode = True
 import plots
 import studies
-from systems import SYSTEMS, forget_peak, processor_seconds, started, with_rate
+from systems import SYSTEMS, disk_bytes, forget_peak, other_build, processor_seconds, started, with_rate, written_bytes
 
 
 class Row:
@@ -46,7 +46,7 @@ def rows(members, quick):
     if members == 3:
         all_rows += [Row('get', 64, place='follower')]
     # Three members of dqlite would need minutes for the catalogue.
-    catalogue = Row('catalogue', 64, once=True, only=('flotilla', 'etcd') if quick or members == 3 else None)
+    catalogue = Row('catalogue', 64, once=True, only=('flotilla', 'before', 'etcd') if quick or members == 3 else None)
     if quick:
         return all_rows + [catalogue]
     # These rows change the sizes of values, so they come last.
@@ -98,6 +98,7 @@ def measure(system, row, options, seed):
     client = None if system.in_process else worker.process.pid
     batches = system.batches()
     before = [processor_seconds(pid) for pid in system.servers]
+    written = sum(map(written_bytes, system.servers))
     client_before = processor_seconds(client) if client else 0
     if row.workload == 'catalogue':
         figures = with_rate(worker.ask(f'load {options.catalogue.path} {row.callers}'))
@@ -108,6 +109,8 @@ def measure(system, row, options, seed):
     spent = sum(processor_seconds(pid) for pid in system.servers) - sum(before)
     thousands = max(figures['all_operations'], 1) / 1000
     figures['cpu'] = spent / thousands
+    figures['written_bytes'] = (sum(map(written_bytes, system.servers)) - written) / thousands / 1000
+    figures['disk_bytes'] = disk_bytes(system.directory)
     figures['client_cpu'] = (processor_seconds(client) - client_before) / thousands if client else None
     figures['batch'] = None
     if batches:
@@ -209,9 +212,10 @@ def compare(options):
         options.catalogue = Catalogue(options)
     for number in range(options.rounds):
         for members in options.members:
-            for kind in SYSTEMS[members]:
-                if options.systems and kind.name not in options.systems:
-                    continue
+            kinds = [kind for kind in SYSTEMS[members] if not options.systems or kind.name in options.systems]
+            if options.before:
+                kinds.insert(number % 2, other_build(options.before))
+            for kind in kinds:
                 print(f'{time.time() - begin:5.0f} s  round {number + 1} of {options.rounds}: {kind.name}, {members}',
                       file=sys.stderr, flush=True)
                 try:
@@ -248,6 +252,8 @@ def arguments():
                         help='measure only clusters of this size')
     names = ','.join(kind.name for kind in SYSTEMS[1])
     parser.add_argument('--systems', help=f'measure only these systems, separated by commas: {names}')
+    parser.add_argument('--before', metavar='DIRECTORY', help='also measure another build of Flotilla: the absolute '
+                        'path of its build/release/examples/bench')
     parser.add_argument('--rows', help='measure only these workloads, separated by commas')
     parser.add_argument('--packages', metavar='FILE', help='a Packages file, which may be compressed, for the row '
                         '"catalogue" (default: the package indexes of apt, or else /var/lib/dpkg/status)')
