@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <csignal>
 #include <exception>
 #include <utility>
 
@@ -11,6 +12,11 @@ namespace flotilla::db {
 
 void ThreadPool::run() {
   pthread_setname_np(pthread_self(), settings_.name.c_str());
+  // A log line to a closed pipe must not end the host, as on the own thread of the loop.
+  sigset_t broken_pipe;
+  sigemptyset(&broken_pipe);
+  sigaddset(&broken_pipe, SIGPIPE);
+  pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
   if (settings_.started) settings_.started();
   std::unique_lock lock(mutex_);
   for (;;) {

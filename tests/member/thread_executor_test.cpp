@@ -1,5 +1,6 @@
 #include "db/thread_executor.hpp"
 
+#include <csignal>
 #include <future>
 #include <memory>
 #include <set>
@@ -135,6 +136,11 @@ TEST_CASE("a timer does not run while another thread takes a turn of the loop") 
     });
     REQUIRE((timer_ran.arrives() && task_ran.arrives()));
   }
+}
+
+TEST_CASE("a task that meets a broken pipe does not end the process") {
+  SharedThreads threads;
+  threads.first.post([] { CHECK(std::raise(SIGPIPE) == 0); });
 }
 
 TEST_CASE("a stopped executor has run its earlier tasks and drops later ones, while the other one goes on") {
