@@ -172,6 +172,7 @@ Result<Copied> copy_compacted(files::File& from, const MetaPage& meta, files::Fi
     if (auto done = pages.take(page, *bytes); !done) return fail(done.error());
     if (auto done = target.append(*bytes); !done) return fail(done.error());
     page += count;
+    options.progress(static_cast<double>(page) / static_cast<double>(in_use->end()));
     const auto took = std::chrono::steady_clock::now() - begun;
     if (options.yields()) std::this_thread::sleep_for(std::min(took * rest_factor, rest_max));
   }

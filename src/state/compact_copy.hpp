@@ -18,6 +18,8 @@ struct CompactCopyOptions {
   std::function<bool()> yields = [] { return false; };
   /// The copy stays in the page cache, because it will be used at once.
   bool stays_cached = false;
+  /// Told after each piece which part is done, from 0 to 1.
+  std::function<void(double)> progress = [](double) {};
 };
 
 /// Writes to the empty file `to` a data file that has only the transaction of `meta`, as LMDB's transaction 1. `from` is

@@ -45,13 +45,17 @@ Result<Index> LastCheckpoint::finish(NewCheckpoint& checkpoint, const std::funct
     if (checkpoint.env() != env_.lock()) return Index{};
     unused_copy = checkpoint_.copy == 1 ? 2 : 1;
   }
-  auto done = kind == CheckpointKind::copy ? checkpoint.make_copy(unused_copy, sync_) : Result<void>();
+  const CompactCopyOptions pace{.yields = [&hurry] { return !hurry(); },
+                                .progress = [this](double part) { progress_ = part; }};
+  auto done = kind == CheckpointKind::copy ? checkpoint.make_copy(unused_copy, pace, sync_) : Result<void>();
   if (done) done = checkpoint.make_durable(hurry, progress_, sync_);
   progress_ = 0;
   const std::lock_guard lock(mutex_);
   if (checkpoint.env() != env_.lock()) return Index{};  // the database was replaced, and its directory may be gone
   if (!done) {
     if (done.error() != Errc::disk_full) fault_ = done.error();
+    // The previous copy is certainly still in force, so the pin of begin() protects nothing.
+    if (!fault_ && checkpoint_.copy != 0) checkpoint.env()->let_go();
     return fail(done.error());
   }
   FLOTILLA_ASSERT(checkpoint_.index <= checkpoint.checkpoint().index);

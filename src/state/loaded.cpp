@@ -156,6 +156,10 @@ Result<Loaded> load(EnvironmentOptions options, bool sync) {
   if (auto as_said = check_taken_back(options.directory, **checkpoint, txn_id, loaded->applied); !as_said) {
     return fail(as_said.error());
   }
+  // The previous run may have filled the disk, and the start must not need more space than that run did.
+  if ((*checkpoint)->copy != 0) (*env)->let_go();
+  if (auto removed = remove_other_copies(options.directory, **checkpoint, *options.files); !removed)
+    return fail(removed.error());
   loaded->checkpoint = std::move(**checkpoint);
   return loaded;
 }

@@ -1,6 +1,9 @@
 #include "state/new_checkpoint.hpp"
 
+#include <sys/mman.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -8,7 +11,6 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "state/compact_copy.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -21,7 +23,28 @@ constexpr int write_out_rounds = 3;
 constexpr std::chrono::nanoseconds write_out_noticed = std::chrono::microseconds(100);
 constexpr std::chrono::nanoseconds write_out_pause_max = std::chrono::milliseconds(20);
 
+/// The system writes a file when it likes. If that fails, it may drop the pages, and a reader gets their old contents.
+/// A sync of any page reports this. disk_full: it cannot be checked.
+Result<void> check_nothing_lost(const files::File& file) {
+  void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file.descriptor(), 0);
+  if (page == MAP_FAILED) return fail(Error(Errc::disk_full));
+  const int code = ::msync(page, 1, MS_SYNC) == 0 ? 0 : errno;
+  ::munmap(page, 1);
+  if (code == 0) return {};
+  return fail(Errc::io_error, fmt::format("write data.mdb to the disk: {}", std::generic_category().message(code)));
+}
+
 }  // namespace
+
+Result<void> remove_other_copies(const std::filesystem::path& directory, const Checkpoint& in_force,
+                                 files::FileSystem& files) {
+  for (std::uint8_t copy = 1; copy <= 2; ++copy) {
+    if (copy == in_force.copy) continue;
+    auto removed = files::remove_if_exists(files, pages_path(directory, copy));
+    if (!removed && removed.error() != Errc::disk_full) return removed;
+  }
+  return {};
+}
 
 NewCheckpoint::NewCheckpoint(std::shared_ptr<Environment> env, Environment::Pin pin, std::unique_ptr<files::File> file,
                              Checkpoint checkpoint)
@@ -52,10 +75,10 @@ Result<std::shared_ptr<NewCheckpoint>> NewCheckpoint::begin(std::shared_ptr<Envi
                         Checkpoint{applied.index, applied.term, installed, std::move(*meta)}));
 }
 
-Result<void> NewCheckpoint::make_copy(std::uint8_t copy, bool sync) {
+Result<void> NewCheckpoint::make_copy(std::uint8_t copy, const CompactCopyOptions& pace, bool sync) {
   FLOTILLA_ASSERT(copy != 0 && checkpoint_.copy == 0);
   const std::filesystem::path path = pages_path(env_->directory(), copy);
-  auto meta = write_copy(path, sync);
+  auto meta = write_copy(path, pace, sync);
   if (!meta && meta.error() == Errc::disk_full) return files::remove_if_exists(env_->files(), path);
   if (!meta) return fail(meta.error());
   checkpoint_.meta = std::move(*meta);
@@ -64,16 +87,15 @@ Result<void> NewCheckpoint::make_copy(std::uint8_t copy, bool sync) {
 }
 
 /// Returns the meta page of the copy.
-Result<MetaPage> NewCheckpoint::write_copy(const std::filesystem::path& path, bool sync) const {
+Result<MetaPage> NewCheckpoint::write_copy(const std::filesystem::path& path, const CompactCopyOptions& pace,
+                                           bool sync) const {
   files::FileSystem& files = env_->files();
   if (auto removed = files::remove_if_exists(files, path); !removed) return fail(removed.error());
   const auto copy = files.open(path, files::FileSystem::Mode::create);
   if (!copy) return fail(copy.error());
-  if (auto copied = copy_compacted(*file_, checkpoint_.meta, **copy); !copied) return fail(copied.error());
-  // The system writes the data file when it likes. If that failed, it may have dropped pages, and the copy has their old
-  // contents. Writing any page reports such a failure.
-  if (auto sound = files::write_out(*file_, 0, checkpoint_.meta.page_bytes()); !sound) return fail(sound.error());
+  if (auto copied = copy_compacted(*file_, checkpoint_.meta, **copy, pace); !copied) return fail(copied.error());
   if (sync) {
+    if (auto sound = check_nothing_lost(*file_); !sound) return fail(sound.error());
     if (auto synced = (*copy)->sync(); !synced) return fail(synced.error());
     if (auto named = files.sync_directory(env_->directory()); !named) return fail(named.error());
   }
@@ -92,17 +114,7 @@ Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std
     }
   }
   if (auto written = write_checkpoint(env_->directory(), checkpoint_, sync, env_->files()); !written) return written;
-  return remove_other_copies();
-}
-
-/// Never returns disk_full, because this checkpoint is already in force. The next one tries again.
-Result<void> NewCheckpoint::remove_other_copies() const {
-  for (std::uint8_t copy = 1; copy <= 2; ++copy) {
-    if (copy == checkpoint_.copy) continue;
-    auto removed = files::remove_if_exists(env_->files(), pages_path(env_->directory(), copy));
-    if (!removed && removed.error() != Errc::disk_full) return removed;
-  }
-  return {};
+  return remove_other_copies(env_->directory(), checkpoint_, env_->files());
 }
 
 void NewCheckpoint::hold() {

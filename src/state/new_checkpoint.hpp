@@ -12,9 +12,14 @@
 #include "flotilla/error.hpp"
 #include "state/applied.hpp"
 #include "state/checkpoint.hpp"
+#include "state/compact_copy.hpp"
 #include "state/environment.hpp"
 
 namespace flotilla::state {
+
+/// Removes the copies that `in_force` does not use. It never returns disk_full, because a later call can try again.
+[[nodiscard]] Result<void> remove_other_copies(const std::filesystem::path& directory, const Checkpoint& in_force,
+                                               files::FileSystem& files);
 
 /// Destroying a checkpoint that is not finished changes nothing. Thread: one at a time.
 class NewCheckpoint {
@@ -33,7 +38,7 @@ class NewCheckpoint {
 
   /// Makes this a checkpoint with a copy, which must not be the one of the checkpoint in force. If the disk has no room
   /// for the copy, the checkpoint stays in place. Errors: see make_durable(), which must follow.
-  Result<void> make_copy(std::uint8_t copy, bool sync);
+  Result<void> make_copy(std::uint8_t copy, const CompactCopyOptions& pace, bool sync);
   /// Writes and syncs the pages, then replaces the file `checkpoint`. While `hurry` returns false, it leaves half of
   /// the disk's time to others. `progress` goes from 0 to 1. Without `sync`, nothing is synced.
   ///
@@ -48,8 +53,7 @@ class NewCheckpoint {
   NewCheckpoint(std::shared_ptr<Environment> env, Environment::Pin pin, std::unique_ptr<files::File> file,
                 Checkpoint checkpoint);
   Result<void> write_out(const std::function<bool()>& hurry, std::atomic<double>& progress) const;
-  Result<MetaPage> write_copy(const std::filesystem::path& path, bool sync) const;
-  Result<void> remove_other_copies() const;
+  Result<MetaPage> write_copy(const std::filesystem::path& path, const CompactCopyOptions& pace, bool sync) const;
 
   const std::shared_ptr<Environment> env_;
   Environment::Pin pin_;  // destroyed before env_

@@ -44,6 +44,7 @@ Plan file_sync_plan;
 Plan directory_sync_plan;
 Plan open_directory_plan;
 Plan write_out_plan;
+Plan page_sync_plan;
 std::function<void()> after_commit;  ///< runs after the next successful commit
 int begun = 0;
 std::atomic<int> reads_begun = 0;
@@ -83,13 +84,16 @@ int __wrap_fdatasync(int descriptor) {
 }
 int __real_sync_file_range(int descriptor, off_t offset, off_t bytes, unsigned flags);
 int __wrap_sync_file_range(int descriptor, off_t offset, off_t bytes, unsigned flags) {
-  std::error_code ignored;
-  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(descriptor), ignored);
-  if (const int code = path.filename() == "data.mdb" ? write_out_plan.next() : 0; code != 0) {
+  if (const int code = write_out_plan.next(); code != 0) {
     errno = code;
     return -1;
   }
   return __real_sync_file_range(descriptor, offset, bytes, flags);
+}
+int __real_msync(void* pages, std::size_t bytes, int flags);
+int __wrap_msync(void* pages, std::size_t bytes, int flags) {
+  errno = page_sync_plan.next();
+  return errno != 0 ? -1 : __real_msync(pages, bytes, flags);
 }
 int __real_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags);
 int __wrap_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags) {
@@ -294,13 +298,22 @@ TEST_CASE("a copy and its name are durable before the checkpoint refers to it, u
   const auto copy = [&] {
     REQUIRE(rig.command("put", {"t", "k", "v"}));
     const auto begun = rig.store().begin_checkpoint().value();
-    return rig.store().finish_checkpoint(*begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
+    return rig.store().finish_checkpoint(
+        *begun, [] { return true; }, flotilla::state::CheckpointKind::copy);
   };
   synced.clear();
   CHECK(copy() == Index{1});
   CHECK(synced == std::vector<std::string>{"checkpoint.1.mdb", "state", "checkpoint.tmp", "state"});
-  write_out_plan = {0, EIO, 1};
-  CHECK_FALSE(copy());
+  SUBCASE("pages were lost") {
+    page_sync_plan = {0, EIO, 1};
+    CHECK_FALSE(copy());
+  }
+  SUBCASE("no descriptor is free, and pages are reused as before") {
+    open_directory_plan = {0, EMFILE, 2};
+    CHECK_FALSE(copy());
+    for (int i = 0; i < 1000; ++i) REQUIRE(rig.command("put", {"t", "k", "v"}));
+    CHECK(rig.store().file_bytes() < 1u << 20);
+  }
   CHECK(rig.store().last_checkpoint().index == Index{1});
 }
 
