@@ -6,7 +6,8 @@
 // order may differ between members.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
-// std::optional and, in a list, at its end. So a structure can get new fields.
+// std::optional and, in a list, at its end. Empty ones at the end are not written. So a structure can get new optional
+// fields at its end, and its bytes stay the same until one of them is set.
 #pragma once
 
 #include <array>
@@ -149,6 +150,22 @@ constexpr bool is_value(unsigned depth) {
   }
 }
 
+/// The number of fields of a structure, without the empty std::optional ones at its end.
+template <class T>
+std::size_t fields_to_write(const T& value) {
+  std::size_t seen = 0;
+  std::size_t count = 0;
+  const auto see = [&]<class Field>(const Field& field) {
+    ++seen;
+    if constexpr (IsOptional<Field>) {
+      if (!field) return;
+    }
+    count = seen;
+  };
+  with_fields(value, [&](const auto&... fields) { (see(fields), ...); });
+  return count;
+}
+
 template <class T>
 void encode(ValueWriter& out, const T& value) {
   if constexpr (std::is_same_v<T, bool>) {
@@ -181,17 +198,21 @@ void encode(ValueWriter& out, const T& value) {
   } else if constexpr (IsTuple<T>) {
     out.list(std::tuple_size_v<T>);
     std::apply([&](const auto&... elements) { (encode(out, elements), ...); }, value);
-  } else if constexpr (HasFieldNames<T>) {
-    constexpr auto names = names_of_fields<T>();
-    out.map(names.size());
-    std::size_t next = 0;
-    with_fields(value, [&](const auto&... fields) { ((out.text(names[next++]), encode(out, fields)), ...); });
   } else {
-    static_assert(IsStructure<T>, "this type cannot be encoded; encoding.hpp lists those that can");
-    with_fields(value, [&](const auto&... fields) {
-      out.list(sizeof...(fields));
-      (encode(out, fields), ...);
-    });
+    static_assert(HasFieldNames<T> || IsStructure<T>, "this type cannot be encoded; encoding.hpp lists those that can");
+    const std::size_t count = fields_to_write(value);
+    HasFieldNames<T> ? out.map(count) : out.list(count);
+    std::size_t next = 0;
+    const auto write = [&](const auto& field) {
+      if (next == count) return;
+      if constexpr (HasFieldNames<T>) {
+        constexpr auto names = names_of_fields<T>();
+        out.text(names[next]);
+      }
+      encode(out, field);
+      ++next;
+    };
+    with_fields(value, [&](const auto&... fields) { (write(fields), ...); });
   }
 }
 

@@ -195,6 +195,9 @@ TEST_CASE("a structure can get new optional fields") {
   REQUIRE(decode_value(encode_value(Before{"x"}), after));
   CHECK(after.name == "x");
   CHECK_FALSE(after.size);
+  // Otherwise, members with the old and the new program would differ.
+  CHECK(encode_value(after) == encode_value(Before{"x"}));
+  CHECK(encode_value(Named{"x", {}}) == encode_value(std::map<std::string, std::string>{{"name", "x"}}));
   Named named{"", true};
   REQUIRE(decode_value(encode_value(std::map<std::string, std::string>{{"name", "x"}}), named));
   CHECK(named == Named{"x", {}});
