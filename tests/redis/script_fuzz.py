@@ -6,6 +6,7 @@ usage: script_fuzz.py FLOTILLA [SCRIPTS [RESTARTS [SEED]]]
 The scripts look for everything that could differ: addresses, the order of tables, the garbage collector, and what earlier
 scripts left behind. Each one stores a hash of what it saw. A restarted member has other addresses and an empty cache.
 """
+import contextlib
 import random
 import re
 import sys
@@ -60,6 +61,19 @@ def contents(client):
     return {key: client.ask(words[0], key, *words[1:]) for key, words in how.items()}
 
 
+def restart(cluster, member, signal):
+    """A member first runs its newest scripts again, which takes a while. It ends if they give other results."""
+    member.kill(signal)
+    member.start()
+    for _ in range(10):
+        with contextlib.suppress(OSError):
+            return cluster.wait_for(member)
+        if member.process.poll() is not None:
+            break
+    with open(member.log) as log:
+        sys.exit('a member does not start again:\n' + log.read()[-2000:])
+
+
 def main(program, scripts=3000, restarts=10, seed=1):
     chance = random.Random(seed)
     known, finished = [], 0
@@ -73,9 +87,7 @@ def main(program, scripts=3000, restarts=10, seed=1):
             if number % (scripts // (restarts + 1) + 1) == 0:
                 which = chance.randrange(3)
                 clients[which].close()
-                cluster.members[which].kill(chance.choice([9, 15]))  # with and without entries to apply again
-                cluster.members[which].start()
-                cluster.wait_for(cluster.members[which])
+                restart(cluster, cluster.members[which], chance.choice([9, 15]))  # with and without entries to apply again
                 clients[which] = Client(cluster.members[which].port)
         first, *others = map(contents, clients)
         assert all(other == first for other in others), f'seed {seed}: the members have different data'
