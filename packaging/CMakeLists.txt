@@ -32,6 +32,9 @@ foreach(name flotilla c static testing)
   get_target_property(library flotilla::${name} IMPORTED_LOCATION)
   list(APPEND libraries "${library}")
 endforeach()
+file(GLOB_RECURSE sources ../include/* ../lib/* ../src/*)
 # The empty destination keeps the files here when the outer project is installed with DESTDIR.
-add_custom_target(flotilla_build USES_TERMINAL VERBATIM BYPRODUCTS ${libraries}
-  COMMAND "${FLOTILLA_MESON}" install -C "${build}" --destdir= --only-changed --quiet)
+add_custom_command(OUTPUT ${libraries} DEPENDS ${sources} "${build}/build.ninja" USES_TERMINAL VERBATIM
+  COMMAND "${FLOTILLA_MESON}" install -C "${build}" --destdir= --quiet
+  COMMAND "${CMAKE_COMMAND}" -E touch_nocreate ${libraries})
+add_custom_target(flotilla_build DEPENDS ${libraries})
