@@ -91,7 +91,9 @@ V decode_row_value(std::string_view bytes) {
   } else {
     V value{};
     if (decode_value(bytes, value)) return value;
-    throw std::runtime_error("a value of the table is not of the type that was declared");
+    throw std::runtime_error(
+        "a stored value does not fit the type of its TableOf. If the structure has new fields, they must be "
+        "std::optional and at its end");
   }
 }
 
@@ -220,7 +222,9 @@ class Command<R(P...)> {
     std::size_t wrong = 0;
     const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
     if (right) return {};
-    return fail(Errc::invalid_argument, "argument " + std::to_string(wrong) + " is not of the type this command takes");
+    return fail(Errc::invalid_argument,
+                "argument " + std::to_string(wrong) +
+                    " does not fit the type of its parameter. A plain structure is a list of its fields");
   }
 
   std::string_view name_;

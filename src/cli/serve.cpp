@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
 #include <fstream>
 #include <string>
@@ -112,7 +113,7 @@ void read_config(CLI::App& verb, const std::string& path) {
   }
 }
 
-std::string greeting(const ServeWords& words, const Status& status) {
+std::string greeting(const ServeWords& words, const Status& status, const Commands& commands) {
   const std::string& address = words.advertise.empty() ? status.listen : words.advertise;
   const std::string connect = address == default_address ? "" : " -c " + address;
   const std::string secret = words.secret.empty() ? "" : " --secret " + words.secret;
@@ -129,13 +130,18 @@ std::string greeting(const ServeWords& words, const Status& status) {
                                 ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}\n", address.substr(0, colon),
                                               address.substr(colon + 1))
                                 : std::string();
+  const std::string use = commands.all().contains("put")
+                              ? fmt::format("store a value:      flotilla put{}{} TABLE KEY VALUE", connect, secret)
+                              : fmt::format("run a command:      flotilla call{}{} NAME ARGUMENT...", connect, secret);
+  // Another member needs the same commands, and so the same program.
+  const std::string_view this_program = program_invocation_short_name;
   return fmt::format(
       "This member listens at {0}, and has its data in {1}.\n"
       "{4}{5}"
       "  watch the cluster:  flotilla status{2}{3}\n"
-      "  store a value:      flotilla put{2}{3} TABLE KEY VALUE\n"
-      "  add a member:       flotilla serve DIR --listen HOST:PORT --join {0}{6}\n",
-      address, words.directory, connect, secret, page, redis, services);
+      "  {7}\n"
+      "  add a member:       {8} serve DIR --listen HOST:PORT --join {0}{6}\n",
+      address, words.directory, connect, secret, page, redis, services, use, this_program);
 }
 
 /// Reads the first line of a file; an empty one if there is no file.
@@ -174,7 +180,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     if (!redis) return refuse(redis.error());
   }
   const Status status = db->status();
-  print(stdout, greeting(words, status));
+  print(stdout, greeting(words, status, commands));
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     print(stderr,
           fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
