@@ -8,8 +8,7 @@
 namespace flotilla::member {
 namespace {
 
-/// Longest pause between two transfers of leadership. The pause grows, because the other members may lack space as
-/// well.
+/// Longest pause between two transfers of leadership. The pause grows, because transfers may fail again and again.
 constexpr Duration transfer_pause_max = std::chrono::minutes(1);
 /// A refusal has ended when there was none for this long. This limits the log lines of a disk that is just about full.
 constexpr Duration refusal_end = std::chrono::seconds(2);
@@ -85,9 +84,10 @@ void SpaceWatch::tick() {
   if (now - transferred_at_ < transfer_pause_) return;
   transferred_at_ = now;
   transfer_pause_ = std::min(2 * transfer_pause_, transfer_pause_max);
-  Change transfer = Change::transfer(std::nullopt);
-  transfer.id = core.id();
-  static_cast<void>(parts_.leadership.carry_out(transfer));
+  for (const MemberInfo& member : core.configuration().members) {
+    if (!member.voter || member.id == core.id() || shortage(member.id)) continue;
+    if (parts_.leadership.carry_out(Change::transfer(member.id)).verdict == ChangeAnswer::Verdict::begun) return;
+  }
 }
 
 }  // namespace flotilla::member

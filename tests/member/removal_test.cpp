@@ -127,4 +127,14 @@ TEST_CASE("a removed member learns of its removal even if another member seemed 
   check_removed(*away);
 }
 
+TEST_CASE("a leader without space transfers its leadership to the only member that has some (I8)") {
+  for (const std::string with_space : {"10.0.0.2", "10.0.0.3"}) {
+    Members members([&](MemberOptions& options) { options.state_bytes_max = options.host == with_space ? 0 : 1; });
+    members.scheduler.run_for(10s);
+    REQUIRE(members.leader() != nullptr);
+    CHECK(members.leader()->host() == with_space);
+    CHECK(members.leader()->status().term <= Term{3});  // one transfer after the first election
+  }
+}
+
 TEST_SUITE_END();
