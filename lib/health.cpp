@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/options.hpp"
+
 namespace flotilla {
 namespace {
 
@@ -26,9 +28,12 @@ bool leads(const Status& status) {
   return status.role == Role::leader && !status.fault;
 }
 
-/// A voter whose disk is full cannot store new commands, so it does not count towards a majority.
+/// A voter whose disk is full cannot store new commands, so it does not count towards a majority. A follower that is
+/// only below its reserve still stores them, as long as it has room for a segment of the log.
 bool has_full_disk(const Status& status) {
-  return status.refusing && *status.refusing == Errc::disk_full;
+  if (!status.refusing || *status.refusing != Errc::disk_full) return false;
+  const bool write_failed = status.refusing->message().find("cannot be written") != std::string::npos;
+  return write_failed || status.free_disk_bytes < Options().segment_bytes;
 }
 
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
@@ -111,6 +116,9 @@ class Assessment {
         std::find_if(best_.progress.begin(), best_.progress.end(), [&](const auto& one) { return one.id == id; });
     return found == best_.progress.end() ? nullptr : &*found;
   }
+  bool is_in_another_cluster(const Status& other) const {
+    return other.cluster_id && other.cluster_id != best_.cluster_id;
+  }
   bool leader_hears(const MemberInfo& info) const {
     const MemberProgress* known = progress(info.id);
     return info.id == best_.node_id || (known != nullptr && known->silent < silence_max);
@@ -119,7 +127,8 @@ class Assessment {
   void add(const MemberInfo& info) {
     MemberHealth member{.info = info};
     const MemberAnswer* answer = answer_of(info);
-    if (answer != nullptr && answer->status && answer->status->node_id == info.id) {
+    if (answer != nullptr && answer->status && answer->status->node_id == info.id &&
+        !is_in_another_cluster(*answer->status)) {
       member.status = *answer->status;
       member.works = !member.status->fault && !has_full_disk(*member.status);
       const Index applied = member.status->applied_index;
@@ -231,11 +240,11 @@ class Assessment {
 
   void judge_lost(const MemberInfo& info, bool available) {
     const Status& other = *answer_of(info)->status;
-    if (other.cluster_id && other.cluster_id != best_.cluster_id) {
+    if (is_in_another_cluster(other)) {
       return report(fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
                     "If that cluster was made by `flotilla recover` or `flotilla restore`, stop the members of this "
-                    "one: their data is old. Otherwise, move the data directory of that member away, and start it "
-                    "again with an empty one.");
+                    "one: their data is old. The file `recovered` in a data directory shows where a recovery was made. "
+                    "Otherwise, move the data directory of that member away, and start it again with an empty one.");
     }
     const bool is_joining = std::any_of(best_.members.begin(), best_.members.end(),
                                         [&](const MemberInfo& one) { return one.id == other.node_id && one.joining; });
@@ -290,7 +299,7 @@ Health assess(const std::vector<MemberAnswer>& answers) {
 }
 
 std::string summary(const Health& health) {
-  if (health.members.empty()) return "UNAVAILABLE: no member of the cluster answers";
+  if (health.members.empty()) return "UNAVAILABLE: no member that belongs to a cluster answers";
   const std::string working = fmt::format("{} of {}", health.working, count(health.voters, "voter", "voters"));
   if (health.condition == Condition::unavailable) {
     return fmt::format("UNAVAILABLE, {} {}, {} needed", working, health.working == 1 ? "works" : "work",

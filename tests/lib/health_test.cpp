@@ -197,6 +197,23 @@ TEST_CASE("if the disks of a majority are full, the cluster is unavailable, alth
   CHECK(role_of(health.members[1]) == "disk full");
 }
 
+TEST_CASE("followers that are only below their reserve still make a majority") {
+  Cluster cluster;
+  for (const std::size_t follower : {1, 2}) {
+    cluster[follower].refusing = Error(Errc::disk_full, "only 47 MiB are free");
+    cluster[follower].free_disk_bytes = 47u << 20;
+  }
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+}
+
+TEST_CASE("a recovered member does not count for its old cluster, although it has kept its id") {
+  Cluster cluster;
+  cluster[2].cluster_id = {7, 7};
+  const Health health = assess(cluster.answers);
+  CHECK(health.working == 2);
+  says(health, "c belongs to another cluster");
+}
+
 TEST_CASE("with two clusters, the first member that was asked says which one is meant") {
   Cluster cluster;
   cluster[2].cluster_id = {7, 7};  // made by `flotilla recover` from the data of c
