@@ -107,6 +107,9 @@ int run_compare(const CompareWords& words) {
     const Table different = differences(contents);
     if (!different.empty()) {
       print(stdout, fmt::format("DIFFERENT as of entry {}:\n{}", at.value, different.text("  ")));
+      print(stdout,
+            "Stop the member that differs from the majority, move its data directory away, and start it again.\n"
+            "It then receives the data of the others. Until then, it may give wrong answers.\n");
       return Exit::refused;
     }
     print(stdout, fmt::format("{} of {} members were compared. They have the same data as of entry {}.\n",

@@ -57,6 +57,7 @@ struct ServeWords {
   bool redis = false;
   std::string redis_password;
   unsigned connections = 10'000;
+  Options limits;  ///< only the fields that have a flag of the same name
   std::string config;
 };
 
@@ -77,7 +78,7 @@ void log_to_stderr(LogLevel level, std::string_view line) {
 }
 
 Options options_of(const ServeWords& words) {
-  Options options;
+  Options options = words.limits;
   options.data_dir = words.directory;
   options.listen = words.listen;
   options.advertise = words.advertise;
@@ -231,6 +232,14 @@ void add_serve(Program& program) {
   verb.add_option("--connections", words.connections, "how many clients may be connected. Default: 10000")
       ->option_text("N")
       ->check(CLI::Range(16, 1'000'000));
+  const auto size = [&verb = verb](const char* name, std::uint64_t& value, const char* description) {
+    verb.add_option(name, value, description)->option_text("SIZE")->transform(CLI::AsSizeValue(false));
+  };
+  size("--map-size", words.limits.map_size, "the largest size of the data, such as 500GiB; the same on all members");
+  size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
+  verb.add_option("--trailing-entries", words.limits.trailing_entries,
+                  "how many entries the log keeps for slow members and for `flotilla replay`")
+      ->option_text("N");
   text("--config", words.config, "FILE", "a file with these options. Those of the command line are stronger");
   verb.parse_complete_callback([&verb = verb, &words = words] {
     if (!words.config.empty()) read_config(verb, words.config);

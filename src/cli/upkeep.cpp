@@ -65,6 +65,8 @@ int run_compact(const UpkeepWords& words) {
 int run_checkpoint(const UpkeepWords& words) {
   auto client = connect_to_one(words.connection);
   if (!client) return refuse(client.error());
+  // A checkpoint may take any time, so it would also wait for ever for a member that does not run.
+  if (const auto answers = client->status(); !answers) return refuse(answers.error());
   if (const auto done = client->checkpoint(); !done) return refuse(done.error());
   print(stdout, "The database is durable as of now, so the next start applies only later entries again.\n");
   return Exit::done;

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
@@ -30,7 +31,8 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
   const Result<std::string> bytes = files::read_file(files, path);
   if (!bytes) return fail(bytes.error());
   Decoder in(*bytes);
-  if (in.raw(magic.size()) != magic) return fail(Errc::damaged, path + ": not an identity file");
+  if (in.raw(magic.size()) != magic)
+    return fail(Errc::damaged, fmt::format("{} is not an identity file. To continue, {}", path, replace_directory));
   const std::uint32_t found_version = in.u32();
   const std::uint32_t crc = in.u32();
   // The checksum is verified before the version, because a flipped bit in the version is damage, not a newer format.

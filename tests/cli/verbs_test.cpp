@@ -116,6 +116,15 @@ TEST_CASE("serve refuses a directory that is in use, and a config file with an u
   CHECK(has(unknown, "unknown option lissten"));
 }
 
+TEST_CASE("serve passes sizes on to the member") {
+  const TempDir files;
+  CHECK(has(flotilla_program("serve --map-size 3KiB " + (files / "data").string()), "map_size"));
+}
+
+TEST_CASE("checkpoint ends if no member answers") {
+  CHECK(flotilla_program("checkpoint -c 127.0.0.1:1").status != 0);
+}
+
 TEST_CASE("the address of a member can come from the environment, and a wrong one is named") {
   const ServedCluster cluster;
   CHECK(run("FLOTILLA=" + cluster.address(1) + " " + flotilla_path() + " status --wait").status == 0);
