@@ -11,7 +11,7 @@
 //   db.command("put", {"accounts", "alice", "90"}).get().value();
 //   const flotilla::Index before = db.barrier().get().value();
 //   db.command("remove", {"accounts", "alice"}).get().value();  // a mistake
-//   db.close();
+//   if (!db.close()) std::cerr << "the member still runs\n";
 //
 //   flotilla::ReplayOptions past;
 //   past.member_dir = options.data_dir;
