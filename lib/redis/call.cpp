@@ -178,7 +178,14 @@ void random_elements(Call& call, const Elements& elements, std::string_view pref
   if (size == 0 || count == 0) return call.out.array(0);
   if (count < 0) {  // the reply may contain an element more than once
     begin(wanted);
-    for (std::uint64_t i = 0; i < wanted; ++i) write(random_element(call.space, elements, prefix, size));
+    std::vector<std::string> names;  // of a small collection, which would otherwise be walked for each element
+    if (size <= uniform_max && wanted > 2) {
+      for (auto at = elements.seek(prefix); names.size() < size; at.next()) names.emplace_back(at.name());
+    }
+    for (std::uint64_t i = 0; i < wanted; ++i) {
+      write(names.empty() ? random_element(call.space, elements, prefix, size)
+                          : elements.seek(names[call.space.random() % size]));
+    }
     return;
   }
   if (wanted >= size) {

@@ -110,6 +110,8 @@ void write_info(Writer& out, std::string_view name, const Arities& arities) {
 }
 
 void write_infos(Writer& out, std::span<const std::string_view> names, const Arities& arities) {
+  if (names.size() > 4096)
+    refuse("ERR COMMAND INFO takes at most 4096 names. Without names, it describes all commands");
   out.array(names.empty() ? arities.size() : names.size());
   for (const std::string_view name : names) write_info(out, lower(name), arities);
   if (!names.empty()) return;
@@ -126,9 +128,11 @@ void write_names(Writer& out, std::span<const std::string_view> filter, const Ar
     names.push_back(name);
     for (const std::string_view subcommand : subcommands_of(name)) names.push_back(subcommand);
   }
+  Matcher matcher;
+  const std::string category = by("ACLCAT") ? lower(filter[2]) : "";
   std::erase_if(names, [&](std::string_view name) {
-    if (by("PATTERN")) return !matches(filter[2], name, true);
-    return by("ACLCAT") ? !description_of(name, arities).is_in(lower(filter[2])) : by("MODULE");
+    if (by("PATTERN")) return !matcher.matches(filter[2], name, true);
+    return by("ACLCAT") ? !description_of(name, arities).is_in(category) : by("MODULE");
   });
   out.array(names.size());
   for (const std::string_view name : names) out.bulk(name);

@@ -12,6 +12,12 @@ namespace {
 
 constexpr std::string_view messages_topic = "redis:messages";
 
+/// The expensive patterns of one client must not take the steps for the ordinary patterns of others.
+std::optional<bool> match_channel(Matcher& matcher, std::string_view pattern, std::string_view channel) {
+  matcher.reserve(1024);
+  return matcher.try_match(pattern, channel);
+}
+
 Letter letter_of(std::initializer_list<std::string_view> words) {
   Writer out;
   out.array(words.size());
@@ -82,15 +88,19 @@ std::size_t Channels::receivers(Kind kind, std::string_view channel) const {
   std::size_t count = subscribers(kind, channel);
   if (kind != plain) return count;
   const std::lock_guard lock(mutex_);
-  for (const auto& [name, clients] : names_[pattern]) count += matches(name, channel) ? clients.size() : 0;
+  Matcher matcher;
+  for (const auto& [name, clients] : names_[pattern])
+    count += match_channel(matcher, name, channel).value_or(false) ? clients.size() : 0;
   return count;
 }
 
 std::vector<std::string> Channels::names(Kind kind, std::string_view wanted) const {
   const std::lock_guard lock(mutex_);
   std::vector<std::string> found;
+  Matcher matcher;
   for (const auto& [name, clients] : names_[kind]) {
-    if (matches(wanted, name)) found.push_back(name);
+    matcher.reserve(256);
+    if (matcher.matches(wanted, name)) found.push_back(name);
   }
   return found;
 }
@@ -117,8 +127,14 @@ void Channels::deliver(Kind kind, std::string_view channel, std::string_view mes
   if (const auto at = names_[kind].find(channel); at != names_[kind].end())
     post(at->second, letter_of(kind, channel, message));
   if (kind != plain) return;
+  Matcher matcher;
   for (const auto& [name, clients] : names_[pattern]) {
-    if (matches(name, channel)) post(clients, letter_of({"pmessage", name, channel, message}));
+    const std::optional<bool> found = match_channel(matcher, name, channel);
+    if (!found.has_value()) {  // its subscribers may miss this message
+      for (const auto& [client, since] : clients) client->expel();
+    } else if (*found) {
+      post(clients, letter_of({"pmessage", name, channel, message}));
+    }
   }
 }
 

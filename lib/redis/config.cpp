@@ -11,9 +11,10 @@ void write_settings(const Server& server, std::span<const std::string_view> patt
   std::map<std::string, std::string> all;
   if (const ReadResult txn = server.db.read()) all = Settings(txn->table(meta_table)).all();
   all.merge(server.settings());
-  std::erase_if(all, [patterns](const auto& setting) {
+  Matcher matcher;
+  std::erase_if(all, [&](const auto& setting) {
     return std::none_of(patterns.begin(), patterns.end(),
-                        [&setting](std::string_view pattern) { return matches(pattern, setting.first, true); });
+                        [&](std::string_view pattern) { return matcher.matches(pattern, setting.first, true); });
   });
   out.map(all.size());
   for (const auto& [name, value] : all) {

@@ -26,7 +26,7 @@ void list_keys(Call& call) {
   std::size_t size = 0;
   // Names of rows begin with at least this much of their keys.
   for (auto [name, stored] : call.space.rows().prefix(beginning.substr(0, 400))) {
-    call.space.spend(stored.size());
+    call.space.pass(stored);
     if (call.space.has_expired(Space::decode(stored))) continue;
     const std::string_view key = Space::key_of(name, stored);
     if (!call.space.matches(pattern, key)) continue;
@@ -71,7 +71,7 @@ class Places {
 
 std::string find_name(Space& space, std::uint64_t cursor) {
   for (auto [name, stored] : space.rows().all()) {
-    space.spend(stored.size());
+    space.pass(stored);
     if (cursor_of(name) == cursor) return std::string(name);
   }
   return {};
@@ -99,7 +99,7 @@ void scan(Call& call, Places& places) {
       if (call.read != nullptr) places.remember(next, at.key());
       break;
     }
-    call.space.spend(at.value().size());
+    call.space.pass(at.value());
     const Row row = Space::decode(at.value());
     if (call.space.has_expired(row) || (!options.type.empty() && name_of(row.type) != options.type)) continue;
     const std::string_view key = Space::key_of(at.key(), at.value());
@@ -136,14 +136,14 @@ void random_key(Call& call) {
     Cursor at = rows.cursor();
     at.first();
     if (size <= uniform_max) {
-      for (std::uint64_t i = call.space.random() % size; i > 0; --i, at.next()) call.space.spend(at.value().size());
+      for (std::uint64_t i = call.space.random() % size; i > 0; --i, at.next()) call.space.pass(at.value());
     } else {
       Cursor last = rows.cursor();
       last.last();
       const std::string name = random_name(call.space, at.key(), last.key());
       if (!at.seek(name)) at.last();
     }
-    call.space.spend(at.value().size());
+    call.space.pass(at.value());
     if (call.space.has_expired(Space::decode(at.value()))) continue;
     return call.out.bulk(Space::key_of(at.key(), at.value()));
   }

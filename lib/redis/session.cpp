@@ -20,6 +20,8 @@ constexpr std::size_t group_max = 256;
 constexpr std::size_t group_bytes_max = 256 * 1024;
 /// Larger replies are sent before more are read.
 constexpr std::size_t out_bytes_max = 1 << 20;
+/// After reads that have spent so much, other clients of the thread get their turn.
+constexpr std::uint64_t turn_bytes_max = 16 << 20;
 /// How long a client without the password is tolerated.
 constexpr std::chrono::seconds sign_in_time{10};
 
@@ -298,6 +300,8 @@ asio::awaitable<void> Session::run_own(const Own& own, const Words& words) {
     if (out.size() > 1) append(out);
   } catch (const Refusal& refusal) {
     refuse(refusal.text);
+  } catch (const std::length_error& limit) {
+    refuse(fmt::format("ERR {}", limit.what()));
   }
   announce(words);  // MONITOR shows EXEC after its commands, and none of these commands reads keys
   record(describe(words)->name, words, Clock::now() - begin, failed_);
@@ -366,19 +370,21 @@ asio::awaitable<void> Session::run_reads(bool seen) {
   }
   for (std::size_t next = first; next < group_.size();) {
     bool met_due = false;
+    bool yields = false;
     if (const ReadResult txn = db_.read(); !txn) {
       refuse(text_of(txn.error()));
       ++next;
     } else {
       Space space(*txn, database_);
       Writer out;
-      for (Clock::time_point begin = Clock::now(); next < group_.size() && !met_due && out_.size() <= out_bytes_max;
-           ++next) {
+      for (Clock::time_point begin = Clock::now();
+           next < group_.size() && !met_due && !yields && out_.size() <= out_bytes_max; ++next) {
         const Args args(group_.words(next).subspan(1));
         Context context{.table = *server_->table, .user = user_ ? &user_->rights : nullptr};
         Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
         run_read(group_.command(next), call);
         met_due = space.met_due();
+        yields = space.spent() > turn_bytes_max;
         const Clock::time_point end = Clock::now();
         if (!met_due)
           finish(group_.command(next), group_.words(next), end - begin, out.view()[0], out.view().substr(1));
@@ -387,6 +393,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       }
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
+    if (yields) co_await sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
   }

@@ -115,6 +115,7 @@ void sort_key(Call& call, bool may_store) {
   if (options.descends) std::reverse(all.begin(), all.end());
   auto wanted = std::span(all).subspan(std::min(options.offset, all.size()));
   wanted = wanted.first(std::min(options.count, wanted.size()));
+  call.space.spend(128 * wanted.size() * options.gets.size());  // a result that is far too large is not begun
   if (options.target) return store(call, wanted, options);
   call.out.array(wanted.size() * options.gets.size());
   for (const std::string_view element : wanted) {

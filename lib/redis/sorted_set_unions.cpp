@@ -6,6 +6,7 @@
 #include <vector>
 
 #include <fmt/core.h>
+#include <xxhash.h>
 
 #include "redis/sorted_set.hpp"
 
@@ -15,24 +16,26 @@ namespace {
 
 enum class Operation { any, all, difference };  // ZUNION, ZINTER, ZDIFF
 enum class Aggregate { sum, lowest, highest };
-using Scores = std::map<std::string, double, std::less<>>;
+/// A member with its hash, which is faster to compare. Sets are stored in this order, too.
+using Hashed = std::pair<std::uint64_t, std::string_view>;
+using Scores = std::map<Hashed, double>;
 
-Scores scores_of(Call& call, std::string_view key, double weight) {
+template <class Visit>
+void visit_scores(Call& call, std::string_view key, double weight, Visit visit) {
   const auto row = call.space.find(key);
-  Scores scores;
-  const auto weigh = [weight](double score) {
+  const auto weigh = [&](std::string_view member, double score) {
+    call.space.spend(128);  // for the search in the result
     const double weighed = score * weight;
-    return std::isnan(weighed) ? 0 : weighed;
+    visit(Hashed(XXH3_64bits(member.data(), member.size()), member), std::isnan(weighed) ? 0 : weighed);
   };
   if (row && row->type == Type::set) {
     const Elements set(call.space, key, Type::set, row);
-    for (auto at = set.first(); at.valid(); at.next()) scores.emplace(text_of_hashed(at.name(), at.value()), weigh(1));
+    for (auto at = set.first(); at.valid(); at.next()) weigh(text_of_hashed(at.name(), at.value()), 1);
   } else {
     const SortedSet set(call, key);
-    if (set.empty()) return scores;
-    for (auto at = set.at(0); at.valid(); at.next()) scores.emplace(at.member(), weigh(at.score()));
+    if (set.empty()) return;
+    for (auto at = set.at(0); at.valid(); at.next()) weigh(at.member(), at.score());
   }
-  return scores;
 }
 
 double aggregate(double left, double right, Aggregate how) {
@@ -78,25 +81,22 @@ Inputs read_inputs(const Call& call, Operation operation, bool stores, std::stri
 }
 
 Scores combine(Call& call, const Inputs& inputs, Operation operation) {
-  std::vector<Scores> sets;
+  Scores result;
   for (std::size_t i = 0; i < inputs.keys; ++i) {
-    sets.push_back(scores_of(call, call.args[inputs.first + i], inputs.weights[i]));
-  }
-  Scores result = std::move(sets[0]);
-  for (std::size_t i = 1; i < sets.size(); ++i) {
-    if (operation != Operation::any) {
-      std::erase_if(
-          result, [&](const auto& one) { return sets[i].contains(one.first) == (operation == Operation::difference); });
-    }
-    if (operation == Operation::difference) continue;
-    for (const auto& [member, score] : sets[i]) {
-      const auto at = result.find(member);
-      if (at != result.end()) {
+    const Operation now = i == 0 ? Operation::any : operation;
+    Scores common;
+    visit_scores(call, call.args[inputs.first + i], inputs.weights[i], [&](const Hashed& member, double score) {
+      const auto at = result.lower_bound(member);
+      if (at == result.end() || at->first != member) {
+        if (now == Operation::any) result.emplace_hint(at, member, score);
+      } else if (now == Operation::difference) {
+        result.erase(at);
+      } else {
         at->second = aggregate(at->second, score, inputs.how);
-      } else if (operation == Operation::any) {
-        result.emplace(member, score);
+        if (now == Operation::all) common.insert(common.end(), result.extract(at));
       }
-    }
+    });
+    if (now == Operation::all) result = std::move(common);
   }
   return result;
 }
@@ -105,7 +105,7 @@ void combined(Call& call, Operation operation, std::string_view command) {
   const Inputs inputs = read_inputs(call, operation, false, command);
   const Scores result = combine(call, inputs, operation);
   std::vector<std::pair<double, std::string_view>> sorted;
-  for (const auto& [member, score] : result) sorted.emplace_back(score, member);
+  for (const auto& [member, score] : result) sorted.emplace_back(score, member.second);
   std::sort(sorted.begin(), sorted.end());
   MemberList list(call.out, inputs.scores);
   for (const auto& [score, member] : sorted) list.add(member, score);
@@ -116,7 +116,7 @@ void store_combined(Call& call, Operation operation, std::string_view command) {
   const Inputs inputs = read_inputs(call, operation, true, command);
   const Scores result = combine(call, inputs, operation);
   SortedSet target = SortedSet::replace(call, call.key());
-  for (const auto& [member, score] : result) target.put(member, score);
+  for (const auto& [member, score] : result) target.put(member.second, score);
   target.save(command);
   call.out.integer(static_cast<std::int64_t>(result.size()));
 }

@@ -97,14 +97,21 @@ void Space::select_stored(unsigned stored) {
 
 void Space::spend(std::uint64_t bytes) {
   spent_ += step_bytes + bytes;
-  if (write_ == nullptr || spent_ <= spent_bytes_max) return;
+  if (spent_ <= spent_bytes_max + extra_) return;
+  if (write_ == nullptr) {
+    extra_ = 1024 * (rows().size() + elements().size());
+    if (spent_ <= spent_bytes_max + extra_) return;
+    throw std::length_error("the command was stopped because it reads more than 1 GiB. Do it in smaller parts");
+  }
   throw std::length_error(
       "a write, transaction or script may read at most 1 GiB. This one took no effect; do it in smaller parts");
 }
 
 bool Space::matches(std::string_view pattern, std::string_view text) {
-  spend(pattern.size() * (text.size() / 4 + 1));
-  return redis::matches(pattern, text);
+  Matcher matcher;
+  const bool found = matcher.matches(pattern, text);
+  spend(4 * matcher.steps());
+  return found;
 }
 
 const Settings& Space::settings() {

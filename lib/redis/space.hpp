@@ -62,10 +62,12 @@ class Space {
 
   /// Charges one step that handles so many bytes. A log entry that has spent 1 GiB fails as a whole, with
   /// std::length_error. Without this limit, a short entry could take all memory or time of all members, and again after
-  /// each restart. Read transactions have no limit.
+  /// each restart. A read may spend 1 KiB more for each key and element, so that it can visit all of them.
   void spend(std::uint64_t bytes);
   std::uint64_t spent() const { return spent_; }
-  /// Does the same as matches() of text.hpp, and charges its worst case.
+  /// Charges a row of which only the key and the head are used.
+  void pass(std::string_view row) { spend(write_ != nullptr ? row.size() : 0); }
+  /// Does the same as Matcher::matches(), and charges its steps.
   bool matches(std::string_view pattern, std::string_view text);
   const Settings& settings();
   /// Publishes a keyspace notification, if the settings ask for it.
@@ -121,6 +123,7 @@ class Space {
   bool met_due_ = false;
   std::uint64_t ids_ = 0;
   std::uint64_t spent_ = 0;
+  std::uint64_t extra_ = 0;  ///< what a read may spend beyond 1 GiB; set when it gets there
   std::optional<Settings> settings_;
   std::optional<Table> read_rows_, read_elements_;
   std::optional<WriteTable> write_rows_, write_elements_;

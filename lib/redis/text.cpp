@@ -4,6 +4,7 @@
 #include <bit>
 #include <charconv>
 #include <cmath>
+#include <stdexcept>
 
 #include <fmt/core.h>
 
@@ -118,12 +119,14 @@ bool is(std::string_view text, std::string_view word) {
 
 /// After a '*', the rest is tried at each place. Only the newest '*' has to be tried again, so the time is bounded by the
 /// product of both sizes.
-bool matches(std::string_view pattern, std::string_view text, bool any_case) {
+std::optional<bool> Matcher::try_match(std::string_view pattern, std::string_view text, bool any_case) {
   std::optional<std::string_view> star;  // the pattern after the newest '*'
   std::string_view after_star;           // the text that it was last tried with
   for (;;) {
+    if (++steps_ > allowed_) return std::nullopt;
     if (!pattern.empty() && pattern[0] == '*') {
       pattern.remove_prefix(1);
+      if (pattern.empty()) return true;
       star = pattern;
       after_star = text;
       continue;
@@ -134,6 +137,7 @@ bool matches(std::string_view pattern, std::string_view text, bool any_case) {
       bool same = pattern[0] == '?';
       if (pattern[0] == '[') {
         same = in_set(rest, text[0], any_case);
+        steps_ += pattern.size() - rest.size();
       } else if (!same) {
         const bool quoted = pattern[0] == '\\' && !rest.empty();
         const char wanted = quoted ? rest[0] : pattern[0];
@@ -151,6 +155,15 @@ bool matches(std::string_view pattern, std::string_view text, bool any_case) {
     text = after_star;
     pattern = *star;
   }
+}
+
+bool Matcher::matches(std::string_view pattern, std::string_view text, bool any_case) {
+  if (const auto found = try_match(pattern, text, any_case)) return *found;
+  throw std::length_error("the command was stopped because its pattern takes too long to match. Use a simpler one");
+}
+
+void Matcher::reserve(std::uint64_t steps) {
+  allowed_ = std::max(allowed_, steps_ + steps);
 }
 
 std::string sortable(std::uint64_t value) {

@@ -28,8 +28,24 @@ std::string hex_of(std::string_view bytes);
 /// Compares without regard to case. `word` is in capitals.
 bool is(std::string_view text, std::string_view word);
 
-/// Whether `text` matches a pattern such as "user:*", "h?llo" or "h[a-e^x]llo".
-bool matches(std::string_view pattern, std::string_view text, bool any_case = false);
+/// Matches texts with patterns such as "user:*", "h?llo" or "h[a-e^x]llo". One match can take as many steps as the product
+/// of both sizes. So all matches for a command or message share one Matcher, which has a limited number of steps.
+class Matcher {
+ public:
+  explicit Matcher(std::uint64_t steps = std::uint64_t{1} << 24) : allowed_(steps) {}
+
+  /// Returns nullopt if the steps do not suffice.
+  std::optional<bool> try_match(std::string_view pattern, std::string_view text, bool any_case = false);
+  /// Throws std::length_error if the steps do not suffice.
+  bool matches(std::string_view pattern, std::string_view text, bool any_case = false);
+  /// Makes sure that so many steps are left, whatever earlier matches have used.
+  void reserve(std::uint64_t steps);
+  std::uint64_t steps() const { return steps_; }
+
+ private:
+  std::uint64_t steps_ = 0;
+  std::uint64_t allowed_;
+};
 
 /// Eight bytes whose order is that of the numbers.
 std::string sortable(std::uint64_t value);

@@ -15,6 +15,7 @@ namespace flotilla::redis {
 namespace {
 
 constexpr std::size_t rules_bytes_max = std::size_t{16} << 10;
+constexpr std::uint64_t steps_per_name = 256;
 
 std::string password_hash(std::string_view password) {
   unsigned char hash[SHA256_DIGEST_LENGTH];
@@ -173,40 +174,45 @@ bool User::may_run(std::span<const std::string_view> words) const {
   return false;
 }
 
-bool User::may_use_keys(std::span<const std::string_view> words) const {
+bool User::may_use_keys(std::span<const std::string_view> words, Matcher& matcher) const {
   const auto names_more_keys = [](std::string_view word) { return is(word, "BY") || is(word, "GET"); };
   const bool sorts = words.size() > 2 && (is(words[0], "SORT") || is(words[0], "SORT_RO"));
   if (sorts && std::any_of(words.begin() + 2, words.end(), names_more_keys) && !has_all_keys(false)) return false;
   for (const KeyUse& use : keys_of(words)) {
+    matcher.reserve(steps_per_name);
     const auto allows = [&](const KeyPattern& one) {
-      return (one.reads || !use.reads()) && (one.writes || !use.writes()) && matches(one.pattern, words[use.position]);
+      return (one.reads || !use.reads()) && (one.writes || !use.writes()) &&
+             matcher.try_match(one.pattern, words[use.position]).value_or(false);
     };
     if (std::none_of(keys_.begin(), keys_.end(), allows)) return false;
   }
   return true;
 }
 
-bool User::may_use_channels(std::span<const std::string_view> words) const {
+bool User::may_use_channels(std::span<const std::string_view> words, Matcher& matcher) const {
   const bool literally = is(words[0], "PSUBSCRIBE");
   const bool publishes = is(words[0], "PUBLISH") || is(words[0], "SPUBLISH");
   if (!literally && !publishes && !is(words[0], "SUBSCRIBE") && !is(words[0], "SSUBSCRIBE")) return true;
   for (std::size_t i = 1; i < words.size() && (i == 1 || !publishes); ++i) {
+    matcher.reserve(steps_per_name);
     const auto allows = [&](std::string_view rule) {
-      return rule == "&*" || (literally ? rule.substr(1) == words[i] : matches(rule.substr(1), words[i]));
+      return rule == "&*" ||
+             (literally ? rule.substr(1) == words[i] : matcher.try_match(rule.substr(1), words[i]).value_or(false));
     };
     if (std::none_of(channels_.begin(), channels_.end(), allows)) return false;
   }
   return true;
 }
 
-std::optional<std::string> User::objection(std::span<const std::string_view> words) const {
+std::optional<std::string> User::objection(std::span<const std::string_view> words, Matcher& matcher) const {
   if (!may_run(words)) {
     const Description* const known = describe(words);
     return fmt::format("this user has no permissions to run the '{}' command",
                        known != nullptr ? known->name : lower(words[0].substr(0, 128)));
   }
-  if (!may_use_keys(words)) return "this user has no permissions to access one of the keys used as arguments";
-  if (!may_use_channels(words)) return "this user has no permissions to access one of the channels used as arguments";
+  if (!may_use_keys(words, matcher)) return "this user has no permissions to access one of the keys used as arguments";
+  if (!may_use_channels(words, matcher))
+    return "this user has no permissions to access one of the channels used as arguments";
   return std::nullopt;
 }
 

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "flotilla/command.hpp"
+#include "redis/text.hpp"
 #include "redis/writer.hpp"
 
 namespace flotilla::redis {
@@ -37,7 +38,12 @@ class User {
   void write(Writer& out) const;
   bool accepts(std::string_view password) const;
   /// Returns why the user may not run this command, or nullopt.
-  std::optional<std::string> objection(std::span<const std::string_view> words) const;
+  std::optional<std::string> objection(std::span<const std::string_view> words) const {
+    Matcher matcher;
+    return objection(words, matcher);
+  }
+  /// A pattern for which `matcher` has too few steps allows nothing.
+  std::optional<std::string> objection(std::span<const std::string_view> words, Matcher& matcher) const;
 
  private:
   struct KeyPattern {
@@ -51,8 +57,8 @@ class User {
   void add_keys(std::string_view rule);
   std::string key_rules() const;
   bool may_run(std::span<const std::string_view> words) const;
-  bool may_use_keys(std::span<const std::string_view> words) const;
-  bool may_use_channels(std::span<const std::string_view> words) const;
+  bool may_use_keys(std::span<const std::string_view> words, Matcher& matcher) const;
+  bool may_use_channels(std::span<const std::string_view> words, Matcher& matcher) const;
   bool has_all_keys(bool to_write) const;
 
   bool enabled_ = false;

@@ -58,6 +58,14 @@ def value(client):
     return client.ask(*{b'+string': ['GET', 'key'], b'+list': ['LRANGE', 'key', 0, -1], b'+zset': ['ZRANGE', 'key', 0, -1, 'WITHSCORES']}[kind])
 
 
+def another(ours, rules=None):
+    """Returns a new client of the same member. With rules, it is the user ann."""
+    client = Client(ours.socket.getpeername()[1], timeout=120)
+    if rules:
+        assert ours.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', 'nopass', '+@all', *rules) == client.ask('AUTH', 'ann', '') == b'+OK'
+    return client
+
+
 def restore(client, payload):
     return client.ask('RESTORE', 'key', 0, payload, 'REPLACE')
 
@@ -88,14 +96,40 @@ def a_damaged_payload_changes_nothing_or_gives_a_sound_value(ours, redis, conten
 
 def an_entry_that_needs_too_much_takes_no_effect(ours):
     ours.ask('SETRANGE', 'large', 4_000_000, 'x')
-    ours.ask('SET', 'a' * 200_000, 1)
     ours.ask('SADD', 'wide', 'x' * 4_000_000)
     ours.ask('RPUSH', 'many', *['large'] * 1000)
-    for command in (['SUNIONSTORE', 'to', *['wide'] * 1000], ['SORT', 'many', 'BY', '*', 'ALPHA', 'STORE', 'to'], ['KEYS', '*' + 'a' * 100_000 + 'b']):
+    for command in (['SUNIONSTORE', 'to', *['wide'] * 1000], ['SORT', 'many', 'BY', '*', 'ALPHA', 'STORE', 'to'],
+                    ['ZINTERSTORE', 'to', 1000, *['wide'] * 1000], ['SORT', 'many', 'ALPHA', *['GET', '#'] * 10_000, 'STORE', 'to']):
         reply = [ours.ask(*words) for words in (['MULTI'], ['SET', 'to', 1], command, ['EXEC'])][-1]
         assert b'at most 1 GiB' in reply and ours.ask('EXISTS', 'to') == b':0', (command[0], reply)
     assert b'exceeds' in ours.ask('BITFIELD', 'to', 'SET', 'u8', 2**32 - 8, 1)
     assert restore(ours, sealed(b'\0\xc3\2' + length(2**32 - 1) + b'\0a')) == b'-ERR Bad data format'
+
+
+def no_pattern_takes_long(ours):
+    pattern, text = '*' + 'a' * 5000 + 'b', 'a' * 40_000 + 'b'
+    hostile, plain = another(ours), another(ours)
+    hostile.ask('PSUBSCRIBE', pattern)
+    plain.ask('PSUBSCRIBE', 'a*')
+    assert ours.ask('PUBLISH', text, 'x') == b':1' and plain.read()[-1] == b'x' and hostile.file.read(1) == b''
+    plain.ask('SUBSCRIBE', text)
+    ours.ask('SADD', text, text)
+    wide = '*[' + '~' * 1_000_000 + ']'
+    for command in (['SSCAN', text, 0, 'MATCH', pattern], ['KEYS', pattern], ['PUBSUB', 'CHANNELS', pattern], ['CONFIG', 'GET', wide],
+                    ['COMMAND', 'LIST', 'FILTERBY', 'PATTERN', wide]):
+        assert b'too long to match' in ours.ask(*command), command[0]
+    assert b'too long to match' in [ours.ask(*words) for words in (['MULTI'], ['KEYS', pattern], ['EXEC'])][-1]
+    ann = another(ours, ['~' + pattern, '&' + pattern])
+    assert b'NOPERM' in ann.ask('SCARD', text) and b'NOPERM' in ann.ask('PUBLISH', text, 1)
+
+
+def reads_have_a_limit_that_ordinary_ones_do_not_reach(ours):
+    ours.ask('SADD', 'numbers', *range(1000))
+    assert b'more than 1 GiB' in ours.ask('SORT_RO', 'numbers', *['GET', 'x'] * 10_000)
+    assert b'at most 4096' in ours.ask('COMMAND', 'INFO', *['get'] * 5000)
+    assert len(set(ours.ask('SRANDMEMBER', 'numbers', -50_000))) == 1000
+    ours.socket.sendall(b'STRLEN large\r\n' * 1000)
+    assert {ours.read() for _ in range(1000)} == {b':4000001'}
 
 
 def main():
@@ -105,6 +139,8 @@ def main():
         all_forms_mean_the_same_as_in_redis(ours, redis, contents)
         a_damaged_payload_changes_nothing_or_gives_a_sound_value(ours, redis, contents, int((sys.argv + [2000])[2]))
         an_entry_that_needs_too_much_takes_no_effect(ours)
+        no_pattern_takes_long(ours)
+        reads_have_a_limit_that_ordinary_ones_do_not_reach(ours)
 
 
 main()

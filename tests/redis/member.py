@@ -20,7 +20,7 @@ class Client:
         self.file = self.socket.makefile('rb')
 
     def send(self, words):
-        text = b'*%d\r\n' % len(words)
+        text = bytearray(b'*%d\r\n' % len(words))
         for word in words:
             raw = word if isinstance(word, bytes) else str(word).encode('latin-1')
             text += b'$%d\r\n%s\r\n' % (len(raw), raw)

@@ -39,7 +39,11 @@ struct GivenWords {
 
 std::optional<std::string> objection(const Run& run, const Words& words) {
   const User* const user = run.call->context->user;
-  return user != nullptr ? user->objection(words) : std::nullopt;
+  if (user == nullptr) return std::nullopt;
+  redis::Matcher matcher;
+  std::optional<std::string> why = user->objection(words, matcher);
+  Machine::of_this_thread().charge(matcher.steps());
+  return why;
 }
 
 /// The lines stay in memory until the log entry has ended. So a long script shows only its first commands.
@@ -86,7 +90,7 @@ bool run_command(lua_State* state) {
   } catch (const Refusal& refusal) {
     out.error(refusal.text);
   }
-  charge(state, (run.call->space.spent() - spent) / 8);  // a read transaction has no limit of its own
+  charge(state, (run.call->space.spent() - spent) / 8);
   std::string reply;
   convert(out.take(), run.protocol, reply);
   lua_settop(state, 0);
