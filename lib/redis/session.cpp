@@ -117,7 +117,7 @@ asio::awaitable<void> Session::run() {
     refuse("DENIED other machines need a password, and this member has none: set redis::Options::password");
     open_ = false;
   }
-  known.mailbox = mailbox_ = std::make_shared<Mailbox>([weak, executor] {
+  known.mailbox = mailbox_ = std::make_shared<Mailbox>(server_->backlog, [weak, executor] {
     asio::post(executor, [weak] {
       if (const auto self = weak.lock()) self->hear_bell();
     });
@@ -145,7 +145,7 @@ asio::awaitable<void> Session::run() {
     if (open_) co_await receive();
     resting_ = false;
   }
-  mailbox_->close();
+  mailbox_->seal();
   co_await finish_sending();
   client_.stream().finish_writing();
 }
@@ -171,16 +171,17 @@ asio::awaitable<void> Session::receive() {
 /// Returns at once. What is written in the meantime follows.
 void Session::send() {
   if (resting_ && !sending_) take_mail();
+  if (broken_) std::string().swap(out_);
+  mailbox_->set_unsent(sending_bytes_ + out_.size());
   if (sending_ || out_.empty()) return;
+  sending_bytes_ = out_.size();
   sending_ = true;
   client_.stream().async_write(std::exchange(out_, {}), [weak = weak_from_this()](const Result<void>& sent) {
     const auto self = weak.lock();
     if (!self) return;
     self->sending_ = false;
-    if (!sent) {
-      self->broken_ = true;
-      self->out_.clear();
-    }
+    self->sending_bytes_ = 0;
+    if (!sent) self->broken_ = true;
     self->send();
     if (!self->sending_ && self->finishing_) self->wake_.cancel();
   });
@@ -322,7 +323,12 @@ void Session::note_state() {
 void Session::append(char form, std::string_view reply) {
   failed_ = reply.starts_with('-');
   if (failed_) server_->counts.count_error(reply);
-  if (replies_ == Replies::on) convert(form, reply, protocol_, out_);
+  if (replies_ != Replies::on || broken_) return;
+  if (out_.size() + reply.size() > out_bytes_max) {  // many replies may follow before the next send()
+    mailbox_->set_unsent(sending_bytes_ + out_.size() + reply.size());
+    broken_ = mailbox_->is_expelled();
+  }
+  if (!broken_) convert(form, reply, protocol_, out_);
 }
 
 void Session::refuse(std::string_view text) {
@@ -368,7 +374,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       co_return;
     }
   }
-  for (std::size_t next = first; next < group_.size();) {
+  for (std::size_t next = first; next < group_.size() && !broken_;) {
     bool met_due = false;
     bool yields = false;
     if (const ReadResult txn = db_.read(); !txn) {

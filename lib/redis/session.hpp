@@ -209,10 +209,11 @@ class Session : public std::enable_shared_from_this<Session> {
   unsigned database_ = 0;
 
   Parser parser_;
-  std::string in_;       ///< what has arrived and is not answered yet
-  std::string arrived_;  ///< what has arrived while a command was waiting
-  std::string out_;      ///< what is to be sent
-  Group group_;          ///< commands of one kind. Their words are views of `in_`
+  std::string in_;                 ///< what has arrived and is not answered yet
+  std::string arrived_;            ///< what has arrived while a command was waiting
+  std::string out_;                ///< what is to be sent
+  std::size_t sending_bytes_ = 0;  ///< of the write in progress
+  Group group_;                    ///< commands of one kind. Their words are views of `in_`
 
   bool in_transaction_ = false;
   bool in_exec_ = false;

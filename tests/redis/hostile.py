@@ -132,6 +132,16 @@ def reads_have_a_limit_that_ordinary_ones_do_not_reach(ours):
     assert {ours.read() for _ in range(1000)} == {b':4000001'}
 
 
+def the_client_with_most_unread_replies_is_disconnected(ours):
+    ours.ask('CONFIG', 'SET', 'unread-replies-max-bytes', 70_000_000)
+    first, second = another(ours), another(ours)
+    for client, count in (first, 12), (second, 8):
+        client.send(['MGET', *['large'] * count])
+        client.file.peek(1)
+    assert len(second.read()) == 8 and len(first.file.read(48_000_000)) < 48_000_000
+    assert len(second.ask('MGET', *['large'] * 12)) == 12  # neither of the earlier replies counts any more
+
+
 def main():
     with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory) as cluster, redis_server(directory) as port:
         ours, redis = Client(cluster.members[0].port, timeout=120), Client(port)
@@ -141,6 +151,7 @@ def main():
         an_entry_that_needs_too_much_takes_no_effect(ours)
         no_pattern_takes_long(ours)
         reads_have_a_limit_that_ordinary_ones_do_not_reach(ours)
+        the_client_with_most_unread_replies_is_disconnected(ours)
 
 
 main()
