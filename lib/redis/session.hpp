@@ -219,8 +219,8 @@ class Session : public std::enable_shared_from_this<Session> {
   bool in_exec_ = false;
   bool spoilt_ = false;  ///< a command of the transaction was refused
   std::vector<std::vector<std::string>> transaction_;
-  std::size_t queued_bytes_ = 0;  ///< of its commands
-  std::vector<Watched> watched_;
+  std::size_t queued_bytes_ = 0;                                       ///< of its commands
+  std::map<std::pair<unsigned, std::string>, std::uint64_t> watched_;  ///< the fields of Watched
 
   std::shared_ptr<Mailbox> mailbox_;  ///< set by run()
   std::array<std::set<std::string>, Channels::kinds> channels_;

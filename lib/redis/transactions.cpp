@@ -76,7 +76,8 @@ asio::awaitable<void> Session::exec(const Words&) {
   if (!in_transaction_) throw Refusal{"ERR EXEC without MULTI"};
   const bool spoilt = spoilt_;
   const auto queued = std::exchange(transaction_, {});
-  const auto watched = std::exchange(watched_, {});
+  std::vector<Watched> watched;
+  for (const auto& [key, modified] : watched_) watched.push_back({key.first, key.second, modified});
   end_transaction();
   if (spoilt) throw Refusal{"EXECABORT Transaction discarded because of previous errors."};
   std::vector<Words> commands;
@@ -137,12 +138,8 @@ asio::awaitable<void> Session::watch(const Words& words) {
   }
   Space space(*txn, database_);
   for (std::size_t i = 1; i < words.size(); ++i) {
-    const bool known = std::any_of(watched_.begin(), watched_.end(), [&](const Watched& other) {
-      return other.database == database_ && other.key == words[i];
-    });
-    if (known) continue;
     const auto row = space.find(words[i]);
-    watched_.push_back({database_, std::string(words[i]), row ? row->modified : 0});
+    watched_.try_emplace({database_, std::string(words[i])}, row ? row->modified : 0);
   }
   status("OK");
 }

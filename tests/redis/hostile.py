@@ -142,6 +142,10 @@ def the_client_with_most_unread_replies_is_disconnected(ours):
     assert len(second.ask('MGET', *['large'] * 12)) == 12  # neither of the earlier replies counts any more
 
 
+def many_keys_can_be_watched(ours):
+    assert ours.ask('WATCH', *range(400_000)) == ours.ask('UNWATCH') == b'+OK'  # in quadratic time, the client gives up
+
+
 def main():
     with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory) as cluster, redis_server(directory) as port:
         ours, redis = Client(cluster.members[0].port, timeout=120), Client(port)
@@ -152,6 +156,7 @@ def main():
         no_pattern_takes_long(ours)
         reads_have_a_limit_that_ordinary_ones_do_not_reach(ours)
         the_client_with_most_unread_replies_is_disconnected(ours)
+        many_keys_can_be_watched(ours)
 
 
 main()
