@@ -154,13 +154,13 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
     unblocked_.reset();
     activity_->waits = waiting_ = true;
     listen();
-    reply = co_await wait_for(command, *wait);
+    reply = co_await wait_for(command, words, *wait);
     activity_->waits = waiting_ = false;
   }
   append(*reply);
 }
 
-asio::awaitable<Bytes> Session::wait_for(const Command& command, const Wait& wait) {
+asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& asked, const Wait& wait) {
   Waiters& waiters = server_->waiters;
   const Time deadline = deadline_of(wait.timeout_ms());
   Waiters::Rows rows = rows_to_watch(db_, database_, wait);
@@ -176,6 +176,10 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Wait& wai
       co_await sleep_until(deadline);
       resting_ = false;
       continue;
+    }
+    if (!refresh_user() || (user_ && user_->rights.objection(asked))) {
+      reply = error_reply("NOPERM the rights of this user have changed while it waited. The command took no effect");
+      break;
     }
     if (Waiters::Rows now = rows_to_watch(db_, database_, wait); now != rows) {
       waiters.remove(id);

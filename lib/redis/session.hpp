@@ -108,7 +108,7 @@ class Session : public std::enable_shared_from_this<Session> {
 
   // Commands that wait.
   asio::awaitable<void> run_blocking(const Command& command, const Words& words);
-  asio::awaitable<Bytes> wait_for(const Command& command, const Wait& wait);
+  asio::awaitable<Bytes> wait_for(const Command& command, const Words& asked, const Wait& wait);
   asio::awaitable<Bytes> run_attempt(const Words& words);
   Waiters::Wake alarm();
   /// To be called for each command that took effect. If `written_` then has keys, let_waiters_go_first() must follow.

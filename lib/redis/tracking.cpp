@@ -7,6 +7,7 @@
 
 #include "redis/entry.hpp"
 #include "redis/text.hpp"
+#include "redis/user.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -65,7 +66,8 @@ TrackingOptions::TrackingOptions(std::span<const std::string_view> words, const 
 }
 
 Tracking::Tracking(DB& db)
-    : first_mark_(random_mark()),
+    : db_(db),
+      first_mark_(random_mark()),
       feed_(
           db, {}, [this](std::span<const Event> events) { hear(events); },
           [this] {
@@ -73,12 +75,18 @@ Tracking::Tracking(DB& db)
             invalidate_all();
           }) {}
 
-void Tracking::turn_on(std::uint64_t id, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
-                       std::shared_ptr<Mailbox> target) {
+void Tracking::turn_on(std::uint64_t id, std::string_view user, const TrackingOptions& options,
+                       std::shared_ptr<Mailbox> own, std::shared_ptr<Mailbox> target) {
   const std::lock_guard lock(mutex_);
   Client& client = clients_.try_emplace(id, Client{options}).first->second;
   client = Client{options, std::move(own), std::move(target), std::move(client.rows)};
+  client.user = user;
   if (options.mode == TrackingOptions::broadcast) broadcast_ids_.insert(id);
+}
+
+void Tracking::set_user(std::uint64_t id, std::string_view user) {
+  const std::lock_guard lock(mutex_);
+  clients_.at(id).user = user;
 }
 
 void Tracking::turn_off(std::uint64_t id) {
@@ -195,6 +203,21 @@ void Tracking::invalidate_all() {
   keys_.clear();
 }
 
+bool Tracking::keep_readable(std::string_view user, std::vector<std::string_view>& keys) const {
+  if (keys.empty() || user == default_user) return true;
+  const ReadResult txn = db_.read();
+  if (!txn) return false;
+  const User rights(txn->table(users_table).get(user).value_or(""));
+  Matcher matcher;
+  bool decided = true;
+  std::erase_if(keys, [&](std::string_view key) {
+    const std::optional<bool> allowed = rights.may_read(key, matcher);
+    decided = decided && allowed.has_value();
+    return !allowed.value_or(false);
+  });
+  return decided;
+}
+
 void Tracking::broadcast(Client& client, const std::string& prefix, const Changed& changed) {
   const std::string_view begin =
       std::string_view(prefix).substr(0, 256);  // the row of a long key has only its beginning
@@ -203,6 +226,7 @@ void Tracking::broadcast(Client& client, const std::string& prefix, const Change
     if (!at->second) return tell(client, {});
     if (at->second->starts_with(prefix)) keys.push_back(*at->second);
   }
+  if (!keep_readable(client.user, keys)) return tell(client, {});
   if (!keys.empty()) tell(client, keys);
 }
 

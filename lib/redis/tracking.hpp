@@ -35,8 +35,10 @@ class Tracking {
  public:
   explicit Tracking(DB& db);
 
-  void turn_on(std::uint64_t id, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
+  void turn_on(std::uint64_t id, std::string_view user, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
                std::shared_ptr<Mailbox> target);
+  /// Broadcasts name only the keys that this user may read. Requires: tracking is on.
+  void set_user(std::uint64_t id, std::string_view user);
   void turn_off(std::uint64_t id);
   /// To be called before the key is read. Otherwise a change right after the read could be missed.
   void remember(std::uint64_t id, std::string_view key);
@@ -58,6 +60,7 @@ class Tracking {
     std::shared_ptr<Mailbox> target = {};
     std::set<std::string_view> rows = {};  ///< views of the names in `keys_`
     bool broken = false;
+    std::string user = {};
   };
   struct Key {
     std::string name;
@@ -72,10 +75,13 @@ class Tracking {
   void invalidate(Keys::iterator key, std::string_view writer);
   void invalidate_all();
   void shrink();
-  static void broadcast(Client& client, const std::string& prefix, const Changed& changed);
+  /// Removes the keys that the user may not read. Returns false if that cannot be decided.
+  bool keep_readable(std::string_view user, std::vector<std::string_view>& keys) const;
+  void broadcast(Client& client, const std::string& prefix, const Changed& changed);
   /// No keys: all keys.
   static void tell(Client& client, const std::vector<std::string_view>& keys);
 
+  DB& db_;
   const std::uint64_t first_mark_;
   mutable std::mutex mutex_;
   // Guarded by mutex_:

@@ -189,6 +189,14 @@ bool User::may_use_keys(std::span<const std::string_view> words, Matcher& matche
   return true;
 }
 
+std::optional<bool> User::may_read(std::string_view key, Matcher& matcher) const {
+  for (const KeyPattern& one : keys_) {
+    if (!one.reads) continue;
+    if (const auto found = matcher.try_match(one.pattern, key); found.value_or(true)) return found;
+  }
+  return false;
+}
+
 bool User::may_use_channels(std::span<const std::string_view> words, Matcher& matcher) const {
   const bool literally = is(words[0], "PSUBSCRIBE");
   const bool publishes = is(words[0], "PUBLISH") || is(words[0], "SPUBLISH");

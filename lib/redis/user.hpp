@@ -44,6 +44,8 @@ class User {
   }
   /// A pattern for which `matcher` has too few steps allows nothing.
   std::optional<std::string> objection(std::span<const std::string_view> words, Matcher& matcher) const;
+  /// Returns nullopt if `matcher` has too few steps.
+  std::optional<bool> may_read(std::string_view key, Matcher& matcher) const;
 
  private:
   struct KeyPattern {

@@ -146,6 +146,25 @@ def many_keys_can_be_watched(ours):
     assert ours.ask('WATCH', *range(400_000)) == ours.ask('UNWATCH') == b'+OK'  # in quadratic time, the client gives up
 
 
+def a_waiting_client_that_loses_its_rights_takes_nothing(ours):
+    ann = another(ours, ['~jobs'])
+    ann.send(['BLPOP', 'jobs', 0])
+    assert any(b'blocked_clients:1' in ours.ask('INFO', 'clients') for _ in range(100_000))
+    ours.ask('ACL', 'SETUSER', 'ann', 'resetkeys')
+    ours.ask('RPUSH', 'jobs', 1)
+    assert b'NOPERM' in ann.read() and ours.ask('LLEN', 'jobs') == b':1'
+
+
+def broadcasts_name_only_keys_that_the_user_may_read(ours):
+    ann, listener = another(ours, ['~x', '%W~y']), another(ours)
+    ann.ask('CLIENT', 'TRACKING', 'ON', 'BCAST', 'REDIRECT', listener.ask('CLIENT', 'ID')[1:])
+    listener.ask('SUBSCRIBE', '__redis__:invalidate')
+    for readable in b'x', b'z':
+        ours.ask('MSET', 'x', 1, 'y', 1, 'z', 1)
+        assert listener.read()[-1] == [readable]
+        ours.ask('ACL', 'SETUSER', 'ann', 'resetkeys', '~z')
+
+
 def main():
     with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory) as cluster, redis_server(directory) as port:
         ours, redis = Client(cluster.members[0].port, timeout=120), Client(port)
@@ -157,6 +176,8 @@ def main():
         reads_have_a_limit_that_ordinary_ones_do_not_reach(ours)
         the_client_with_most_unread_replies_is_disconnected(ours)
         many_keys_can_be_watched(ours)
+        a_waiting_client_that_loses_its_rights_takes_nothing(ours)
+        broadcasts_name_only_keys_that_the_user_may_read(ours)
 
 
 main()
