@@ -48,6 +48,18 @@ MORE_ENDLESS = [
     NEST + 'cmsgpack.pack(t)',
     NEST + 'return t',
 ]
+# Lua's hash skips the last bytes but one of a long string.
+COLLIDING = "local t, p = {}, ('x'):rep(250) for i = 1, %d do t[i] = p .. (1e5 + i) .. 'x' end "
+# These end by themselves if their work is charged too little.
+EXPENSIVE = [
+    'for i = 1, 2e4 do math.fmod(1e308, 3e-308) end',
+    "for i = 1, 1e4 do string.format('%.99f', 1e308) end",
+    COLLIDING % 8000,
+    COLLIDING % 2000 + "for i = 1, 1e5 do local s = p .. '101999x' end",
+    COLLIDING % 2000 + 'for i = 1, 1e5 do t[1999]:sub(1) end',
+    # These keys collide only when the table grows for the last one.
+    'local t = {} for i = 1, 2^14 + 1 do t[2^52 + i * (2^15 - 1)] = 1 end',
+]
 # Describes the results of a call exactly. Errors have other texts than in Redis.
 SHOW = '''local function show(v)
   if type(v) ~= 'table' then return type(v) .. (type(v) == 'number' and string.format('%.17g', v) or tostring(v)) end
@@ -119,6 +131,13 @@ class Scripts(unittest.TestCase):
                 self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-(ERR .*was stopped|UNKNOWN)')
                 self.cluster.wait_for(self.cluster.members[0])
                 self.assertIsNone(self.client.ask('GET', 'a'))
+
+    def test_slow_functions_and_collisions_are_charged(self):
+        most_steps = "string.rep('', 2.2e8) "
+        self.assertIsNone(self.eval(most_steps + COLLIDING % 2000))
+        for script in EXPENSIVE:
+            with self.subTest(script):
+                self.assertIn(b'was stopped', self.client.ask('EVAL_RO', most_steps + script, 0) or b'')
 
     def test_the_work_of_commands_counts_also_in_a_script_that_only_reads(self):
         self.client.ask('SET', 'a', 'x' * 4_000_000)

@@ -21,10 +21,12 @@ int call_function(lua_State* state) {
   const Function& function = *static_cast<const Function*>(lua_touserdata(state, lua_upvalueindex(1)));
   try {
     charge(state, 10 + static_cast<std::uint64_t>(lua_gettop(state)) + function.cost(state));
+    charge_searches(state, 1 + static_cast<std::uint64_t>(lua_gettop(state)) / 4, 0);
     const int results = function.run(state);  // negative if a coroutine yields
     if (results > 0 && function.cost != reads_none) {
       const std::uint64_t bytes = string_bytes(state, lua_gettop(state) - results + 1);
       charge(state, 2 * static_cast<std::uint64_t>(results) + bytes / copied_per_step);
+      charge_searches(state, static_cast<std::uint64_t>(results) - 1, bytes);
     }
     return results;
   } catch (const Mistake& mistake) {
@@ -147,6 +149,7 @@ bool compile(lua_State* state, std::string_view source, const char* name) {
     return false;
   }
   charge(state, compile_steps(source));
+  charge_searches(state, source.size() / 2, 0);
   Machine::of(state).run().source_bytes += source.size();
   lua_pushstring(state, name);  // the compiler does not protect the name from the garbage collector
   const bool compiled = luaL_loadbuffer(state, source.data(), source.size(), name) == 0;

@@ -55,6 +55,7 @@ void open_redis(lua_State* state);
 void open_redis_basics(lua_State* state);
 
 inline void push(lua_State* state, std::string_view text) {
+  charge_searches(state, 1, text.size());
   lua_pushlstring(state, text.empty() ? "" : text.data(), text.size());
 }
 /// Returns a string or a number as text, and nothing for other values.

@@ -61,6 +61,10 @@ void* Machine::reallocate(void* machine, void* block, std::size_t old_bytes, std
     self.run_->fresh_bytes += bytes;
     if (block != nullptr) std::memcpy(fresh, block, std::min(bytes, old_bytes));
   }
+  if (self.state_ != nullptr) {
+    self.charge(self.chains_.string_steps(self.state_, fresh));
+    self.charge(self.chains_.rehash_steps(self.state_, bytes));
+  }
   if (block != nullptr) self.heap_.release(block, old_bytes);
   return fresh;
 }
@@ -68,7 +72,9 @@ void* Machine::reallocate(void* machine, void* block, std::size_t old_bytes, std
 void Machine::count_instructions(lua_State* state, lua_Debug*) {
   Machine& self = of(state);
   constexpr std::uint64_t hook_steps = 3;
-  self.charge(hook_steps + static_cast<std::uint64_t>(lua_gethookcount(state)) * instruction_steps(state));
+  self.charge(self.chains_.string_steps(state, nullptr));
+  self.charge(hook_steps +
+              static_cast<std::uint64_t>(lua_gethookcount(state)) * instruction_steps(state, self.chains_));
   self.collect_if_due(state);
   self.set_hook(state);
 }
@@ -95,9 +101,10 @@ void Machine::stop() const {
                  " million steps. Nothing that it wrote took effect. Split its work into several calls");
 }
 
-void Machine::begin(const Heap::Image& image, Run& run) {
+void Machine::begin(const Heap::Image& image, const Chains& chains, Run& run) {
   run_ = &run;
   heap_.restore(image);
+  chains_ = chains;
   charge(image.bytes.size() / copied_per_step);
   set_hook(state_);
 }
@@ -105,7 +112,7 @@ void Machine::begin(const Heap::Image& image, Run& run) {
 const Machine::Prepared& Machine::prepared(std::string_view name, std::string_view source, const Work& prepare) {
   if (const auto at = cache_.find(name); at != cache_.end() && at->second.source == source) return at->second;
   preparation_ = Run{.steps_allowed = preparation_steps_max};
-  begin(empty_, preparation_);
+  begin(empty_, Chains(), preparation_);
   prepare(state_);
   lua_gc(state_, LUA_GCCOLLECT, 0);
   if (heap_.size() > cache_bytes_max) exceed_memory();
@@ -115,7 +122,8 @@ const Machine::Prepared& Machine::prepared(std::string_view name, std::string_vi
     cache_bytes_ = 0;
   }
   cache_bytes_ += bytes;
-  return cache_.insert_or_assign(std::string(name), Prepared{std::string(source), heap_.image(), preparation_.steps})
+  return cache_
+      .insert_or_assign(std::string(name), Prepared{std::string(source), heap_.image(), preparation_.steps, chains_})
       .first->second;
 }
 
@@ -127,7 +135,7 @@ void Machine::execute(std::string_view name, std::string_view source, const Work
     run.source_bytes = source.size();
     const Prepared& script = prepared(name, source, prepare);
     if (run.pays_preparation) run.steps += script.steps;
-    begin(script.image, run);
+    begin(script.image, script.chains, run);
     work(state_);
   } catch (...) {
     if (run_ != &run) run.steps += preparation_.steps;  // no member keeps a preparation that has failed

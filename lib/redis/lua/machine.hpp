@@ -60,6 +60,7 @@ class Machine {
   void execute(std::string_view name, std::string_view source, const Work& prepare, Run& run, const Work& work);
 
   Run& run() { return *run_; }
+  Chains& chains() { return chains_; }
   std::size_t heap_bytes() const { return heap_.size(); }
   void charge(std::uint64_t steps) {
     run_->steps += steps;
@@ -71,6 +72,7 @@ class Machine {
     std::string source;
     Heap::Image image;
     std::uint64_t steps = 0;
+    Chains chains;
   };
 
   Machine();
@@ -78,11 +80,12 @@ class Machine {
   static void count_instructions(lua_State* state, lua_Debug*);
   void collect_if_due(lua_State* state);
   void set_hook(lua_State* state);
-  void begin(const Heap::Image& image, Run& run);
+  void begin(const Heap::Image& image, const Chains& chains, Run& run);
   const Prepared& prepared(std::string_view name, std::string_view source, const Work& prepare);
   [[noreturn]] void stop() const;
 
   Heap heap_;
+  Chains chains_;  ///< of what is in the heap
   Run preparation_;
   Run* run_ = &preparation_;
   lua_State* state_ = nullptr;
@@ -93,6 +96,12 @@ class Machine {
 
 inline void charge(lua_State* state, std::uint64_t steps) {
   Machine::of(state).charge(steps);
+}
+
+/// See Chains::search_steps().
+inline void charge_searches(lua_State* state, std::uint64_t searches, std::uint64_t bytes) {
+  Machine& machine = Machine::of(state);
+  machine.charge(machine.chains().search_steps(searches, bytes));
 }
 
 }  // namespace flotilla::redis::lua

@@ -5,6 +5,7 @@
 
 #include "redis/call.hpp"
 #include "redis/lua/library.hpp"
+#include "redis/text.hpp"
 
 namespace flotilla::redis::lua {
 namespace {
@@ -156,6 +157,7 @@ std::uint64_t concat_cost(lua_State* state) {
     const int type = lua_type(state, -1);
     steps += 10 + separator / scanned_per_step + (type == LUA_TSTRING ? lua_objlen(state, -1) / 8 : number_steps);
     lua_pop(state, 1);
+    charge_searches(state, type == LUA_TNUMBER ? 1 : 0, 0);  // it becomes a string
     if (type == LUA_TNIL) break;
   }
   return steps;
@@ -199,11 +201,20 @@ std::uint64_t repeat_cost(lua_State* state) {
   return span_of(1, position_at(state, 2, 0)) * (1 + size / scanned_per_step);
 }
 
+/// Returns the binary exponent of an argument, or 0 if it has none.
+int exponent_at(lua_State* state, int argument) {
+  const double number = lua_tonumber(state, argument);
+  return std::isfinite(number) && number != 0 ? std::ilogb(number) : 0;
+}
+
+/// "%f" writes all digits before the point, and "%.99f" many after it.
 std::uint64_t format_cost(lua_State* state) {
   std::uint64_t steps = reads_all(state);
-  for (int i = 2; i <= lua_gettop(state); ++i) {
-    steps += number_steps * (std::abs(lua_tonumber(state, i)) < 1e20 ? 1 : 20);  // "%f" writes all digits
+  const std::string_view format = check_text(state, 1);
+  for (std::size_t i = 0; i + 2 < format.size(); ++i) {
+    if (format[i] == '.') steps += 6 * std::abs(integer_of(format.substr(i + 1, 2)).value_or(0));
   }
+  for (int i = 2; i <= lua_gettop(state); ++i) steps += number_steps + 3 * std::abs(exponent_at(state, i));
   return steps;
 }
 
@@ -245,10 +256,13 @@ int set_seed(lua_State* state) {
 
 void restrict_math(lua_State* state) {
   for (const char* name :
-       {"abs",   "acos", "asin",  "atan", "atan2", "ceil", "cos", "cosh", "deg", "exp",  "floor", "fmod", "frexp",
-        "ldexp", "log",  "log10", "max",  "min",   "modf", "pow", "rad",  "sin", "sinh", "sqrt",  "tan",  "tanh"}) {
+       {"abs", "acos",  "asin", "atan", "atan2", "ceil", "cos", "cosh", "deg",  "exp",  "floor", "frexp", "ldexp",
+        "log", "log10", "max",  "min",  "modf",  "pow",  "rad", "sin",  "sinh", "sqrt", "tan",   "tanh"}) {
     add_functions(state, {{name}});
   }
+  // The C library divides bit by bit.
+  const Cost fmod_cost = [](lua_State* s) { return reads_all(s) + 2 * span_of(exponent_at(s, 2), exponent_at(s, 1)); };
+  add_functions(state, {{"fmod", nullptr, fmod_cost}});
   lua_getfield(state, -1, "fmod");
   lua_setfield(state, -2, "mod");
   add_functions(state, {{"random", random_number}, {"randomseed", set_seed}});
