@@ -140,7 +140,7 @@ struct Options {
 };
 
 /// Adds the server to the port of `db`. It ends with the database. Clients can also call the
-/// other commands of `db`, whose results are sent as strings. Error: invalid_argument, if the database has no port, if it was
+/// other commands of `db`, and get strings or typed results. Error: invalid_argument, if the database has no port, if it was
 /// opened without commands.for_database(), or if another service has the port's other connections.
 [[nodiscard]] Result<void> serve(DB& db, const Commands& commands, Options options = Options());
 

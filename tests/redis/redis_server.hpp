@@ -14,6 +14,7 @@
 
 #include "flotilla/redis.hpp"
 #include "flotilla/standard.hpp"
+#include "flotilla/typed.hpp"
 #include "support/temp_dir.hpp"
 
 namespace flotilla::test {
@@ -155,6 +156,8 @@ class RedisServer {
     options.log_sink = [](LogLevel, std::string_view) {};
     flotilla::Commands commands = redis_test_commands().for_database();
     commands.add(standard_commands());
+    commands.add(flotilla::Command<std::pair<std::string, int>(std::string, int)>{"both"},
+                 [](WriteTxn&, const std::string& text, int number) { return std::pair(text, number + 1); });
     return DB::open(options, commands).value();
   }
   TempDir directory_;

@@ -102,6 +102,13 @@ TEST_CASE("an application's own commands can be called, and a failure undoes not
   CHECK(client.ask({"NONSENSE", "x"}) == "-ERR unknown command 'NONSENSE', with args beginning with: 'x' ");
 }
 
+TEST_CASE("a typed command takes digits for a string, and its reply has the types of its result") {
+  RedisServer server;
+  RedisClient client = server.client();
+  client.ask({"RPUSH", "expected", "77", "6"});
+  CHECK(client.ask({"both", "77", "5"}) == client.ask({"LRANGE", "expected", "0", "-1"}));
+}
+
 TEST_CASE("an application's own commands are commands of the database, too") {
   RedisServer server;
   RedisClient client = server.client();
