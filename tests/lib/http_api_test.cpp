@@ -138,8 +138,7 @@ TEST_CASE("`flotilla call` encodes arguments as the command needs them") {
     return flotilla_program("call -c " + server.address() + " " + words);
   };
   CHECK(call("add 30 -12").output == "18\n");
-  CHECK(call("order '{\"item\":\"tea\",\"count\":2}' '[]'").output ==
-        "[{\"count\":2,\"item\":\"tea\",\"price\":null},{}]\n");
+  CHECK(call("order '{\"item\":\"tea\",\"count\":2}' '[]'").output == "[{\"count\":2,\"item\":\"tea\"},{}]\n");
   CHECK(call("add five 5").status == 1);
   CHECK(call("nothing").output.empty());
   CHECK(call("cas t k 5").output == "5\n");
