@@ -40,6 +40,7 @@ nav:
       - docs/guarantees.md
       - docs/limits.md
       - docs/performance.md
+      - docs/evidence.md
       - docs/comparison.md
       - docs/migrating.md
       - docs/ancestors.md
