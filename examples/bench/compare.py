@@ -16,7 +16,7 @@ import time
 sys.dont_write_bytecode = True
 import plots
 import studies
-from systems import SYSTEMS, disk_bytes, forget_peak, other_build, processor_seconds, started, with_rate, written_bytes
+from systems import SYSTEMS, disk_bytes, forget_peak, other_build, processor_seconds, started, with_rate
 
 
 class Row:
@@ -98,7 +98,6 @@ def measure(system, row, options, seed):
     client = None if system.in_process else worker.process.pid
     batches = system.batches()
     before = [processor_seconds(pid) for pid in system.servers]
-    written = sum(map(written_bytes, system.servers))
     client_before = processor_seconds(client) if client else 0
     if row.workload == 'catalogue':
         figures = with_rate(worker.ask(f'load {options.catalogue.path} {row.callers}'))
@@ -109,7 +108,6 @@ def measure(system, row, options, seed):
     spent = sum(processor_seconds(pid) for pid in system.servers) - sum(before)
     thousands = max(figures['all_operations'], 1) / 1000
     figures['cpu'] = spent / thousands
-    figures['written_bytes'] = (sum(map(written_bytes, system.servers)) - written) / thousands / 1000
     figures['disk_bytes'] = disk_bytes(system.directory)
     figures['client_cpu'] = (processor_seconds(client) - client_before) / thousands if client else None
     figures['batch'] = None

@@ -40,12 +40,6 @@ def processor_seconds(pid):
     return (int(fields[11]) + int(fields[12])) / TICKS
 
 
-def written_bytes(pid):
-    """How many bytes of clean pages the process has changed, which the disk then has to write."""
-    with open(f'/proc/{pid}/io') as io:
-        return int(dict(line.split(': ') for line in io)['write_bytes'])
-
-
 def memory_of(pid):
     """In MiB. `peak` and `resident` include pages of mapped files (LMDB, and bbolt in etcd); `own` does not."""
     names = {'VmHWM': 'peak', 'VmRSS': 'resident', 'RssAnon': 'own'}
