@@ -127,8 +127,7 @@ class Scripts(unittest.TestCase):
     def test_an_endless_script_is_stopped_and_writes_nothing(self):
         for script in ENDLESS + (MORE_ENDLESS if os.environ.get('ALL') else []):
             with self.subTest(script):
-                # On a busy machine, the call times out before the script has used its steps.
-                self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-(ERR .*was stopped|UNKNOWN)')
+                self.assertRegex(self.eval("redis.call('set', 'a', 1) " + script), b'^-ERR .*was stopped')
                 self.cluster.wait_for(self.cluster.members[0])
                 self.assertIsNone(self.client.ask('GET', 'a'))
 
