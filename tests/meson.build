@@ -66,6 +66,7 @@ if get_option('examples')
   subdir('http')
   subdir('attack')
   subdir('chaos')
+  subdir('formats')
 endif
 if get_option('fuzz')
   subdir('fuzz')

@@ -1,0 +1,240 @@
+#!/usr/bin/env python3
+"""Checks this build against each set of golden files. README.md says what to do if a test fails.
+
+usage: golden_test.py PROGRAM CLOCK_LIBRARY [-k PART_OF_A_NAME]
+"""
+import json
+import operator
+import pathlib
+import re
+import sys
+import tarfile
+import tempfile
+import unittest
+
+sys.dont_write_bytecode = True
+import contents
+import wire
+import workload
+from program import Member, Program, wait_until
+from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key
+from wire import ADMINISTRATION, CLIENTS, CONSENSUS, FOLLOWER, FORWARDING, HELLO, LEADER, SNAPSHOTS, number
+
+DIRECTORIES = ('closed', 'killed', 'killed_with_copy')
+
+
+def same(begin, end=None):
+    return lambda old, new: old[begin:end] == new[begin:end]
+
+
+def same_hello(old, new):
+    """Each start draws another session, and the text of a refusal may change."""
+    return same(0, 3 if old[0] else 37 + number(old, 33, 4))(old, new)
+
+
+def same_append_reply(old, new):
+    """One reply may acknowledge several requests."""
+    return old[:25] == new[:25] and number(new, 25, 8) >= number(old, 25, 8) if old[24] else old == new
+
+
+def same_presence(old, new):
+    """The checksum of the commands changes when a release adds one."""
+    checksum = 21 + number(old, 17, 4)
+    return same(0, checksum)(old, new) and same(checksum + 4)(old, new)
+
+
+# What a member must say as it did in the recording. Its other messages depend on timing.
+MEMBER_MESSAGES = {
+    (CONSENSUS, HELLO): same_hello, (CONSENSUS, 4): same_append_reply, (CONSENSUS, 6): operator.eq,
+    (CONSENSUS, 11): operator.eq, (CONSENSUS, 67): operator.eq,
+    (FORWARDING, HELLO): same_hello, (FORWARDING, 2): same(0, 24),
+    (SNAPSHOTS, HELLO): same_hello, (SNAPSHOTS, 3): operator.eq,
+    (ADMINISTRATION, HELLO): same_hello, (ADMINISTRATION, 1): operator.eq, (ADMINISTRATION, 2): operator.eq,
+    (ADMINISTRATION, 4): operator.eq, (ADMINISTRATION, 6): same_presence,
+}
+
+
+def field_names(answer):
+    words, offset = [], 16
+    while offset < len(answer):
+        end = offset + 4 + number(answer, offset, 4)
+        words.append(answer[offset + 4:end])
+        offset = end
+    return set(words[::2])
+
+
+def same_answer(request_type):
+    def agrees(old, new):
+        if old[:12] != new[:12]:
+            return False
+        if number(old, 8, 4) or request_type == 12:  # the text of an error, or the size of a backup
+            return True
+        if request_type in (1, 6, 7):  # hello, status and metrics describe this run, and may get more fields
+            return field_names(old) <= field_names(new)
+        return old == new
+    return agrees
+
+
+def same_news(old, new):
+    """Leaves out the run in the position, and the time of the only event."""
+    return same(0, 24)(old, new) and same(32, 45)(old, new) and same(53)(old, new)
+
+
+class Golden:
+    """The tests for the set in self.archive."""
+
+    def setUp(self):
+        directory = tempfile.TemporaryDirectory()
+        self.addCleanup(directory.cleanup)
+        self.files = pathlib.Path(directory.name)
+        with tarfile.open(self.archive) as archive:
+            archive.extractall(self.files)
+        self.expected = json.loads((self.files / 'expected.json').read_text())
+        self.program = self.program_at(SOON)
+
+    def program_at(self, moment):
+        return Program(sys.argv[1]).at(moment, sys.argv[2], self.files)
+
+    def member(self, name, *options):
+        return Member(self.program, self.files / name, *options)
+
+    def check_contents(self, found, name, *parts):
+        for part in parts:
+            old, new = self.expected[name][part], found[part]
+            if isinstance(old, dict):
+                differing = [key for key in sorted({*old, *new}) if old.get(key) != new.get(key)]
+                self.assertFalse(differing, f'these parts of "{part}" differ from those of "{name}" in expected.json')
+            else:
+                self.assertEqual(old, new, part)
+
+    def test_directories_open_with_their_identity_and_all_data(self):
+        for name in DIRECTORIES:
+            self.program.run('doctor', self.files / name)
+            with self.subTest(name), self.member(name) as member:
+                member.wait()
+                self.assertLessEqual(self.expected['identity'].items(), member.status().items())
+                self.check_contents(contents.of_member(member), name, 'tables', 'redis')
+                member.run('put', 'accounts', 'upgraded', 'yes')
+                member.close()
+                self.program.run('doctor', member.directory)
+
+    def check_replay(self, name, *options):
+        new = self.files / f'{name}.replayed'
+        self.program.run('replay', self.files / name, new, '--index', self.expected[name]['index'], *options)
+        self.check_contents(contents.of_file(new / 'state/data.mdb'), name, 'index', 'tables', 'timers', 'digest')
+
+    def test_the_whole_log_gives_the_same_data_and_digest(self):
+        (self.files / 'closed/state').unlink()
+        self.check_replay('closed')
+
+    def test_a_checkpoint_and_the_log_give_the_same_data_and_digest(self):
+        self.check_replay('killed')
+        self.check_replay('killed_with_copy')
+
+    def test_a_backup_and_the_log_give_the_same_data_and_digest(self):
+        self.check_replay('killed', '--backup', self.files / 'backup')
+
+    def test_a_backup_is_restored(self):
+        self.program.run('verify', self.files / 'backup')
+        self.program.run('restore', self.files / 'backup', self.files / 'restored')
+        with self.member('restored') as member:
+            member.wait()
+            self.check_contents(contents.of_member(member), 'closed', 'tables', 'redis')
+
+    def test_request_ids_scripts_and_passwords_still_work(self):
+        with self.member('killed') as member:
+            member.wait()
+            request = next(step for step in self.expected['steps'] if 'Idempotency-Key:order-17' in step['words'])
+            self.assertEqual(workload.run(member, [request]), [request])
+            self.assertEqual(member.run('ls', 'orders'), '')
+            script = next(step['words'][1] for step in self.expected['steps'] if step['words'][0] == 'EVALSHA')
+            with member.redis() as client:
+                self.assertEqual(client.ask('EVALSHA', script, 1, 'stock', 10), b':9')
+                self.assertEqual(client.ask('FCALL', 'sell', 1, 'stock'), b':8')
+                self.assertEqual(client.ask('AUTH', 'writer', 'example'), b'+OK')
+
+    def test_a_stored_timer_runs_when_it_is_due(self):
+        self.assertIn('hour\0', dict(self.expected['closed']['tables']['redis:k0']))
+        with Member(self.program_at(BEGIN + 7200), self.files / 'closed') as member:
+            member.wait()
+            wait_until('the timer has removed the row', lambda: not member.run('ls', 'redis:k0', 'hour'))
+            self.assertTrue(member.run('ls', 'redis:k0', 'week'))
+
+    def test_commands_give_the_same_answers(self):
+        with self.member('new') as member:
+            member.wait()
+            for old, new in zip(self.expected['steps'], workload.run(member, self.expected['steps'])):
+                self.assertEqual(old, new, old['words'][:5])
+
+    def play(self, player, member, address):
+        """Plays the other side for the member that had this address."""
+        for message in player.recorded:
+            is_its_own = (message.dialed == address) == message.answers
+            if is_its_own and message.kind in MEMBER_MESSAGES:
+                player.expect(message, MEMBER_MESSAGES[message.kind])
+            elif not is_its_own and not message.answers:
+                player.send(member, message)
+
+    def test_a_follower_joins_the_recorded_leader_and_takes_its_snapshot_and_entries(self):
+        player = wire.Player(wire.load(self.files / 'replication.wire'))
+        with player, wire.Listener(LEADER, player.answer_as_leader), self.member('follower', *FOLLOWER_OPTIONS) as member:
+            wait_until('the follower is admitted', lambda: member.serves() and int(member.status()['cluster_id'] or '0', 16))
+            self.play(player, member, FOLLOWER)
+            wait_until('the follower has applied the last entry', lambda: has_key(member, 'replicated'))
+            member.close()
+        found = contents.of_file(member.directory / 'state/data.mdb')
+        self.assertEqual(found['tables'].pop('wire'), [['replicated', 'yes']])
+        self.check_contents(found, 'closed', 'tables')
+
+    def test_a_leader_admits_the_recorded_follower_and_runs_its_calls(self):
+        with wire.Player(wire.load(self.files / 'requests.wire')) as player, self.member('leader', *LEADER_OPTIONS) as member:
+            member.wait()
+            self.play(player, member, LEADER)
+            wait_until('the leader has applied the call', lambda: has_key(member, 'forwarded'))
+            self.assertIn(FOLLOWER, [one['address'] for one in member.status()['members']])
+
+    def test_recorded_clients_get_the_same_answers(self):
+        with wire.Player(wire.load(self.files / 'clients.wire')) as player, self.member('leader', *LEADER_OPTIONS) as member:
+            member.wait()
+            request_types = {}
+            for message in player.recorded:
+                request = (message.connection, message.body[:8])
+                if not message.answers:
+                    request_types[request] = message.type
+                    player.send(member, message)
+                elif message.type == 64:
+                    player.expect(message, same_answer(request_types[request]))
+                elif message.type == 65:
+                    player.expect(message, same_news)
+
+            def has_backup():
+                (self.files / 'sent').write_bytes(b''.join(one.body for one in player.heard if one.kind == (CLIENTS, 66)))
+                return self.program.attempt('verify', self.files / 'sent').returncode == 0
+            wait_until('a sound backup has arrived', has_backup)
+
+
+class Newest(Golden):
+    def test_the_set_has_every_command_that_writes(self):
+        with self.member('new') as member:
+            member.wait()
+            paths = json.loads(member.http('GET', '/commands')[1])['paths']
+            with member.redis() as client:
+                writing = set(workload.as_text(client.ask('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'write')))
+        registered = set(re.findall(r'/commands/(\w+)', ' '.join(paths)))
+        logged = set(re.findall(r'UTC  (\w+)', self.program.run('log', '--last', 100_000, self.files / 'closed')))
+        self.assertEqual(registered, logged)
+        called = {'|'.join(step['words'][:count]).lower() for step in self.expected['steps'] for count in (1, 2)}
+        self.assertEqual(writing - called, {'migrate'})  # it is always refused
+
+
+def load_tests(loader, *_):
+    archives = sorted(SETS.glob('*.tar.xz'), key=lambda file: [int(part) for part in re.findall(r'\d+', file.name)])
+    kinds = {**dict.fromkeys(archives, Golden), archives[-1]: Newest}
+    cases = (type(file.name, (kind, unittest.TestCase), {'archive': file}) for file, kind in kinds.items())
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))
+
+
+if __name__ == '__main__':
+    if len(sys.argv) < 3:
+        sys.exit(__doc__)
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])

@@ -1,0 +1,188 @@
+#!/usr/bin/env python3
+"""Runs two builds in one cluster, and checks what docs/compatibility.md promises. `./dev upgrade --help` says more."""
+import argparse
+import contextlib
+import http.client
+import json
+import pathlib
+import shutil
+import sys
+import tempfile
+import threading
+
+sys.dont_write_bytecode = True
+import contents
+import workload
+from program import Member, Program, require, wait_until
+
+
+class Counter(threading.Thread):
+    """Counts up through one member. It repeats a request with its id until it has an answer, so the comparison in the
+    request fails only if a command was lost or has run twice."""
+
+    def __init__(self, member):
+        super().__init__(daemon=True)
+        self.member = member
+        self.key = member.directory.name
+        self.count = 0
+        self.ending = threading.Event()
+        self.failure = None
+        self.start()
+
+    def attempt(self):
+        values = [str(self.count), str(self.count + 1)] if self.count else ['1']
+        try:
+            status, body, _ = self.member.http('POST', '/commands/compare_and_swap', json.dumps(['counters', self.key, *values]),
+                                               f'Idempotency-Key:{self.key}-{self.count}')
+        except (OSError, http.client.HTTPException):
+            return False
+        if status in (503, 504):
+            return False
+        require(json.loads(body) == {'result': f'\1{self.count + 1}'}, f'after {self.count}, the answer is {body}')
+        return True
+
+    def run(self):
+        try:
+            while not self.ending.wait(0.005):
+                wait_until('a command succeeds', self.attempt)
+                self.count += 1
+        except Exception as failure:
+            self.failure = failure
+
+    def checked_count(self):
+        require(not self.failure, f'the counter of {self.key}: {self.failure}')
+        return self.count
+
+
+class Cluster:
+    """Three members under load, which begin with the old program."""
+
+    def __init__(self, old, directory, stack):
+        # The log of a restored member begins after the backup, so each member with an empty directory needs a snapshot.
+        with Member(old, directory / 'origin') as origin:
+            origin.wait()
+            self.steps = workload.run(origin, workload.steps())
+            origin.run('backup', directory / 'backup')
+        old.run('restore', directory / 'backup', directory / 'member1')
+        self.members = [first := stack.enter_context(Member(old, directory / 'member1'))]
+        for name in ('member2', 'member3'):
+            self.members[-1].wait()
+            self.members.append(stack.enter_context(Member(old, directory / name, '--join', first.address)))
+        for member in self.members:
+            member.options = ('--cluster', ','.join(one.address for one in self.members))
+        self.wait()
+        self.counters = [Counter(member) for member in self.members]
+
+    def wait(self):
+        def has_three_voters(member):
+            return [one['voter'] for one in member.status()['members']] == [True] * 3
+        for member in self.members:
+            member.wait()
+            wait_until('all members vote', lambda: has_three_voters(member))
+
+    def check(self, what):
+        """Checks that commands succeed through each member, and that all members have the same data."""
+        for counter, goal in [(counter, counter.count + 20) for counter in self.counters]:
+            wait_until('the load goes on', lambda: counter.checked_count() >= goal)
+        self.members[0].run('compare')
+        for member in self.members:
+            # A member that differs would get a copy from the leader, and would then look correct.
+            differed = member.status()['diverged'] or (member.directory / 'quarantine').exists()
+            require(not differed, f'{member.directory.name} has found that commands have different effects on the members')
+        print(f'ok  {what}', flush=True)
+
+    def lead(self, member):
+        def leads():
+            member.program.attempt('transfer', '-c', member.address, member.address)
+            return member.status()['role'] == 'leader'
+        wait_until(f'{member.directory.name} leads', leads)
+
+    def restart(self, member, program, end=Member.close):
+        end(member)
+        member.start(program)
+        self.wait()
+
+    def send_snapshot(self, leader, receiver):
+        def lose_disk(member):
+            member.kill()
+            shutil.rmtree(member.directory)
+
+        def has_sent():  # an election may have let another member send it
+            self.lead(leader)
+            before = leader.status()['snapshots_sent']
+            self.restart(receiver, receiver.program, lose_disk)
+            return receiver.status()['snapshots_installed'] and leader.status()['snapshots_sent'] > before
+        wait_until('the leader has sent a snapshot', has_sent)
+
+    def finish(self):
+        for counter in self.counters:
+            counter.ending.set()
+            counter.join()
+        wanted = [[counter.key, str(counter.checked_count())] for counter in self.counters]
+        for member in self.members:
+            found = contents.of_member(member)['tables']['counters']
+            require(found == wanted, f'{member.directory.name} has {found}, but {wanted} were acknowledged')
+        for member in self.members:
+            member.close()
+            member.program.run('doctor', member.directory)
+        return sum(counter.count for counter in self.counters)
+
+
+def use_as_client(program, member):
+    program.run('put', '-c', member.address, 'clients', 'last', member.address)
+    require(program.run('get', '-c', member.address, '--raw', 'clients', 'last') == member.address, 'get has a wrong value')
+    for verb in ('ls', 'members', 'compare'):
+        program.run(verb, '-c', member.address)
+
+
+def check_mixed(cluster, members, steps):
+    """`members` has an old and a new member."""
+    for side, other in (('old', 'new'), ('new', 'old')):
+        cluster.lead(members[side])
+        workload.run(members[other], steps)
+        cluster.check(f'the {side} build leads, and the {other} one forwards the commands of workload.txt')
+        cluster.send_snapshot(members[side], members[other])
+        cluster.check(f'the {side} build sends a snapshot to the {other} one')
+        use_as_client(members[side].program, members[other])
+        cluster.check(f'the {side} build is a client of the {other} one')
+
+
+def upgrade(cluster, old, new, back):
+    first, second, third = cluster.members
+    steps = cluster.steps
+    cluster.check('three members run the old build')
+    cluster.restart(third, new)
+    cluster.check('a follower is closed and upgraded')
+    check_mixed(cluster, {'old': first, 'new': third}, steps)
+    cluster.lead(second)
+    cluster.restart(second, new, Member.kill)
+    cluster.check('the leader is killed and upgraded')
+    cluster.lead(first)
+    cluster.restart(first, new)
+    cluster.check('the last old member leads, and is closed and upgraded')
+    if back:
+        for member, end in zip(cluster.members, (Member.close, Member.kill, Member.close)):
+            workload.run(member, steps)
+            cluster.restart(member, old, end)
+            cluster.check(f'{member.directory.name} goes back to the old build')
+    return cluster.finish()
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument('old', type=Program)
+    parser.add_argument('new', type=Program)
+    parser.add_argument('--back', action='store_true')
+    words = parser.parse_args()
+    directory = pathlib.Path(tempfile.mkdtemp(prefix='flotilla-upgrade-'))
+    try:
+        with contextlib.ExitStack() as stack:
+            count = upgrade(Cluster(words.old, directory, stack), words.old, words.new, words.back)
+    except Exception as failure:
+        sys.exit(f'{type(failure).__name__}: {failure}\nupgrade: FAILED. The directories and logs are in {directory}')
+    shutil.rmtree(directory)
+    print(f'upgrade: ok. Each of {count} acknowledged commands took effect once')
+
+
+if __name__ == '__main__':
+    main()
