@@ -41,6 +41,11 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
       lines.add("", "at least the entries up to {} are committed",
                 std::max(found.log->commit_index, found.checkpoint->index).value);
     }
+    if (found.lacks_synced) {
+      lines.add("WARNING",
+                "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
+                "original directory still exists, use that one");
+    }
   }
   print(stdout, lines.take());
 }
@@ -64,7 +69,9 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 
 int run_recover(const RecoverWords& words) {
   std::vector<member::Examination> survivors;
-  for (const std::string& directory : words.directories) survivors.push_back(member::examine(directory, {}));
+  for (const std::string& directory : words.directories) {
+    survivors.push_back(member::examine(directory, {.synced = log::SyncedFile::optional}));
+  }
   show_survivors(survivors);
   const auto chosen = member::choose_survivor(survivors);
   if (!chosen) return refuse(chosen.error());

@@ -31,11 +31,11 @@ class Walker {
  public:
   Walker(files::FileSystem& files, const LogOptions& options) : files_(files), options_(options) {}
 
-  Result<Chain> run() {
+  Result<Chain> run(SyncedFile synced) {
     if (Result<void> done = open_segments(); !done) return fail(std::move(done.error()));
     if (segments_.empty()) return std::move(chain_);
     if (Result<void> done = read_first_headers(); !done) return fail(std::move(done.error()));
-    if (Result<void> done = read_synced(); !done) return fail(std::move(done.error()));
+    if (Result<void> done = read_synced(synced); !done) return fail(std::move(done.error()));
     if (Result<void> done = begin(); !done) return fail(std::move(done.error()));
     if (Result<void> done = walk_segments(); !done) return fail(std::move(done.error()));
     if (Result<void> done = judge_rest(); !done) return fail(std::move(done.error()));
@@ -98,11 +98,16 @@ class Walker {
   }
 
   // The log creates this file before its first segment and never removes it.
-  Result<void> read_synced() {
+  Result<void> read_synced(SyncedFile file) {
     const Result<SyncedPosition> synced = read_synced_position(files_, options_.directory);
     if (!synced && synced.error() == Errc::not_found) {
-      return fail(Errc::damaged, fmt::format("{} is missing or too short, so this may be an incomplete copy. {}",
-                                             synced_position_path(options_.directory), advice()));
+      chain_.lacks_synced = true;
+      if (file == SyncedFile::optional) return {};
+      return fail(
+          Errc::damaged,
+          fmt::format("{} is missing or too short, so this may be an incomplete copy. {}. If no "
+                      "better copy of the data is left, `flotilla recover DIR` continues with what this log has",
+                      synced_position_path(options_.directory), advice()));
     }
     if (!synced) return fail(synced.error());
     synced_ = *synced;
@@ -402,8 +407,8 @@ Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const 
   return segments;
 }
 
-Result<Chain> walk(files::FileSystem& files, const LogOptions& options) {
-  return Walker(files, options).run();
+Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced) {
+  return Walker(files, options).run(synced);
 }
 
 }  // namespace flotilla::log

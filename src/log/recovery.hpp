@@ -37,6 +37,7 @@ struct Chain {
   std::uint64_t end_offset = 0;      ///< where the chain ends in the last of `segments`, unless it is torn
   bool torn = false;                 ///< the chain is followed by something other than zeros
   bool idle = false;                 ///< the newest block changed nothing
+  bool lacks_synced = false;         ///< the file `synced` is missing, so the log may have lost its end unnoticed
   struct Place {
     std::uint64_t number = 0;
     std::uint64_t segment = 0;
@@ -55,7 +56,10 @@ struct SegmentStart {
 /// Lists the segments as they are now, oldest first. The log may be in use or damaged.
 Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const std::string& directory);
 
+/// Whether a log without the file `synced` is damaged.
+enum class SyncedFile : std::uint8_t { required, optional };
+
 /// Errors: `damaged` with the file, the offset and what was found there; version_unsupported; io_error.
-Result<Chain> walk(files::FileSystem& files, const LogOptions& options);
+Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced = SyncedFile::required);
 
 }  // namespace flotilla::log

@@ -110,10 +110,11 @@ class Examiner {
 
   void look_at_log() {
     const log::LogOptions options{.directory = log_path(dir())};
-    const auto chain = log::walk(files_, options);
+    const auto chain = log::walk(files_, options, options_.synced);
     if (!chain) return problem("log", chain.error());
     log_ = log::Log::read_only(files_, options, *chain);
     found_.log = log_->recovered();
+    found_.lacks_synced = chain->lacks_synced;
     if (auto held = check_not_emptied(*found_.log, dir()); !held) problem("log", held.error());
     if (!chain->torn) return;
     const bool some = !chain->segments.empty();

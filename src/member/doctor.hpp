@@ -48,6 +48,7 @@ struct Examination {
   std::vector<log::SegmentStart> segments;
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
   std::optional<TornTail> torn_tail;
+  bool lacks_synced = false;           ///< log/synced is missing, and ExamineOptions::synced allows that
   std::string database;                ///< "state.N", the target of the link data/state
   std::vector<std::string> leftovers;  ///< files of interrupted changes, which a start removes
   std::optional<state::Checkpoint> checkpoint;
@@ -76,6 +77,8 @@ struct ExamineOptions {
   bool content = true;  ///< read and verify the whole database
   /// The member's Options::verify_bytes_max. A start does not verify a larger database file.
   std::uint64_t verify_bytes_max = Options().verify_bytes_max;
+  /// A start requires log/synced. A recovery does not, because it accepts that the newest entries may be lost.
+  log::SyncedFile synced = log::SyncedFile::required;
 };
 
 /// Examines `data_dir` without changing it. Blocks for as long as it takes to read the log and, with `content`, the

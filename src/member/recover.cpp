@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "log/synced_position.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
 
@@ -39,11 +40,12 @@ Result<void> check_survivor(const Examination& found) {
               fmt::format("{} holds no data of a cluster; nothing was changed. Leave it out", directory));
 }
 
-/// Whether the cluster can go on with these members.
+/// Whether the cluster can go on with these members. A member that lacks log/synced cannot start.
 bool is_majority(const std::vector<Examination>& survivors, const raft::Configuration& configuration) {
   const auto survived = [&](NodeId id) {
-    return std::optional(std::any_of(survivors.begin(), survivors.end(),
-                                     [id](const Examination& one) { return one.identity->node_id == id; }));
+    return std::optional(std::any_of(survivors.begin(), survivors.end(), [id](const Examination& one) {
+      return one.identity->node_id == id && !one.lacks_synced;
+    }));
   };
   return raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
@@ -112,6 +114,10 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   }
   constexpr std::string_view advice = "Its data is complete. Run `flotilla recover` again, with this directory alone";
   if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) return begun;
+  // Only now, because with this file a log that may be incomplete could otherwise vote in the old cluster.
+  if (found.lacks_synced) {
+    if (auto made = log::create_synced_position(files, log_path(found.directory), {}); !made) return made;
+  }
   if (auto made = make_only_voter(surroundings, found.directory, *found.identity, found.last->time); !made) return made;
   const std::string decision = fmt::format(
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",

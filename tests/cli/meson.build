@@ -5,3 +5,4 @@ test('cli', beside, args: [cli_tests, sanitized ? '1' : '3'], env: {'FLOTILLA_PR
      depends: flotilla_program, suite: 'process', timeout: 120, priority: 1)
 test('cli_text', executable('test_cli_text', 'text_test.cpp', link_with: [cli_lib, standard_lib],
   dependencies: [db_dep, test_dep]), suite: 'unit')
+test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120)

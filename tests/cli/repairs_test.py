@@ -1,0 +1,71 @@
+#!/usr/bin/env python3
+"""The verbs that an operator needs when something has gone wrong.
+
+usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
+"""
+import pathlib
+import subprocess
+import sys
+import tempfile
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
+from program import Member, Program, wait_until
+
+
+class Repairs(unittest.TestCase):
+    def setUp(self):
+        self.program = Program(sys.argv[1])
+        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+
+    def member(self, name, *options):
+        member = self.enterContext(Member(self.program, self.files / name, *options))
+        member.wait()
+        return member
+
+    def check_recovery_without_synced(self, survivor, *lost):
+        survivor.run('put', 'accounts', 'alice', '90')
+        for member in (survivor, *lost):
+            member.kill()
+        synced = survivor.directory / 'log/synced'
+        synced.unlink()
+        self.assertIn('flotilla recover', ' '.join(self.program.attempt('doctor', survivor.directory).stdout.split()))
+        unconfirmed = self.program.attempt('recover', '--ignore-answers', survivor.directory)
+        self.assertIn('log/synced is missing', unconfirmed.stdout)
+        self.assertFalse(synced.exists())
+        self.program.run('recover', '--yes', '--ignore-answers', survivor.directory)
+        survivor.start(self.program)
+        survivor.wait()
+        self.assertEqual(survivor.run('get', 'accounts', 'alice'), '90\n')
+
+    def test_recover_accepts_a_last_survivor_that_lacks_synced(self):
+        survivor = self.member('survivor')
+        lost = self.member('lost', '--join', survivor.address)
+        wait_until('both vote', lambda: [one['voter'] for one in survivor.status()['members']] == [True, True])
+        self.check_recovery_without_synced(survivor, lost)
+
+    def test_recover_does_not_count_a_member_that_lacks_synced_for_the_majority(self):
+        self.check_recovery_without_synced(self.member('alone'))
+
+    def test_recover_refuses_a_log_that_lacks_synced_and_is_damaged(self):
+        member = self.member('damaged')
+        member.close()
+        (member.directory / 'log/synced').unlink()
+        with open(min(member.directory.glob('log/*.seg')), 'r+b') as segment:
+            segment.write(b'damage')
+        self.assertEqual(self.program.attempt('recover', '--yes', member.directory).returncode, 1)
+        self.assertFalse((member.directory / 'log/synced').exists())
+
+    def test_a_failed_recovery_does_not_let_a_member_that_lacks_synced_start(self):
+        member = self.member('blocked')
+        member.close()
+        (member.directory / 'log/synced').unlink()
+        no_room = ['sh', '-c', 'trap "" XFSZ; exec prlimit --fsize=32 "$@"', 'sh']  # only log/synced is that small
+        ran = subprocess.run([*no_room, self.program.path, 'recover', '--yes', member.directory], capture_output=True)
+        self.assertIn(b'unfinished_recover', ran.stderr)
+        self.assertEqual(self.program.attempt('doctor', member.directory).returncode, 1)
+
+
+if __name__ == '__main__':
+    unittest.main(argv=sys.argv[:1] + sys.argv[2:])
