@@ -24,16 +24,18 @@ JSON has the names condition, summary, voters, working, needed, may_fail, leader
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.
 
-Exit status: 0 healthy; 1 degraded; 2 unavailable; 64 wrong usage.)";
+Exit status: 0 healthy; 1 degraded; 2 unavailable; 3 --wait has given up; 64 wrong usage.)";
 
 struct StatusWords {
   ConnectionWords connection;
   bool watch = false;
   bool wait = false;
+  unsigned timeout_seconds = 120;
   bool json = false;
 };
 
 constexpr std::chrono::seconds watch_interval{1};
+constexpr int exit_gave_up = 3;
 
 const Metrics* metrics_of(const Survey::Result& survey, const MemberHealth& member) {
   const auto found = survey.metrics.find(member.info.address);
@@ -126,13 +128,26 @@ bool is_complete(const Health& health) {
          });
 }
 
+int give_up(unsigned seconds) {
+  print(stderr, wrapped(fmt::format("After {} s, not all members work and have all data. The status above says what is "
+                                    "missing. If a member is still catching up, repeat this with a longer --timeout.",
+                                    seconds),
+                        ""));
+  return exit_gave_up;
+}
+
 int run_status(const StatusWords& words) {
   Survey survey(client_options(words.connection));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(words.timeout_seconds);
   for (;;) {
     const Survey::Result result = survey.ask();
-    const bool again = words.watch || (words.wait && !is_complete(result.health));
+    const bool waits = words.wait && !is_complete(result.health);
+    const bool again = words.watch || waits;
     show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
+    if (waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline) {
+      return give_up(words.timeout_seconds);
+    }
     std::this_thread::sleep_for(watch_interval);
   }
 }
@@ -164,7 +179,12 @@ void add_status(Program& program) {
       run_status);
   add_connection(verb, words.connection);
   verb.add_flag("--watch", words.watch, "repeat this every second");
-  verb.add_flag("--wait", words.wait, "repeat this until all members work and have all data");
+  CLI::Option* const wait = verb.add_flag("--wait", words.wait, "repeat this until all members work and have all data");
+  verb.add_option(
+          "--timeout", words.timeout_seconds,
+          fmt::format("with --wait: give up after this time, or never if it is 0. Default: {}", words.timeout_seconds))
+      ->option_text("SECONDS")
+      ->needs(wait);
   verb.add_flag("--json", words.json, "print one JSON object");
 }
 

@@ -66,6 +66,13 @@ class Repairs(unittest.TestCase):
         self.assertIn(b'unfinished_recover', ran.stderr)
         self.assertEqual(self.program.attempt('doctor', member.directory).returncode, 1)
 
+    def test_status_gives_up_waiting(self):
+        ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')
+        self.assertEqual(ran.returncode, 3)
+        self.assertIn('127.0.0.1:1 does not answer', ran.stdout)
+        self.assertIn('After 1 s', ran.stderr)
+        self.assertIn('Default: 120', ' '.join(self.program.run('status', '--help').split()))
+
 
 if __name__ == '__main__':
     unittest.main(argv=sys.argv[:1] + sys.argv[2:])
