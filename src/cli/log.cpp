@@ -1,10 +1,12 @@
 #include <deque>
+#include <span>
 #include <string>
 
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
 #include "base/printable.hpp"
+#include "cli/redis_entry.hpp"
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "member/history.hpp"
@@ -16,6 +18,9 @@ namespace {
 constexpr auto log_details =
     R"(Prints the entry, its time in UTC, the command and its arguments. This finds the entry that `flotilla explain` and
 `flotilla replay` need. It changes nothing.
+
+An entry may have several Redis commands. Each gets a line with the number of its database, such as redis[0] DEL("a").
+--command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
 
 Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
 
@@ -29,9 +34,9 @@ struct LogWords {
 constexpr std::size_t argument_bytes_max = 40;
 constexpr std::size_t line_bytes_max = 160;
 
-std::string line_of(const raft::Entry& entry, const state::CommandPayload& command) {
+std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args) {
   std::string arguments;
-  for (const std::string_view argument : command.args) {
+  for (const std::string_view argument : args) {
     if (!arguments.empty()) arguments += ", ";
     if (arguments.size() > line_bytes_max) {
       arguments += "...";
@@ -40,8 +45,21 @@ std::string line_of(const raft::Entry& entry, const state::CommandPayload& comma
     arguments += in_quotes(argument, argument_bytes_max);
   }
   return fmt::format("{:>10}  {}  {}({})\n", entry.index.value,
-                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))),
-                     command_label(command.name, entry.revision + 1u), arguments);
+                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), name, arguments);
+}
+
+/// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
+std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted) {
+  const bool all = wanted.empty() || command.name == wanted;
+  const std::string label = command_label(command.name, entry.revision + 1u);
+  const auto redis = decode_redis_entry(command.name, command.args);
+  if (!redis) return all ? line_of(entry, label, command.args) : "";
+  std::string lines;
+  for (const RedisEntry::Command& one : redis->commands) {
+    if (all || one.is(wanted))
+      lines += line_of(entry, fmt::format("{}[{}] {}", label, redis->database, one.name), one.args);
+  }
+  return lines;
 }
 
 int run_log(const LogWords& words) {
@@ -60,9 +78,11 @@ int run_log(const LogWords& words) {
     for (const raft::Entry& entry : *entries) {
       if (entry.type != raft::EntryType::command) continue;
       const auto command = state::decode_command(entry.payload.view());
-      if (!command || (!words.command.empty() && command->name != words.command)) continue;
+      if (!command) continue;
+      std::string found = lines_of(entry, *command, words.command);
+      if (found.empty()) continue;
       if (first && lines.size() == count) break;
-      lines.push_back(line_of(entry, *command));
+      lines.push_back(std::move(found));
       if (lines.size() > count) lines.pop_front();
     }
   }
@@ -80,7 +100,7 @@ void add_log(Program& program) {
   add_path(verb, "DIR", words.directory, "the data directory");
   verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")->option_text("INDEX");
   verb.add_option("--command", words.command, "only calls of this command")->option_text("NAME");
-  verb.add_option("--last", words.last, "only the last N (default: 100, or the first 100 if you use --from)")
+  verb.add_option("--last", words.last, "only the last N entries (default: 100, or the first 100 if you use --from)")
       ->option_text("N")
       ->check(CLI::PositiveNumber);
 }

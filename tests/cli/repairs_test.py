@@ -73,6 +73,20 @@ class Repairs(unittest.TestCase):
         self.assertIn('After 1 s', ran.stderr)
         self.assertIn('Default: 120', ' '.join(self.program.run('status', '--help').split()))
 
+    def test_log_finds_redis_commands(self):
+        member = self.member('redis')
+        with member.redis() as client:
+            for line in ('SET del 1', 'del a', 'SELECT 3', 'MULTI', 'INCR b', 'DEL b c', 'EXEC'):
+                client.ask(*line.split())
+        self.program.attempt('call', '-c', member.address, 'redis', '0', 'malformed')
+        member.close()
+
+        def found(name):
+            return [line.split('UTC  ')[1] for line in self.program.run('log', '--command', name, member.directory).splitlines()]
+        self.assertEqual(found('Del'), ['redis[0] DEL("a")', 'redis[3] DEL("b", "c")'])
+        self.assertEqual(found('redis'), ['redis[0] SET("del", "1")', 'redis[0] DEL("a")', 'redis[3] INCR("b")',
+                                          'redis[3] DEL("b", "c")', 'redis("0", "malformed")'])
+
 
 if __name__ == '__main__':
     unittest.main(argv=sys.argv[:1] + sys.argv[2:])
