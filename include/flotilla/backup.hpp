@@ -36,10 +36,10 @@ class Backup {
   /// Returns at most `count` bytes from `offset` on, which must be less than size(). Waits for the disk.
   [[nodiscard]] Result<Bytes> read(std::uint64_t offset, std::size_t count) const;
 
-  explicit Backup(std::unique_ptr<detail::BackupFile> file);  // made by DB::backup()
+  explicit Backup(std::shared_ptr<detail::BackupFile> file);  // made by DB::backup()
 
  private:
-  std::unique_ptr<detail::BackupFile> file_;
+  std::shared_ptr<detail::BackupFile> file_;
 };
 
 }  // namespace flotilla

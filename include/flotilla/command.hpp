@@ -17,7 +17,6 @@
 #include <functional>
 #include <map>
 #include <optional>
-#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -95,7 +94,7 @@ struct CommandTypes {
 /// Describes a command to callers that learn only at run time what there is.
 struct CommandInfo {
   std::string name;
-  std::optional<CommandTypes> types = {};  ///< nullopt: it takes any bytes, and returns bytes
+  std::optional<CommandTypes> types;  ///< nullopt: it takes any bytes, and returns bytes
 };
 
 /// The commands of an application, by name. DB::open() copies them. Only one thread at a time may use a Commands
@@ -168,18 +167,18 @@ class Commands {
   /// Describes all commands, sorted by name. All versions of a command take the same arguments.
   std::vector<CommandInfo> describe() const;
   /// Returns the number of commands. Several versions of a command count as one.
-  std::size_t size() const noexcept { return commands_.size(); }
+  std::size_t size() const noexcept;
 
   struct Version {
     CommandFn run;
-    bool removes = false;                    ///< registered by add_removing()
-    std::optional<CommandTypes> types = {};  ///< set if it is typed
+    bool removes = false;               ///< registered by add_removing()
+    std::optional<CommandTypes> types;  ///< set if it is typed
   };
   using Versions = std::map<unsigned, Version>;
   /// Returns the versions of all commands, sorted by name.
   const std::map<std::string, Versions, std::less<>>& all() const noexcept { return commands_; }
   /// Returns what was registered more than once: "transfer" for version 1 of a command, "transfer@2" for version 2.
-  const std::set<std::string>& replaced() const noexcept { return replaced_; }
+  const std::vector<std::string>& replaced() const noexcept { return replaced_; }
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
   /// invalid, or if there are more than commands_max versions.
   [[nodiscard]] Result<void> check() const;
@@ -189,7 +188,7 @@ class Commands {
   const Version* version_of(std::string_view name, unsigned version) const;
 
   std::map<std::string, Versions, std::less<>> commands_;
-  std::set<std::string> replaced_;
+  std::vector<std::string> replaced_;
   std::string wrong_;  ///< what is invalid; empty if nothing is
 };
 

@@ -143,7 +143,7 @@ namespace flotilla {
 /// What is certain about a call that ended with an error.
 enum class Outcome : std::uint8_t {
   refused,    ///< it took no effect, and never will
-  failed,     ///< the command ran and failed, and its writes were rolled back on every member
+  failed,     ///< the command ran, and its writes were rolled back on every member; see Errc::command_failed
   unknown,    ///< it may still take effect; see Errc::outcome_unknown
   succeeded,  ///< it took effect, but its result is lost; see Errc::already_applied
 };
@@ -160,7 +160,8 @@ class Error {
   Errc errc() const noexcept {
     return code_.category() == category() ? static_cast<Errc>(code_.value()) : Errc::io_error;
   }
-  /// For the error of a call, such as that of a command.
+  /// For the error of a call. It follows from the code alone: if a command function returns a code such as not_found,
+  /// the outcome is `refused`, and the command's writes were rolled back.
   Outcome outcome() const noexcept {
     switch (errc()) {
       case Errc::outcome_unknown: return Outcome::unknown;

@@ -82,10 +82,31 @@ namespace detail {
 class TxnState;      // src/state/txn_state.hpp
 class ReadTxnState;  // a TxnState
 class CursorState;   // owns one LMDB cursor
-struct EndRead {
-  void operator()(ReadTxnState* state) const noexcept;
+void release(ReadTxnState* state) noexcept;
+void release(CursorState* state) noexcept;
+
+/// Like std::unique_ptr, which would cost every source that includes this header 20 ms for each type.
+template <class State>
+class Owned {
+ public:
+  explicit Owned(State* state) noexcept : state_(state) {}
+  Owned(Owned&& other) noexcept : state_(std::exchange(other.state_, nullptr)) {}
+  Owned& operator=(Owned&& other) noexcept {
+    const Owned previous(std::exchange(state_, std::exchange(other.state_, nullptr)));
+    return *this;
+  }
+  ~Owned() {
+    if (state_ != nullptr) release(state_);
+  }
+
+  explicit operator bool() const noexcept { return state_ != nullptr; }
+  State& operator*() const noexcept { return *state_; }
+  State* operator->() const noexcept { return state_; }
+
+ private:
+  State* state_;
 };
-using ReadTxnStateOwner = std::unique_ptr<ReadTxnState, EndRead>;
+using ReadTxnStateOwner = Owned<ReadTxnState>;
 }  // namespace detail
 
 template <class R>
@@ -127,9 +148,9 @@ class Cursor {
 
  private:
   friend class Table;
-  explicit Cursor(std::unique_ptr<detail::CursorState> state);
+  explicit Cursor(detail::Owned<detail::CursorState> state);
   detail::CursorState& state() const;  ///< throws if this was moved from
-  std::unique_ptr<detail::CursorState> state_;
+  detail::Owned<detail::CursorState> state_;
 };
 
 /// The pairs of a table within bounds, for a loop such as `for (auto [key, value] : table.range("a", "b"))`. It can be
@@ -191,13 +212,15 @@ class Table {
   /// Returns whether the key has this value, possibly among others.
   bool contains(std::string_view key, std::string_view value) const;
   /// Returns the pairs with low <= key < high, in order. Without `high`, it returns all pairs from `low` on.
-  Range range(std::string_view low, std::optional<std::string_view> high = std::nullopt) const;
+  Range range(std::string_view low, std::optional<std::string_view> high) const;
+  Range range(std::string_view low) const;
   /// Returns the pairs of range(low, high) in reverse order.
-  Range range_backward(std::string_view low, std::optional<std::string_view> high = std::nullopt) const;
+  Range range_backward(std::string_view low, std::optional<std::string_view> high) const;
+  Range range_backward(std::string_view low) const;
   /// Returns all pairs whose key begins with `prefix`.
   Range prefix(std::string_view prefix) const;
-  Range all() const { return range({}); }
-  Range all_backward() const { return range_backward({}); }
+  Range all() const;
+  Range all_backward() const;
   /// Returns all pairs with exactly this key. Without sorted duplicates, there is at most one.
   Range values(std::string_view key) const;
   /// Returns a new cursor, which is not on a pair yet.
@@ -298,9 +321,9 @@ class ReadTxn {
 /// end before its table is read.
 class [[nodiscard]] ReadResult : public Result<ReadTxn> {
  public:
-  ReadResult(Result<ReadTxn> result) : Result<ReadTxn>(std::move(result)) {}  // NOLINT: meant to be implicit
+  ReadResult(Result<ReadTxn> result);  // NOLINT: meant to be implicit
 
-  const ReadTxn* operator->() const& { return Result<ReadTxn>::operator->(); }
+  const ReadTxn* operator->() const&;
   const ReadTxn* operator->() const&& = delete;
 };
 

@@ -79,7 +79,7 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   if (wrong_.empty()) wrong_ = find_wrong(name, version, added.run);
   const auto at = commands_.try_emplace(std::move(name)).first;
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
-  if (!is_new) replaced_.insert(command_label(at->first, version));
+  if (!is_new) replaced_.push_back(command_label(at->first, version));
   return *this;
 }
 
@@ -95,6 +95,10 @@ const Commands::Version* Commands::version_of(std::string_view name, unsigned ve
   if (versions == commands_.end()) return nullptr;
   const auto at = versions->second.find(version);
   return at == versions->second.end() ? nullptr : &at->second;
+}
+
+std::size_t Commands::size() const noexcept {
+  return commands_.size();
 }
 
 const CommandFn* Commands::find(std::string_view name, unsigned version) const {

@@ -95,6 +95,12 @@ std::future<Result<Bytes>> DB::command(std::string_view name, std::span<const st
   return future;
 }
 
+std::future<Result<Bytes>> DB::command_with_strings(std::string_view name, const std::vector<std::string>& args,
+                                                    CallOptions call) {
+  const std::vector<std::string_view> views(args.begin(), args.end());
+  return command(name, std::span<const std::string_view>(views), std::move(call));
+}
+
 void DB::command(std::string_view name, std::initializer_list<std::string_view> args, Completion done,
                  CallOptions call) {
   command(name, std::span(args.begin(), args.size()), std::move(done), call);
@@ -176,6 +182,10 @@ std::future<Result<void>> DB::change_members(std::vector<MemberInfo> members, Ca
 }
 std::future<Result<void>> DB::transfer_leadership(std::optional<NodeId> to, CallOptions call) {
   return change(impl_, services::Change::transfer(to), call);
+}
+
+std::future<Result<void>> DB::transfer_leadership() {
+  return transfer_leadership(std::nullopt);
 }
 
 std::future<Result<void>> DB::compact() {

@@ -29,7 +29,7 @@ Result<Backup> open_and_remove(const std::filesystem::path& path, std::shared_pt
   if (!file) return fail(file.error());
   const auto size = (*file)->size();
   if (!size) return fail(size.error());
-  return Backup(std::make_unique<detail::BackupFile>(std::move(*file), *size, std::move(claim)));
+  return Backup(std::make_shared<detail::BackupFile>(std::move(*file), *size, std::move(claim)));
 }
 
 }  // namespace
@@ -54,7 +54,7 @@ void remove_unsent_backups(const std::filesystem::path& data_dir) {
 
 }  // namespace db
 
-Backup::Backup(std::unique_ptr<detail::BackupFile> file) : file_(std::move(file)) {}
+Backup::Backup(std::shared_ptr<detail::BackupFile> file) : file_(std::move(file)) {}
 Backup::Backup(Backup&&) noexcept = default;
 Backup& Backup::operator=(Backup&&) noexcept = default;
 Backup::~Backup() = default;

@@ -12,7 +12,7 @@
 
 namespace flotilla::detail {
 
-void EndRead::operator()(ReadTxnState* state) const noexcept {
+void release(ReadTxnState* state) noexcept {
   state::Database::end_read(ReadTxnState::Owner(state));
 }
 

@@ -52,13 +52,17 @@ std::optional<std::string> to_owned(std::optional<std::string_view> view) {
 
 // --- Cursor
 
-Cursor::Cursor(std::unique_ptr<detail::CursorState> state) : state_(std::move(state)) {}
+void detail::release(CursorState* state) noexcept {
+  delete state;
+}
+
+Cursor::Cursor(detail::Owned<detail::CursorState> state) : state_(std::move(state)) {}
 Cursor::Cursor(Cursor&&) noexcept = default;
 Cursor& Cursor::operator=(Cursor&&) noexcept = default;
 Cursor::~Cursor() = default;
 
 detail::CursorState& Cursor::state() const {
-  if (state_ == nullptr) detail::throw_ended("a cursor was used after it was moved; use the one that it was moved to");
+  if (!state_) detail::throw_ended("a cursor was used after it was moved; use the one that it was moved to");
   return *state_;
 }
 
@@ -87,7 +91,7 @@ bool Cursor::next_key() {
   return state().next_key();
 }
 bool Cursor::valid() const noexcept {
-  return state_ != nullptr && state_->valid();
+  return state_ && state_->valid();
 }
 std::string_view Cursor::key() const {
   return state().key();
@@ -175,7 +179,7 @@ bool Table::contains(std::string_view key, std::string_view value) const {
 }
 
 Cursor Table::cursor() const {
-  return Cursor(std::make_unique<detail::CursorState>(&txn(), handle_, kind_));
+  return Cursor(detail::Owned(new detail::CursorState(&txn(), handle_, kind_)));
 }
 
 Range Table::range(std::string_view low, std::optional<std::string_view> high) const {
@@ -184,6 +188,19 @@ Range Table::range(std::string_view low, std::optional<std::string_view> high) c
 
 Range Table::range_backward(std::string_view low, std::optional<std::string_view> high) const {
   return {cursor(), std::string(low), to_owned(high), true, false};
+}
+
+Range Table::range(std::string_view low) const {
+  return range(low, std::nullopt);
+}
+Range Table::range_backward(std::string_view low) const {
+  return range_backward(low, std::nullopt);
+}
+Range Table::all() const {
+  return range({});
+}
+Range Table::all_backward() const {
+  return range_backward({});
 }
 
 Range Table::prefix(std::string_view prefix) const {
@@ -236,14 +253,14 @@ Result<void> WriteTable::clear() {
 // --- ReadTxn
 
 ReadTxn::ReadTxn(detail::ReadTxnStateOwner state) : state_(std::move(state)) {
-  FLOTILLA_ASSERT(state_ != nullptr);
+  FLOTILLA_ASSERT(state_);
 }
 ReadTxn::ReadTxn(ReadTxn&&) noexcept = default;
 ReadTxn& ReadTxn::operator=(ReadTxn&&) noexcept = default;
 ReadTxn::~ReadTxn() = default;
 
 detail::ReadTxnState& ReadTxn::state() const {
-  if (state_ == nullptr) detail::throw_ended("a ReadTxn was used after it was moved; use the one that it was moved to");
+  if (!state_) detail::throw_ended("a ReadTxn was used after it was moved; use the one that it was moved to");
   state_->check_process();
   return *state_;
 }
@@ -272,6 +289,12 @@ Index ReadTxn::index() const {
 
 const std::optional<Error>& ReadTxn::error() const {
   return state().fault();
+}
+
+ReadResult::ReadResult(Result<ReadTxn> result) : Result<ReadTxn>(std::move(result)) {}
+
+const ReadTxn* ReadResult::operator->() const& {
+  return Result<ReadTxn>::operator->();
 }
 
 // --- WriteTxn

@@ -34,7 +34,7 @@ TEST_CASE("versions of a command are registered beside each other") {
   CHECK(commands.replaced().empty());
   Commands all;
   all.add("a", 2, nothing).add(commands);
-  CHECK(all.replaced() == std::set<std::string>{"a@2"});
+  CHECK(all.replaced() == std::vector<std::string>{"a@2"});
   CHECK(all.removes("a", 2));
   CHECK(refusal(all).empty());
 }
