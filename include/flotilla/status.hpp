@@ -79,7 +79,8 @@ struct OldVersion {
   friend bool operator==(const OldVersion&, const OldVersion&) = default;
 };
 
-/// Values marked with * are updated once per tick, which is a fifth of Options::heartbeat_interval.
+/// Values marked with * are updated once per tick, which is a fifth of Options::heartbeat_interval. An idle database of
+/// one member ticks only once per second.
 struct Status {
   ClusterId cluster_id;  ///< zero until the member belongs to a cluster
   NodeId node_id;

@@ -166,7 +166,7 @@ void Assembly::start() {
   requests_.register_session();
   const auto& members = driver_.core().configuration().members;
   if (members.size() == 1 && members.front().id == driver_.core().id()) driver_.core().campaign();
-  timer_ = platform_.loop.after(tick_interval(options_), [this] { tick(); });
+  tick_after(tick_interval(options_));
   search_.start();
   publish();
   driver_.schedule();
@@ -306,6 +306,10 @@ void Assembly::take(raft::Ready ready) {
 }
 
 void Assembly::end_turn() {
+  if (!is_idle() && rest_.end()) {
+    platform_.loop.cancel(timer_);
+    tick_after(Duration{});
+  }
   pass_on_entries();
   // A removed leader stops only after it has transferred its leadership and sent all messages about that.
   if (!removed_ || driver_.core().role() == Role::leader) return;
@@ -317,11 +321,24 @@ void Assembly::pass_on_entries() {
   if (!stopped_) apply_queue_.pass_on(driver_.core().stable_index(), requests_.is_waiting());
 }
 
+void Assembly::tick_after(Duration delay) {
+  timer_ = platform_.loop.after(delay, [this] { tick(); });
+}
+
+/// Whether this member is alone, and nothing waits for its next ticks.
+bool Assembly::is_idle() const {
+  const raft::Core& core = driver_.core();
+  return core.role() == Role::leader && core.configuration().members.size() == 1 &&
+         storage_.started.store->applied_index() == core.last_index() && !requests_.is_waiting() &&
+         !requests_.has_changes() && !checkpoints_.is_busy() && !compaction_.running() && !space_.refusal() &&
+         !log_upkeep_.owes_sync() && !timers_.due_within(2 * Rest::interval);
+}
+
 void Assembly::tick() {
   FLOTILLA_ASSERT_ON(platform_.loop);
   // Ticks that were missed while this process was blocked are not made up for, because they do not show that the leader
   // was silent.
-  timer_ = platform_.loop.after(tick_interval(options_), [this] { tick(); });
+  tick_after(std::max(tick_interval(options_), rest_.tick(is_idle()) ? Rest::interval : Duration{}));
   driver_.core().tick();
   requests_.tick(search_.why_no_leader());
   search_.tick();
@@ -444,6 +461,7 @@ void Assembly::compact(Compaction::Done done) {
     }
     done(std::move(result));
   });
+  driver_.schedule();
 }
 
 void Assembly::backup(const std::filesystem::path& path, std::function<void(Result<void>)> done) {

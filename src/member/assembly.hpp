@@ -26,6 +26,7 @@
 #include "member/log_upkeep.hpp"
 #include "member/recently.hpp"
 #include "member/requests.hpp"
+#include "member/rest.hpp"
 #include "member/retention.hpp"
 #include "member/runs.hpp"
 #include "member/slow_command.hpp"
@@ -69,7 +70,10 @@ class Assembly {
   void compact(Compaction::Done done);
   /// `done` runs on the bulk executor.
   void backup(const std::filesystem::path& path, std::function<void(Result<void>)> done);
-  void checkpoint(Checkpoints::Done done) { checkpoints_.take(std::move(done)); }
+  void checkpoint(Checkpoints::Done done) {
+    checkpoints_.take(std::move(done));
+    driver_.schedule();
+  }
   // Any thread may call the next six functions.
   void read_at(Index index, Applier::Seen done) { applier_.read_at(index, std::move(done)); }
   Status status() const;
@@ -90,6 +94,8 @@ class Assembly {
   void end_turn();
   void pass_on_entries();
   void tick();
+  void tick_after(Duration delay);
+  bool is_idle() const;
 
   void full(Space::Writer writer, const std::optional<Error>& why);
   void applied(const Applier::Progress& progress);
@@ -117,6 +123,7 @@ class Assembly {
   StatusBoard board_;
   Announcer announcer_;
   Recently recently_;
+  Rest rest_;
   Runs runs_;
   Driver driver_;
   Timekeeper timekeeper_;

@@ -38,6 +38,8 @@ class Checkpoints {
   /// Counts applied log entries towards the next checkpoint.
   void applied(std::uint64_t bytes) { log_bytes_ += bytes; }
   void tick();
+  /// Whether a checkpoint is being written, or a caller waits for one.
+  bool is_busy() const { return running_ || !waiting_.empty(); }
   using Done = std::function<void(Result<void>)>;
   /// Takes a checkpoint that includes everything applied so far. `done` runs on the loop when it is durable.
   void take(Done done);

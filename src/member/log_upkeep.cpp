@@ -22,10 +22,14 @@ std::optional<Duration> sync_interval_of(const Options& options) {
 LogUpkeep::LogUpkeep(const Loop& loop, Driver& driver, const Options& options)
     : loop_(loop), driver_(driver), sync_interval_(sync_interval_of(options)) {}
 
+bool LogUpkeep::owes_sync() const {
+  return sync_interval_ && *sync_interval_ != Duration::max() && synced_sequence_ != driver_.durable_sequence();
+}
+
 void LogUpkeep::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const std::uint64_t sequence = driver_.durable_sequence();
-  if (sync_interval_ && loop_.now() - synced_at_ >= *sync_interval_ && synced_sequence_ != sequence) {
+  if (owes_sync() && loop_.now() - synced_at_ >= *sync_interval_) {
     synced_sequence_ = sequence;
     synced_at_ = loop_.now();
     driver_.log_writer().sync([] {});

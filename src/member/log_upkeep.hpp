@@ -18,6 +18,8 @@ class LogUpkeep {
   LogUpkeep(const Loop& loop, Driver& driver, const Options& options);
 
   void tick();
+  /// Whether a later tick has to sync the log.
+  bool owes_sync() const;
   /// Returns a function that runs `then` once all applied entries are durable in the log. It is empty if applied
   /// entries are always durable.
   std::function<void(std::function<void()> then)> syncer();

@@ -56,6 +56,11 @@ void Timers::advance() {
   });
 }
 
+bool Timers::due_within(Duration span) const {
+  const std::uint64_t first = parts_.store.next_timer();
+  return first != state::no_timer && first <= parts_.timekeeper.log_time() + span / std::chrono::microseconds(1);
+}
+
 void Timers::wake_at(std::uint64_t due, std::uint64_t now) {
   if (due - now >= static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(tick_).count())) {
     return;  // a tick comes first

@@ -34,6 +34,8 @@ class Timers {
 
   /// Begins a round if a timer is due. To be called after entries were applied, and with each tick.
   void advance();
+  /// Requires: this member leads.
+  bool due_within(Duration span) const;
   void stop();
 
  private:

@@ -134,4 +134,26 @@ TEST_CASE("timers wait for a voter that lacks their command, and others run mean
   CHECK(size(cluster, 0, "new") == 1100);
 }
 
+TEST_CASE("an idle member that is alone ticks once per second, and its timers still run on time") {
+  testing::Cluster cluster(timer_commands(), {.members = 1});
+  const auto ticks_in = [&](std::chrono::milliseconds span) {
+    int ticks = 0;
+    for (const auto end = cluster.now() + span; cluster.now() < end;) {
+      const auto before = cluster.status(0).leader_known_for;
+      cluster.run_for(5ms);
+      ticks += cluster.status(0).leader_known_for != before;
+    }
+    return ticks;
+  };
+  cluster.run_for(2s);
+  CHECK(ticks_in(10s) <= 11);
+  for (int i = 0; i < 10; ++i) {
+    REQUIRE(cluster.command(0, "plan", {"1"}));
+    CHECK(ticks_in(200ms) >= 9);
+    cluster.run_for(23s);
+  }
+  REQUIRE(delays(cluster).size() == 10);
+  CHECK(delays(cluster).back() < 10'000);
+}
+
 TEST_SUITE_END();
