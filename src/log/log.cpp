@@ -246,10 +246,12 @@ BlockHeader Log::Impl::next_header(Entries block, Reset reset) const {
 }
 
 Result<void> Log::Impl::write_block(Entries block, Reset reset) {
-  if (!segments.has_room(whole_sectors(block_bytes(block)))) {
+  const std::uint64_t bytes = whole_sectors(block_bytes(block));
+  if (!segments.has_room(bytes)) {
     if (Result<void> done = sync(); !done) return done;  // the segment is never synced again
     if (Result<void> done = segments.begin_next(); !done) return done;
   }
+  segments.order_next(bytes);
   const Clock::time_point begun = Clock::now();
   BlockHeader header = next_header(block, reset);
   image.build(header, block);

@@ -95,13 +95,15 @@ std::uint64_t Segments::bytes() const {
   return sum;
 }
 
-bool Segments::has_room(std::uint64_t block_bytes) {
+bool Segments::has_room(std::uint64_t block_bytes) const {
   const std::uint64_t capacity = segments_.back().bytes;
   // A block that is too large for any segment gets one of its own, which grows to the size of the block.
-  const bool fits = offset_ == 0 || (offset_ <= capacity && block_bytes <= capacity - offset_);
-  if (!fits) return false;
+  return offset_ == 0 || (offset_ <= capacity && block_bytes <= capacity - offset_);
+}
+
+void Segments::order_next(std::uint64_t block_bytes) {
   // The next segment is ordered late, because a database that is rarely written to needs only one.
-  const bool wanted = offset_ + block_bytes > capacity / 4;
+  const bool wanted = offset_ + block_bytes > segments_.back().bytes / 4;
   if (wanted && !next_wanted_) {
     // For blocks of this size, writing zeros first takes longer than what it saves their sync.
     constexpr std::uint64_t large_block_bytes = 128u << 10;
@@ -109,7 +111,6 @@ bool Segments::has_room(std::uint64_t block_bytes) {
     maker_->want(next_segment_bytes(), has_large_blocks ? Zeros::reserved : Zeros::written);
   }
   next_wanted_ = wanted;
-  return true;
 }
 
 Result<void> Segments::begin_next() {

@@ -44,8 +44,10 @@ class Segments {
   /// Disk space of all segments.
   std::uint64_t bytes() const;
 
-  /// Whether the next block may go into the active segment. Orders the following segment in time.
-  bool has_room(std::uint64_t block_bytes);
+  /// Whether the next block may go into the active segment.
+  bool has_room(std::uint64_t block_bytes) const;
+  /// Orders the following segment in time. To be called before each block is written.
+  void order_next(std::uint64_t block_bytes);
   /// Continues in a new segment. Requires: every block is durable. disk_full: nothing has changed.
   [[nodiscard]] Result<void> begin_next();
   /// Writes at offset(), which stays where it is until advance(). So a failed write leaves nothing behind.

@@ -197,4 +197,15 @@ TEST_CASE("a log with prepared segments equals a vector, also after crashes whil
   }
 }
 
+TEST_CASE("the next segment is prepared even if each block fills a segment of its own") {
+  MemoryFileSystem files;
+  LogOptions options = small_options();
+  options.prepare_ahead = true;
+  const auto log = must_open(files, options);
+  REQUIRE(append(*log, entries(1, 1, 1, 5000), vote(1)));
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(20);
+  while (segment_paths(files).size() < 3 && std::chrono::steady_clock::now() < deadline) std::this_thread::yield();
+  CHECK(segment_paths(files).size() == 3);
+}
+
 TEST_SUITE_END();
