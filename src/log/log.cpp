@@ -73,6 +73,7 @@ struct Log::Impl {
 
   Result<void> settle(const Chain& chain);
   Result<void> open_synced_position(bool is_new);
+  Result<void> open_applied_position(Recovered& recovered);
 
   void begin_group();
   void gather(std::span<const Write> writes);
@@ -114,7 +115,8 @@ struct Log::Impl {
   Group group;       ///< kept for its memory, like the image
   BlockImage image;  ///< of the block that is written
   std::unique_ptr<files::File> synced_position;
-  std::uint64_t noted = 0;  ///< the block that synced_position names, if this run wrote it
+  std::unique_ptr<files::File> applied_position;  ///< the same file, for the apply thread
+  std::uint64_t noted = 0;                        ///< the block that synced_position names, if this run wrote it
   Histogram write_time, sync_time;
   std::optional<Error> failure;
 };
@@ -146,6 +148,23 @@ Result<void> Log::Impl::open_synced_position(bool is_new) {
       files.open(synced_position_path(options.directory), files::FileSystem::Mode::open);
   if (!file) return fail(std::move(file.error()));
   synced_position = std::move(*file);
+  return {};
+}
+
+Result<void> Log::Impl::open_applied_position(Recovered& recovered) {
+  auto file = files.open(synced_position_path(options.directory), files::FileSystem::Mode::open);
+  if (!file) return fail(std::move(file.error()));
+  applied_position = std::move(*file);
+  const auto bytes = applied_position->read_at(synced_position_bytes, applied_position_bytes);
+  if (!bytes) return fail(bytes.error());
+  const auto position = decode_applied_position(*bytes);
+  if (!position || position->stream != end.stream) return {};
+  // A power loss may have kept the position, but not its entry.
+  const Index index = position->mark.index;
+  const bool in_log = index >= map.first_index() && index <= map.last_index() && map.term_at(index) == position->term;
+  if (!in_log || index <= end.applied.index) return {};
+  recovered.marks.push_back(position->mark);
+  recovered.commit_index = std::max(recovered.commit_index, index);
   return {};
 }
 
@@ -341,6 +360,7 @@ Result<std::unique_ptr<Log>> Log::open(files::FileSystem& files, const LogOption
   if (!chain) return fail(std::move(chain.error()));
   std::unique_ptr<Log> log = read_only(files, options, *chain);
   if (Result<void> done = log->impl_->settle(*chain); !done) return fail(std::move(done.error()));
+  if (auto done = log->impl_->open_applied_position(log->recovered_); !done) return fail(std::move(done.error()));
   return log;
 }
 
@@ -359,6 +379,12 @@ std::unique_ptr<Log> Log::read_only(files::FileSystem& files, const LogOptions& 
 
 void Log::applied(const DigestAt& mark) {
   if (mark.index > impl_->end.applied.index && mark.index <= last_index()) impl_->end.applied = mark;
+}
+
+// An error costs only this check. If the disk is broken, the next write of the log reports that.
+void Log::note_applied(Term term, const DigestAt& mark) {
+  const auto bytes = encode(AppliedPosition{impl_->end.stream, term, mark});
+  static_cast<void>(impl_->applied_position->write_at(synced_position_bytes, {bytes.data(), bytes.size()}));
 }
 
 Result<void> Log::append(std::span<const Write> group) {

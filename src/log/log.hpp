@@ -50,7 +50,7 @@ class Log {
     Index last_index;
     Term last_term;
     bool torn_tail = false;  ///< recovery cut off blocks that were never known to be durable
-    /// All marks that the blocks have, in ascending order of their indexes.
+    /// The marks of all blocks and of the last note_applied(), in ascending order of their indexes.
     std::vector<DigestAt> marks;
     /// Number of the newest block that recovery found. 0: it found none, and open() created the log. Every log has a
     /// block before open() returns. So a member that existed before must not continue with a log that had none.
@@ -70,6 +70,9 @@ class Log {
   /// that its commands still do the same (Recovered::marks). Ignores a mark that is beyond the end of the log, because
   /// the log was not reset yet after a snapshot.
   void applied(const DigestAt& mark);
+  /// Writes the newest mark beside the segments, without a sync. So the next start knows it even if the process is
+  /// killed before another block. Thread: apply, while other functions may run.
+  void note_applied(Term term, const DigestAt& mark);
 
   /// What one Ready asks the log to write.
   struct Write {

@@ -50,4 +50,21 @@ Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std:
   return SyncedPosition{get_fixed<std::uint64_t>(from + 16), get_fixed<std::uint64_t>(from + 24)};
 }
 
+std::array<char, applied_position_bytes> encode(const AppliedPosition& position) noexcept {
+  std::array<char, applied_position_bytes> bytes{};
+  put_fixed(bytes.data(), position.stream);
+  put_fixed(bytes.data() + 8, position.term.value);
+  put_fixed(bytes.data() + 16, position.mark.index.value);
+  put_fixed(bytes.data() + 24, position.mark.digest);
+  put_fixed(bytes.data() + 32, crc32c({bytes.data(), 32}));
+  return bytes;
+}
+
+std::optional<AppliedPosition> decode_applied_position(std::string_view bytes) {
+  if (bytes.size() < applied_position_bytes) return std::nullopt;
+  if (get_fixed<std::uint32_t>(bytes.data() + 32) != crc32c(bytes.substr(0, 32))) return std::nullopt;
+  const auto at = [&](std::size_t offset) { return get_fixed<std::uint64_t>(bytes.data() + offset); };
+  return AppliedPosition{at(0), Term{at(8)}, {Index{at(16)}, at(24)}};
+}
+
 }  // namespace flotilla::log

@@ -8,8 +8,10 @@
 #include <array>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 
+#include "base/digest_at.hpp"
 #include "files/file.hpp"
 
 namespace flotilla::log {
@@ -29,5 +31,18 @@ std::array<char, synced_position_bytes> encode(const SyncedPosition& position) n
                                                   const SyncedPosition& position);
 /// The position is unknown if the file's checksum is wrong. not_found: the file is missing or too short.
 [[nodiscard]] Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory);
+
+/// The newest entry that this member has applied. It follows the position in the same file, and may be missing.
+struct AppliedPosition {
+  std::uint64_t stream = 0;
+  Term term;
+  DigestAt mark;
+};
+
+inline constexpr std::size_t applied_position_bytes = 36;
+
+std::array<char, applied_position_bytes> encode(const AppliedPosition& position) noexcept;
+/// nullopt: it is incomplete, or its checksum is wrong.
+std::optional<AppliedPosition> decode_applied_position(std::string_view bytes);
 
 }  // namespace flotilla::log

@@ -118,7 +118,10 @@ void Applier::fence(Errc why, std::uint64_t installed) {
 
 Result<std::vector<state::Outcome>> Applier::apply_to_store() {
   try {
-    return store_.apply(batch_);
+    auto outcomes = store_.apply(batch_);
+    const state::Applied& newest = store_.applied();
+    if (outcomes && events_.note) events_.note(newest.term, {newest.index, newest.digest});
+    return outcomes;
   } catch (const std::exception& thrown) {  // out of memory, or a broken invariant: stop applying
     return fail(Errc::stopped, std::string("applying failed: ") + thrown.what());
   }

@@ -34,7 +34,8 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                {.applied = [this](const Applier::Progress& progress) { applied(progress); },
                 .full = [this](const auto& why) { full(Space::Writer::state, why); },
                 .failed = [this](const Error& error) { cannot_apply(error); },
-                .hold_back = [this] { return checkpoints_.holds_back_apply(); }}),
+                .hold_back = [this] { return checkpoints_.holds_back_apply(); },
+                .note = [this](Term term, const DigestAt& mark) { storage_.started.log->note_applied(term, mark); }}),
       apply_queue_(platform_.loop, applier_, options_, [this] { pass_on_entries(); }),
       checkpoints_(
           platform_.loop, platform_.apply, platform_.checkpoint, *storage.started.store, options_,

@@ -2,6 +2,7 @@
 // member runs in virtual time.
 #include <doctest/doctest.h>
 
+#include "flotilla/testing.hpp"
 #include "supervised.hpp"
 
 using namespace flotilla;
@@ -89,6 +90,22 @@ TEST_CASE("what a command did is known after an idle second, even if nothing was
   members[0].kill();
   members[0].correct();
   const auto refused = members[0].start();
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+}
+
+TEST_CASE("what a command did is known as soon as its caller has the result (P8)") {
+  const auto program = [](std::string value) {
+    return Commands().add("set", [value](WriteTxn& txn, const Args&) -> Result<Bytes> {
+      txn.table("t").put("k", value);
+      return Bytes();
+    });
+  };
+  testing::Cluster cluster(program("old"), {.members = 1});
+  REQUIRE(cluster.command(0, "set", {}));
+  cluster.kill(0);
+  cluster.set_program(0, program("new"));
+  const auto refused = cluster.start(0);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::diverged);
 }
