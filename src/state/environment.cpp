@@ -1,6 +1,7 @@
 #include "state/environment.hpp"
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -256,6 +257,26 @@ void Environment::extend() noexcept {
     const auto written = ::pwrite(file, zeros.data(), zeros.size(), static_cast<off_t>(extended_bytes_));
     if (written != static_cast<ssize_t>(zeros.size())) return;
   }
+}
+
+// A sync of any page reports all failed writes since LMDB opened the file.
+Result<void> Environment::check_nothing_lost() const {
+  mdb_filehandle_t file = -1;
+  mdb_env_get_fd(env_.get(), &file);  // fails only for null pointers
+  void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file, 0);
+  if (page == MAP_FAILED) return fail(Error(Errc::disk_full));
+  {
+    const std::lock_guard lock(loss_mutex_);
+    if (::msync(page, 1, MS_SYNC) != 0) loss_ = errno;
+  }
+  ::munmap(page, 1);
+  return check_no_loss_found();
+}
+
+Result<void> Environment::check_no_loss_found() const {
+  const std::lock_guard lock(loss_mutex_);
+  if (loss_ == 0) return {};
+  return fail(Errc::io_error, fmt::format("write data.mdb to the disk: {}", std::generic_category().message(loss_)));
 }
 
 void Environment::sweep_readers() noexcept {

@@ -105,6 +105,11 @@ class Environment {
   /// later write to one of these pages has to look at the whole piece. That takes 6.7 us, instead of 2.1 us for a piece
   /// of four pages. So this function creates the pages in pieces of four. If it fails, nothing is lost but this speed.
   void extend() noexcept;
+  /// The system writes the file when it likes. If that fails, it may drop the pages, and a reader gets their old
+  /// contents. So each copy must be followed by this check. Errors: io_error; disk_full if it cannot be checked.
+  [[nodiscard]] Result<void> check_nothing_lost() const;
+  /// Fails if check_nothing_lost() has found a loss. The system does not report it again to a file that is opened later.
+  [[nodiscard]] Result<void> check_no_loss_found() const;
   /// Frees the slots of processes that died while they read.
   void sweep_readers() noexcept;
 
@@ -124,6 +129,8 @@ class Environment {
   std::optional<Pin> held_;                   // guarded by held_mutex_
   std::atomic<std::size_t> held_txn_id_ = 0;  ///< of the last hold()
   mutable FreedPages freed_;
+  mutable std::mutex loss_mutex_;
+  mutable int loss_ = 0;  // guarded by loss_mutex_; an errno
 };
 
 }  // namespace flotilla::state

@@ -1,9 +1,6 @@
 #include "state/new_checkpoint.hpp"
 
-#include <sys/mman.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <thread>
 #include <utility>
@@ -22,17 +19,6 @@ constexpr int write_out_rounds = 3;
 /// A step that took longer than this had something to write.
 constexpr std::chrono::nanoseconds write_out_noticed = std::chrono::microseconds(100);
 constexpr std::chrono::nanoseconds write_out_pause_max = std::chrono::milliseconds(20);
-
-/// The system writes a file when it likes. If that fails, it may drop the pages, and a reader gets their old contents.
-/// A sync of any page reports this. disk_full: it cannot be checked.
-Result<void> check_nothing_lost(const files::File& file) {
-  void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file.descriptor(), 0);
-  if (page == MAP_FAILED) return fail(Error(Errc::disk_full));
-  const int code = ::msync(page, 1, MS_SYNC) == 0 ? 0 : errno;
-  ::munmap(page, 1);
-  if (code == 0) return {};
-  return fail(Errc::io_error, fmt::format("write data.mdb to the disk: {}", std::generic_category().message(code)));
-}
 
 }  // namespace
 
@@ -95,7 +81,7 @@ Result<MetaPage> NewCheckpoint::write_copy(const std::filesystem::path& path, co
   if (!copy) return fail(copy.error());
   if (auto copied = copy_compacted(*file_, checkpoint_.meta, **copy, pace); !copied) return fail(copied.error());
   if (sync) {
-    if (auto sound = check_nothing_lost(*file_); !sound) return fail(sound.error());
+    if (auto sound = env_->check_nothing_lost(); !sound) return fail(sound.error());
     if (auto synced = (*copy)->sync(); !synced) return fail(synced.error());
     if (auto named = files.sync_directory(env_->directory()); !named) return fail(named.error());
   }
@@ -106,6 +92,7 @@ Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std
   if (sync && checkpoint_.copy == 0) {
     auto synced = write_out(hurry, progress);
     if (synced) synced = file_->sync();
+    if (synced) synced = env_->check_no_loss_found();
     // Never disk_full: after any failed sync, the system may have lost pages that it now calls clean.
     if (!synced) {
       return fail(Errc::io_error,

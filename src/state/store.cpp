@@ -63,7 +63,10 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
     const std::size_t newest = env.newest_txn_id();
     return std::exchange(seen, newest) != newest;
   };
-  return copy_compacted(**data, pinned->second, **file, {.yields = has_new_commits, .stays_cached = stays_cached});
+  auto copied =
+      copy_compacted(**data, pinned->second, **file, {.yields = has_new_commits, .stays_cached = stays_cached});
+  if (auto sound = env.check_nothing_lost(); !sound) return fail(sound.error());
+  return copied;
 }
 
 /// `before`: the checkpoint in force when this began.

@@ -469,4 +469,18 @@ TEST_CASE("a failed sync of a directory is never reported as a full disk") {
   }
 }
 
+TEST_CASE("a data file that lost pages gives no compacted copy, snapshot, backup or checkpoint (E6)") {
+  Rig rig;
+  rig.options().sync = true;
+  rig.reopen();
+  REQUIRE(rig.command("put", {"t", "k", "v"}));
+  const TempDir dir;
+  page_sync_plan = {0, EIO, 1};  // the system reports it only once
+  CHECK_FALSE(rig.store().compact_to(dir.path() / "compacted", 0));
+  CHECK_FALSE(rig.store().copy(dir.path() / "snapshot"));
+  CHECK_FALSE(rig.store().backup(dir.path() / "backup", {1, 1}, 0));
+  CHECK_FALSE(rig.store().checkpoint());
+  page_sync_plan = {};
+}
+
 TEST_SUITE_END();
