@@ -143,6 +143,8 @@ Result<Loaded> load(EnvironmentOptions options, bool sync) {
   if (sync) {
     if (auto synced = options.files->sync_directory(options.directory); !synced) return fail(synced.error());
   }
+  if (auto removed = remove_other_copies(options.directory, **checkpoint, *options.files); !removed)
+    return fail(removed.error());
   options.back_to = *checkpoint;
   auto env = Environment::open(options);
   if (!env) return fail(env.error());
@@ -158,8 +160,6 @@ Result<Loaded> load(EnvironmentOptions options, bool sync) {
   }
   // The previous run may have filled the disk, and the start must not need more space than that run did.
   if ((*checkpoint)->copy != 0) (*env)->let_go();
-  if (auto removed = remove_other_copies(options.directory, **checkpoint, *options.files); !removed)
-    return fail(removed.error());
   loaded->checkpoint = std::move(**checkpoint);
   return loaded;
 }

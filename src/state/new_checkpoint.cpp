@@ -100,7 +100,12 @@ Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std
                               synced.error().message()));
     }
   }
-  if (auto written = write_checkpoint(env_->directory(), checkpoint_, sync, env_->files()); !written) return written;
+  const auto written = write_checkpoint(env_->directory(), checkpoint_, sync, env_->files());
+  // The previous checkpoint is certainly still in force then, and the new copy may be what fills the disk.
+  if (!written && written.error() == Errc::disk_full && checkpoint_.copy != 0) {
+    static_cast<void>(env_->files().remove(pages_path(env_->directory(), checkpoint_.copy)));
+  }
+  if (!written) return written;
   return remove_other_copies(env_->directory(), checkpoint_, env_->files());
 }
 

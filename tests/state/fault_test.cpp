@@ -308,6 +308,11 @@ TEST_CASE("a copy and its name are durable before the checkpoint refers to it, u
     page_sync_plan = {0, EIO, 1};
     CHECK_FALSE(copy());
   }
+  SUBCASE("the disk is full after the copy, which is removed again") {
+    open_directory_plan = {1, ENOSPC, 1};
+    CHECK_FALSE(copy());
+    CHECK_FALSE(std::filesystem::exists(rig.options().directory / "checkpoint.2.mdb"));
+  }
   SUBCASE("no descriptor is free, and pages are reused as before") {
     open_directory_plan = {0, EMFILE, 2};
     CHECK_FALSE(copy());
