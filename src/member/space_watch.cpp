@@ -85,7 +85,10 @@ void SpaceWatch::tick() {
   transferred_at_ = now;
   transfer_pause_ = std::min(2 * transfer_pause_, transfer_pause_max);
   for (const MemberInfo& member : core.configuration().members) {
-    if (!member.voter || member.id == core.id() || shortage(member.id)) continue;
+    const std::optional<Errc> lacks = shortage(member.id);
+    // With a full map, a leader can still remove data. With a full disk, it cannot.
+    const bool is_better = !lacks || (lacks == Errc::map_full && *parts_.space.refusal() == Errc::disk_full);
+    if (!member.voter || member.id == core.id() || !is_better) continue;
     if (parts_.leadership.carry_out(Change::transfer(member.id)).verdict == ChangeAnswer::Verdict::begun) return;
   }
 }

@@ -366,6 +366,28 @@ TEST_CASE("a leader on a full disk transfers its leadership, and catches up once
   log.reset();
 }
 
+TEST_CASE("a leader on a full disk transfers its leadership also if the maps of all members are full (I8)") {
+  std::size_t opened = 0;
+  std::unique_ptr<Mount> disk;
+  Cluster cluster(3, [&](Options& options) {
+    options.map_size = 1u << 20;
+    options.disk_reserve_bytes = 1u << 20;
+    if (opened++ == 0) disk = std::make_unique<Mount>("-t tmpfs -o size=32m none", options.data_dir);
+  });
+  REQUIRE(disk->mounted());
+  int keys = 0;
+  eventually([&] {
+    static_cast<void>(cluster[0].command("put", {std::to_string(++keys), std::string(30'000, 'x')}).get());
+    return cluster[0].status().refusing && cluster[1].status().refusing && cluster[2].status().refusing;
+  });
+  eventually([&] { return cluster.leader() == 0 || cluster[0].transfer_leadership(cluster.id(0)).get(); });
+  const Ballast ballast(cluster.path() / "0");
+  ballast.fill();
+  eventually([&] { return cluster.leader() != 0; });
+  cluster.stop(0);
+  disk.reset();
+}
+
 TEST_SUITE_END();
 
 int main(int count, char** values) {
