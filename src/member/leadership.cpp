@@ -77,18 +77,27 @@ std::optional<Error> Leadership::propose(raft::EntryType type, SharedBytes paylo
 ChangeAnswer Leadership::carry_out(const Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.driver.schedule();
-  return member::carry_out(change, {.core = parts_.driver.core(),
-                                    .store = parts_.store,
-                                    .applied_index = parts_.store.applied_index(),
-                                    .own_address = advertised_,
-                                    .time = parts_.timekeeper.log_time(),
-                                    .patience_ticks = election_ticks(options_),
-                                    .agreement = &parts_.agreement});
+  using enum Change::Kind;
+  const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
+  const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
+                                                         .store = parts_.store,
+                                                         .applied_index = parts_.store.applied_index(),
+                                                         .own_address = advertised_,
+                                                         .time = parts_.timekeeper.log_time(),
+                                                         .patience_ticks = election_ticks(options_),
+                                                         .agreement = &parts_.agreement,
+                                                         .asked_ticks = asked_ticks_.value_or(0)});
+  const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
+  if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;
+  return answer;
 }
 
 void Leadership::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   raft::Core& core = parts_.driver.core();
+  // The caller may have given up, and the next one must not rely on old answers.
+  const auto patience = (3 * options_.election_timeout + std::chrono::seconds(1)) / tick_interval(options_);
+  if (asked_ticks_ && (core.role() != Role::leader || ++*asked_ticks_ > patience)) asked_ticks_.reset();
   if (auto wanted = upkeep(core, parts_.store, advertised_)) {
     static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
   }

@@ -60,6 +60,7 @@ class Leadership {
   const Address& advertised_;
   CommandSets command_sets_;
   SilentVoters silent_voters_;
+  std::optional<unsigned> asked_ticks_;  ///< see LeaderView
 };
 
 }  // namespace flotilla::member

@@ -8,6 +8,7 @@
 #include "member/agreement.hpp"
 #include "member/command_sets.hpp"
 #include "net/address.hpp"
+#include "raft/quorum.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -175,7 +176,26 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const raft::Core& core,
   return preparation;
 }
 
+/// Whether a voter would leave before a majority of the others has shown that it still runs. The core checks only the
+/// last election timeout, and a member may have died just now.
+bool removes_too_early(const LeaderView& view, const std::vector<MemberInfo>& goal) {
+  const std::vector<MemberInfo>& members = view.core.configuration().members;
+  const bool removes = std::any_of(members.begin(), members.end(), [&](const MemberInfo& member) {
+    const MemberInfo* const stays = find(goal, member.id);
+    return member.voter && (stays == nullptr || !stays->voter);
+  });
+  const auto has_answered = [&](NodeId id) -> std::optional<bool> {
+    const raft::Progress* const member = view.core.progress(id);
+    return id == view.core.id() || (member != nullptr && member->silent_ticks < view.asked_ticks);
+  };
+  return removes && raft::quorum_vote(raft::Configuration{goal, {}}, has_answered) != raft::VoteResult::won;
+}
+
 ChangeAnswer propose(const LeaderView& view, std::vector<MemberInfo> members) {
+  if (removes_too_early(view, members)) {
+    return later(
+        "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them first");
+  }
   auto position = view.core.propose_configuration(raft::Configuration{std::move(members), {}}, view.time);
   if (position)
     return {Verdict::appended, *position, Error(Errc::overloaded, "the change is not yet durable on a majority")};

@@ -34,6 +34,8 @@ struct LeaderView {
   std::uint64_t time = 0;                ///< for new entries, see LogClock
   unsigned patience_ticks = 10;          ///< a voter that is silent for longer does not get the leadership
   const Agreement* agreement = nullptr;  ///< a voter whose data is wrong does not get it either
+  /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
+  unsigned asked_ticks = ~0u;
 };
 
 /// Takes the next step of `change`. On a member that does not lead, the verdict is `later`.

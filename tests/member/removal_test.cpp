@@ -137,4 +137,14 @@ TEST_CASE("a leader without space transfers its leadership to the only member th
   }
 }
 
+TEST_CASE("a voter is not removed if another one has just died and the rest would have no majority") {
+  Members members;
+  REQUIRE(members.leader() == members.all[0].get());
+  members.cut_off(*members.all[1]);
+  members.all[0]->change(Change::remove(members.all[2]->id()), 5s);
+  members.scheduler.run_for(10s);
+  CHECK(knows(*members.all[0], members.all[2]->id()));
+  CHECK(members.leader() != nullptr);
+}
+
 TEST_SUITE_END();
