@@ -24,7 +24,9 @@ inline constexpr std::size_t fields_max = 24;
 /// Stands for the value of any field.
 struct AnyField {
   template <class T>
-  operator T() const noexcept;  // NOLINT: meant to be implicit; never defined
+  operator T() const noexcept {  // NOLINT: meant to be implicit
+    __builtin_trap();            // never called, but clang wants a definition for types in anonymous namespaces
+  }
 };
 
 template <class T, std::size_t... I>
