@@ -20,7 +20,7 @@ from pathlib import Path
 root = Path(__file__).resolve().parents[2]
 scratch = root / "build" / "mutants"
 source = scratch / "source"
-binary = scratch / "release"
+binary = source / "build" / "release"  # as in ./dev, so that precompiled.sh applies
 catalogd = "examples/catalog/catalogd"  # test_api starts it
 copied = ["src", "include", "lib", "examples", "tests", "packaging", "subprojects", "meson.build", "meson_options.txt"]
 
@@ -239,7 +239,7 @@ def copy_sources(mutants):
     for name, content in files.items():
         write_if_new(source / name, content)
     for file in source.rglob("*"):
-        if file.is_file() and str(file.relative_to(source)) not in files:
+        if file.is_file() and str(file.relative_to(source)) not in files and binary not in file.parents:
             file.unlink()
     write_if_new(scratch / "switch.hpp", switch.encode())
 
@@ -259,6 +259,7 @@ def build(wanted):
         compiler = os.environ.get("CXX") or ("ccache g++" if shutil.which("ccache") else "g++")
         run_logged(
             ["meson", "setup", binary, source, "-Doptimization=1", "-Ddebug=false", "-Dwarning_level=0",
+             "-Dunity=on", "-Dunity_size=8",
              "-Dtests=true", "-Dexamples=true", f"-Dcpp_args=-include {scratch / 'switch.hpp'} -w"],
             os.environ | {"CXX": compiler})
     run_logged(["ninja", "-k", "0", "-C", binary, "-j", os.environ.get("JOBS") or str(os.cpu_count())] + [one.target for one in wanted] + [catalogd])
@@ -275,7 +276,7 @@ def limit():
 
 def failure(run, limit, environment):
     """None if the run passes, else what it said."""
-    temporary = tempfile.mkdtemp(dir=scratch)
+    temporary = tempfile.mkdtemp()
     process = subprocess.Popen(
         [binary / run.check.target, *run.arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT, env=os.environ | environment | {"TMPDIR": temporary}, start_new_session=True)
