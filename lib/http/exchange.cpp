@@ -22,6 +22,7 @@ beast::status status_of(const Error& error) {
   if (error == Errc::entry_too_large) return beast::status::payload_too_large;
   if (error == Errc::command_failed || error == Errc::too_many_tables) return beast::status::unprocessable_entity;
   if (error == Errc::disk_full || error == Errc::map_full) return beast::status::insufficient_storage;
+  if (error == Errc::already_applied) return beast::status::gone;
   if (error == Errc::outcome_unknown) return beast::status::gateway_timeout;
   return beast::status::service_unavailable;
 }

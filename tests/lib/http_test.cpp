@@ -205,6 +205,15 @@ TEST_CASE("any command can be called") {
   CHECK(has(server.ask("POST", "/commands/put_if_absent", R"(["t", "once", "1"])", once), "\\u0001"));
 }
 
+TEST_CASE("a command whose result is lost does not get a status that asks for a retry") {
+  Server server;
+  REQUIRE(status_of(server.ask("PUT", "/tables/t/k", std::string(70'000, 'x'))) == 204);
+  for (const int expected : {200, 410}) {
+    CHECK(status_of(server.ask("POST", "/commands/compare_and_swap", R"(["t", "k", "a", "b"])",
+                               "Idempotency-Key: 1\r\n")) == expected);
+  }
+}
+
 TEST_CASE("a watcher hears the content of a table and then its changes, also after a new connection") {
   Server server;
   REQUIRE(server.db().command("put", {"t", "a", "1"}).get().has_value());
