@@ -50,7 +50,7 @@ class Access {
     }
     if (!is_known(host)) {
       return refusal(beast::status::misdirected_request,
-                     "this member is not known under the name in `Host`; add it to HttpOptions::hosts");
+                     "this member is not known under the name in `Host`; add it to HttpOptions::hosts or --http-hosts");
     }
     const std::string_view origin = header(beast::field::origin);
     const std::size_t scheme = origin.find("://");

@@ -54,6 +54,7 @@ struct ServeWords {
   bool plain_text = false;
   bool http = false;
   std::string http_token;
+  std::vector<std::string> http_hosts;
   bool redis = false;
   std::string redis_password;
   unsigned connections = 10'000;
@@ -174,7 +175,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   auto db = DB::open(options_of(words), commands);
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
-    if (const auto http = serve_http(*db, HttpOptions{.token = *token}); !http) return refuse(http.error());
+    if (const auto http = serve_http(*db, HttpOptions{.token = *token, .hosts = words.http_hosts}); !http)
+      return refuse(http.error());
   }
   if (words.redis || !password->empty()) {
     const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password});
@@ -224,6 +226,7 @@ void add_serve(Program& program) {
       "allow other addresses than loopback without a secret. Everybody who reaches the port can then read and "
       "change all data");
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
+  texts("--http-hosts", words.http_hosts, "the DNS names under which HTTP clients may address this member");
   text("--http-token", words.http_token, "FILE",
        "like --http. Requests need the token in this file, and may come from other machines");
   verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");

@@ -138,7 +138,9 @@ TEST_CASE("a cluster with a secret answers only those who have it") {
   const std::string address = catalog::free_loopback_address().value();
   const std::string secret = files / "secret";
   REQUIRE(flotilla_program("secret " + secret).status == 0);
-  Background member({"serve", files / "data", "--listen", address, "--secret", secret, "--http"}, files / "log");
+  Background member(
+      {"serve", files / "data", "--listen", address, "--secret", secret, "--http", "--http-hosts", "db.test"},
+      files / "log");
   member.start();
   REQUIRE(member.prints("flotilla status -c " + address + " --secret " + secret));
   CHECK(flotilla_program("status --wait -c " + address + " --secret " + secret).status == 0);
@@ -147,6 +149,7 @@ TEST_CASE("a cluster with a secret answers only those who have it") {
   const std::string fetch =
       "import urllib.request as u; print(u.urlopen(\"http://" + address + "/tables/t/k\").read())";
   CHECK(run("python3 -c '" + fetch + "'").output == "b'v'\n");
+  CHECK(run("curl -s -H 'Host: db.test' http://" + address + "/tables/t/k").output == "v");
   CHECK(member.end(SIGINT) == 0);
 }
 
