@@ -29,10 +29,12 @@
 #pragma once
 
 #include <algorithm>
+#include <atomic>
 #include <cstddef>
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <new>
 #include <optional>
 #include <span>
 #include <string>
@@ -62,7 +64,7 @@ namespace detail {
 template <int Version>
 boost::asio::any_io_executor executor_of(const Stream& stream);
 
-/// Runs a completion handler on its executor, which keeps running until then.
+/// Runs a completion handler on its executor, which keeps running until then. Only the first call counts.
 template <class Handler, class Executor>
 class OnExecutor {
  public:
@@ -71,6 +73,7 @@ class OnExecutor {
 
   template <class... Results>
   void operator()(Results... results) const {
+    if (state_->called.exchange(true)) return;
     const auto executor = boost::asio::get_associated_executor(state_->handler, state_->otherwise);
     boost::asio::post(executor, [state = state_, ... results = std::move(results)]() mutable {
       Handler handler = std::move(state->handler);
@@ -86,17 +89,25 @@ class OnExecutor {
     Handler handler;
     Executor otherwise;
     boost::asio::executor_work_guard<boost::asio::associated_executor_t<Handler, Executor>> work;
+    std::atomic<bool> called = false;
   };
   std::shared_ptr<State> state_;
 };
 
-/// Starts an operation that reports one `Value`.
+/// Starts an operation that reports one `Value`, which is a Result. In a coroutine, Asio 1.74 ends the process if the start
+/// of an operation throws. So a lack of memory, for example for the copy of large arguments, becomes a result.
 template <class Value, class Start, class Token>
 auto initiate(Start start, Token&& token) {
   return boost::asio::async_initiate<Token, void(Value)>(
       [](auto handler, Start begin) {
         using Handler = decltype(handler);
-        begin(OnExecutor<Handler, boost::asio::system_executor>(std::move(handler), boost::asio::system_executor()));
+        const OnExecutor<Handler, boost::asio::system_executor> done(std::move(handler),
+                                                                     boost::asio::system_executor());
+        try {
+          begin(done);
+        } catch (const std::bad_alloc&) {
+          done(Value(fail(Errc::outcome_unknown, "this process had too little memory while it started the call")));
+        }
       },
       token, std::move(start));
 }
@@ -146,7 +157,11 @@ class AsioStream {
           const detail::OnExecutor<Handler, executor_type> done(std::move(handler), executor_);
           constexpr std::size_t once_max = 256u << 10;  // so that a slow reader keeps only this much in memory
           Bytes bytes;
-          bytes.reserve(std::min(boost::asio::buffer_size(from), once_max));
+          try {
+            bytes.reserve(std::min(boost::asio::buffer_size(from), once_max));
+          } catch (const std::bad_alloc&) {  // see detail::initiate()
+            return done(ErrorCode(boost::asio::error::no_memory), std::size_t{0});
+          }
           for (auto at = boost::asio::buffer_sequence_begin(from); at != boost::asio::buffer_sequence_end(from); ++at) {
             const boost::asio::const_buffer part = *at;
             bytes.append(static_cast<const char*>(part.data()), std::min(part.size(), once_max - bytes.size()));

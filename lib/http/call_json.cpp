@@ -14,13 +14,13 @@ Bytes pack(const http::Json& value) {
 }  // namespace
 
 Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed) {
-  auto parsed = http::parse_json(array);
-  if (!parsed || !parsed->is_array()) {
+  auto parsed = http::Document::from_json(array);
+  if (!parsed || !parsed->root().is_array()) {
     return tl::unexpected(Error(Errc::invalid_argument,
                                 "the arguments are a JSON array such as [\"alice\", \"90\"], with at most 16 levels"));
   }
   std::vector<Bytes> arguments;
-  for (http::Json& value : *parsed) {
+  for (http::Json& value : parsed->root()) {
     if (!http::decode_bytes(value))
       return tl::unexpected(Error(Errc::invalid_argument, "an argument is no valid base64"));
     arguments.push_back(typed ? pack(value) : value.is_string() ? value.get<std::string>() : value.dump());
@@ -29,16 +29,16 @@ Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed) {
 }
 
 Bytes typed_argument(std::string_view word) {
-  auto value = http::parse_json(word);
+  auto value = http::Document::from_json(word);
   if (!value) return pack(word);
-  return http::decode_bytes(*value) ? pack(*value) : pack(word);
+  return http::decode_bytes(value->root()) ? pack(value->root()) : pack(word);
 }
 
 std::string json_result(const Bytes& result, bool typed) {
   if (!typed) return http::json(result);
   if (result.empty()) return "null";
-  const http::Json value = http::Json::from_msgpack(result, true, false);
-  return value.is_discarded() ? http::json(result) : http::write_json(value);
+  auto value = http::Document::from_msgpack(result);
+  return value ? http::write_json(value->root()) : http::json(result);
 }
 
 }  // namespace flotilla

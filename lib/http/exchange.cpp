@@ -68,6 +68,7 @@ asio::awaitable<void> Exchange::send(Reply reply) {
   head += "\r\n";
   std::array<asio::const_buffer, 2> parts = {asio::buffer(head), asio::buffer(reply.body())};
   if (request.method() == beast::verb::head) parts[1] = asio::const_buffer();
+  answer_begun = true;
   watchdog.expect(write_max);
   co_await asio::async_write(client, parts, use_awaitable);
   watchdog.relax();
@@ -99,6 +100,7 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
   head.keep_alive(keep_alive);
   head.chunked(true);
   beast::response_serializer<beast::empty_body> serializer(head);
+  answer_begun = true;
   watchdog.expect(write_max);
   co_await beast::async_write_header(client, serializer, use_awaitable);
   watchdog.relax();

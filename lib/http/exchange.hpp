@@ -48,6 +48,7 @@ struct Exchange {
   const Request& request;
   const Target& target;
   bool keep_alive;
+  bool answer_begun = false;
 
   /// Returns the value of a header. Several with one name count as one, with commas (RFC 9110, 5.3).
   std::string header(std::string_view name) const;

@@ -1,12 +1,10 @@
 // /members and /transfer: who belongs to the cluster, and who leads. See the same functions of DB.
-#include <charconv>
 #include <functional>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "flotilla/json.hpp"
 #include "http/exchange.hpp"
+#include "http/input.hpp"
 #include "http/value.hpp"
 
 namespace flotilla::http {
@@ -14,50 +12,26 @@ namespace {
 
 using Done = std::future<Result<void>>;
 
-std::optional<NodeId> parse_node_id(std::string_view text) {
-  NodeId id;
-  const char* const end = text.data() + text.size();
-  const auto read = std::from_chars(text.data(), end, id.value, 16);
-  return read.ec == std::errc() && read.ptr == end && id.value != 0 ? std::optional(id) : std::nullopt;
-}
-
-/// Reads a member as GET /members writes it. What it is to be later is not its own choice, so `joining` has no effect.
-std::optional<MemberInfo> parse_member(const Json& json) {
-  if (!json.is_object()) return std::nullopt;
-  const Json id = json.value("id", Json());
-  const Json address = json.value("address", Json());
-  const Json voter = json.value("voter", Json(true));
-  const auto parsed = id.is_string() ? parse_node_id(id.get<std::string>()) : std::nullopt;
-  if (!parsed || !address.is_string() || !voter.is_boolean()) return std::nullopt;
-  return MemberInfo{.id = *parsed, .address = address.get<std::string>(), .voter = voter.get<bool>()};
-}
-
 Done refused(std::string why) {
   std::promise<Result<void>> promise;
   promise.set_value(fail(Errc::invalid_argument, std::move(why) + ". Nothing was changed"));
   return promise.get_future();
 }
 
-Done change_all(DB& db, const std::optional<Json>& body) {
-  std::vector<MemberInfo> members;
-  for (const Json& one : body && body->is_array() ? *body : Json::array()) {
-    const auto member = parse_member(one);
-    if (!member) return refused(fmt::format("member {} of the list has no `id` or no `address`", members.size()));
-    members.push_back(*member);
-  }
-  return db.change_members(std::move(members));
+Done change_all(DB& db, std::string_view body) {
+  auto members = parse_members(body);
+  return members ? db.change_members(std::move(*members)) : refused(members.error().message());
 }
 
 /// Starts the change that a request asks for. `action`: what follows the id, such as "promote".
 Done start_change(DB& db, beast::verb method, const std::string& member, const std::string& action,
-                  const std::string& text) {
-  const std::optional<Json> body = parse_json(text);
+                  const std::string& body) {
   if (member.empty() && method == beast::verb::put) return change_all(db, body);
   const auto id = parse_node_id(member);
   if (!member.empty() && !id) return refused("the id of a member is a hexadecimal number; GET /members lists them");
   if (method == beast::verb::delete_) return db.remove(*id);
   if (action == "promote") return db.promote(*id);
-  const auto added = body ? parse_member(*body) : std::nullopt;
+  const auto added = parse_member(body);
   if (!added) return refused(R"(the body is a member such as {"id":"0123456789abcdef","address":"10.0.0.4:7481"})");
   return id ? db.replace(*id, *added) : db.add_learner(added->id, added->address);
 }

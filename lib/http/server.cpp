@@ -2,6 +2,7 @@
 #include <array>
 #include <cctype>
 #include <memory>
+#include <new>
 #include <utility>
 
 #include <fmt/format.h>
@@ -25,6 +26,20 @@ bool is_same_word(std::string_view left, std::string_view right) {
   return left.size() == right.size() && std::equal(left.begin(), left.end(), right.begin(), [](char one, char other) {
            return std::tolower(static_cast<unsigned char>(one)) == std::tolower(static_cast<unsigned char>(other));
          });
+}
+
+Reply refusal(beast::status status, std::string_view why) {
+  return make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
+}
+
+/// The answer to a request that could not be read.
+Reply refusal_of(const boost::system::error_code& error) {
+  if (error == beast::error::bad_alloc) {
+    return refusal(beast::status::service_unavailable,
+                   "this member has too little memory for the body. Nothing was changed. Use another member");
+  }
+  const bool too_large = error == beast::error::body_limit || error == beast::error::header_limit;
+  return refusal(too_large ? beast::status::payload_too_large : beast::status::bad_request, error.message());
 }
 
 class Access {
@@ -77,9 +92,6 @@ class Access {
   }
 
  private:
-  static Reply refusal(beast::status status, std::string_view why) {
-    return make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
-  }
   /// An IP address cannot be given another meaning by a name server, but a name can.
   bool is_known(std::string_view host) const {
     if (host.empty()) return true;  // HTTP/1.0; browsers always send it
@@ -117,6 +129,20 @@ asio::awaitable<void> answer(Exchange& exchange, Page& page) {
   return answer_operations(exchange);
 }
 
+/// A request for which there is too little memory ends its connection, and nothing else.
+asio::awaitable<void> try_to_answer(Exchange& exchange, Page& page) {
+  try {
+    co_return co_await answer(exchange, page);
+  } catch (const std::bad_alloc&) {
+    exchange.keep_alive = false;
+  }
+  if (exchange.answer_begun) co_return;
+  const Error lack(Errc::outcome_unknown,
+                   "this member has too little memory for the request, which may have taken effect. Repeat it on "
+                   "another member with the same Idempotency-Key");
+  co_await exchange.send(lack);
+}
+
 /// Sends an answer, and ends the connection.
 asio::awaitable<void> send_last(AsioStream& client, Watchdog& watchdog, Reply reply) {
   boost::system::error_code error;
@@ -130,6 +156,25 @@ asio::awaitable<void> send_last(AsioStream& client, Watchdog& watchdog, Reply re
   watchdog.expect(linger_max);
   std::array<char, 4096> ignored;
   while (!error) co_await client.async_read_some(asio::buffer(ignored), token);
+}
+
+/// Beast's async_read() would allocate the body at its start, where std::bad_alloc ends the process. It also has no limit
+/// for the lines between chunks.
+asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::beast::flat_buffer& buffer,
+                                                     beast::request_parser<beast::string_body>& parser) {
+  constexpr std::size_t read_bytes = 16u << 10;
+  boost::system::error_code error;
+  auto token = asio::redirect_error(use_awaitable, error);
+  while (!error && !parser.is_done()) {
+    if (buffer.size() > 0) {
+      buffer.consume(parser.put(buffer.data(), error));
+      if (error != beast::error::need_more) continue;
+    }
+    if (buffer.size() > header_bytes_max) co_return beast::make_error_code(beast::error::header_limit);
+    const std::size_t count = co_await client.async_read_some(buffer.prepare(read_bytes), token);
+    buffer.commit(count);
+  }
+  co_return error;
 }
 
 /// Reads a request. Returns false if the connection has ended, or cannot be understood any more.
@@ -157,16 +202,18 @@ asio::awaitable<bool> read_request(AsioStream& client, const Access& access, Wat
       co_await asio::async_write(client, asio::buffer(go_on), token);
     }
   }
-  if (!error && !parser.is_done()) co_await beast::async_read(client, buffer, parser, token);
+  try {
+    if (!error && !parser.is_done()) error = co_await read_body(client, buffer, parser);
+  } catch (const std::bad_alloc&) {
+    error = beast::error::bad_alloc;
+  }
   watchdog.relax();
   if (!error) co_return true;
   if (error.category() != beast::make_error_code(beast::error::end_of_stream).category() ||
       error == beast::error::end_of_stream || error == beast::error::partial_message) {
     co_return false;
   }
-  const bool too_large = error == beast::error::body_limit || error == beast::error::header_limit;
-  const auto status = too_large ? beast::status::payload_too_large : beast::status::bad_request;
-  Reply reply = make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(error.message())));
+  Reply reply = refusal_of(error);
   co_await send_last(client, watchdog, std::move(reply));
   co_return false;
 }
@@ -186,7 +233,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<const Access> access, std::s
     const Target parsed = target.value_or(Target());
     Exchange exchange{db, access->options(), client, watchdog, request, parsed, more};
     if (target) {
-      co_await answer(exchange, *page);
+      co_await try_to_answer(exchange, *page);
       more = more && exchange.keep_alive;
     } else {
       co_await exchange.send(Error(Errc::invalid_argument, "the path is malformed"));

@@ -2,47 +2,94 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "http/text.hpp"
 
 namespace flotilla::http {
 namespace {
 
-/// As deep as typed commands accept (typed.hpp). What is much deeper would overflow the stack.
-constexpr int depth_max = 16;
-
-/// Checked before, because the parser's own callback makes it take quadratic time.
-bool is_too_deep(std::string_view text) {
-  int depth = 0;
-  bool in_text = false;
-  for (std::size_t at = 0; at < text.size(); ++at) {
-    const char c = text[at];
-    if (c == '"') {
-      in_text = !in_text;
-    } else if (in_text) {
-      at += c == '\\' ? 1 : 0;
-    } else if (c == '[' || c == '{') {
-      if (++depth > depth_max) return true;
-    } else if (c == ']' || c == '}') {
-      --depth;
-    }
-  }
-  return false;
+/// Empties a value from the inside, because an empty one is destroyed without an allocation.
+void dismantle(Json& value) noexcept {
+  if (!value.is_structured()) return;
+  for (Json& inner : value) dismantle(inner);
+  value.clear();
 }
+
+/// The parser's own builder has no limit for the depth, and destroys large values after an error or a repeated key.
+class Builder final : public Json::json_sax_t {
+ public:
+  Builder(Json& root, std::size_t depth_max) : next_(&root), depth_max_(depth_max) {}
+
+  bool null() override { return add(nullptr); }
+  bool boolean(bool value) override { return add(value); }
+  bool number_integer(std::int64_t value) override { return add(value); }
+  bool number_unsigned(std::uint64_t value) override { return add(value); }
+  bool number_float(double value, const std::string&) override { return add(value); }
+  bool string(std::string& value) override { return add(value); }
+  bool binary(Json::binary_t& value) override { return add(std::string(value.begin(), value.end())); }
+  bool start_object(std::size_t) override { return enter(Json::value_t::object); }
+  bool start_array(std::size_t) override { return enter(Json::value_t::array); }
+  bool end_object() override { return leave(); }
+  bool end_array() override { return leave(); }
+  bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
+  bool key(std::string& name) override {
+    next_ = &(*open_.back())[name];
+    dismantle(*next_);
+    return true;
+  }
+
+ private:
+  bool add(Json value) {
+    if (!open_.empty() && open_.back()->is_array()) next_ = &open_.back()->emplace_back();
+    *next_ = std::move(value);
+    return true;
+  }
+  bool enter(Json::value_t type) {
+    add(type);
+    open_.push_back(next_);
+    return open_.size() <= depth_max_;
+  }
+  bool leave() {
+    open_.pop_back();
+    return true;
+  }
+
+  Json* next_;
+  std::vector<Json*> open_;
+  const std::size_t depth_max_;
+};
 
 }  // namespace
 
-std::optional<Json> parse_json(std::string_view text) {
-  if (is_too_deep(text)) return std::nullopt;
-  Json parsed = Json::parse(text, nullptr, false);
-  return parsed.is_discarded() ? std::nullopt : std::optional(std::move(parsed));
+std::optional<Document> Document::parse(std::string_view input, Json::input_format_t format, std::size_t depth_max) {
+  Document document;
+  Builder builder(document.root_, depth_max);
+  if (!Json::sax_parse(input, &builder, format)) return std::nullopt;
+  return document;
+}
+
+std::optional<Document> Document::from_json(std::string_view text) {
+  constexpr std::size_t depth_max = 16;  // as deep as typed commands accept (typed.hpp)
+  return parse(text, Json::input_format_t::json, depth_max);
+}
+
+std::optional<Document> Document::from_msgpack(std::string_view bytes) {
+  constexpr std::size_t depth_max = 256;  // a much deeper result would overflow the stack
+  return parse(bytes, Json::input_format_t::msgpack, depth_max);
+}
+
+Document::~Document() {
+  dismantle(root_);
 }
 
 bool decode_bytes(Json& value) {
   if (value.is_object() && value.size() == 1 && value.contains("base64") && value["base64"].is_string()) {
     auto bytes = base64_decode(value["base64"].get<std::string>());
-    if (bytes) value = std::move(*bytes);
-    return bytes.has_value();
+    if (!bytes) return false;
+    dismantle(value);
+    value = std::move(*bytes);
+    return true;
   }
   return !value.is_structured() ||
          std::all_of(value.begin(), value.end(), [](Json& inner) { return decode_bytes(inner); });
@@ -50,7 +97,6 @@ bool decode_bytes(Json& value) {
 
 std::string write_json(const Json& value) {
   if (value.is_string()) return json(value.get_ref<const std::string&>());
-  if (value.is_binary()) return json(std::string(value.get_binary().begin(), value.get_binary().end()));
   if (!value.is_structured()) return value.dump();
   std::string text;
   for (const auto& [key, inner] : value.items()) {

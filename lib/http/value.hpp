@@ -11,8 +11,25 @@ namespace flotilla::http {
 
 using Json = nlohmann::json;
 
-/// Returns nullopt if the text is malformed, or nested too deeply.
-std::optional<Json> parse_json(std::string_view text);
+/// Owns a value that may be large. The destructor of a Json allocates memory for its elements, and ends the process if
+/// there is none. This one allocates nothing. So do not copy lists or objects out of a document.
+class Document {
+ public:
+  /// Both return nullopt if the input is malformed, or nested too deeply.
+  static std::optional<Document> from_json(std::string_view text);
+  static std::optional<Document> from_msgpack(std::string_view bytes);
+  Document(Document&&) = default;
+  ~Document();
+
+  Json& root() { return root_; }
+
+ private:
+  Document() = default;
+  static std::optional<Document> parse(std::string_view input, Json::input_format_t format, std::size_t depth_max);
+
+  Json root_;
+};
+
 /// Replaces {"base64": "..."} by the bytes, also within lists and objects. Returns false if one is no valid base64.
 bool decode_bytes(Json& value);
 /// Writes bytes that are no text as decode_bytes() reads them.

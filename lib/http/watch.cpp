@@ -1,6 +1,5 @@
 // Changes of a table as server-sent events, which a browser's EventSource understands.
 #include <algorithm>
-#include <charconv>
 #include <chrono>
 #include <deque>
 #include <memory>
@@ -10,34 +9,12 @@
 #include <fmt/format.h>
 
 #include "http/exchange.hpp"
+#include "http/input.hpp"
 
 namespace flotilla::http {
 namespace {
 
 constexpr std::size_t waiting_bytes_max = 4u << 20;
-
-/// The id of an event is the position of its subscriber: cluster, log entry and run.
-std::string id_of(const FeedPosition& position) {
-  return fmt::format("{:016x}{:016x}-{}-{:x}", position.cluster_id.high, position.cluster_id.low, position.index.value,
-                     position.run);
-}
-
-std::optional<FeedPosition> parse_id(std::string_view id) {
-  FeedPosition position;
-  const char* const end = id.data() + id.size();
-  if (id.size() < 35 || id[32] != '-') return std::nullopt;
-  const auto number = [&](const char* from, const char* to, std::uint64_t& value, int base) {
-    const auto read = std::from_chars(from, to, value, base);
-    return read.ec == std::errc() ? read.ptr : nullptr;
-  };
-  const char* const begin = id.data();
-  if (number(begin, begin + 16, position.cluster_id.high, 16) != begin + 16) return std::nullopt;
-  if (number(begin + 16, begin + 32, position.cluster_id.low, 16) != begin + 32) return std::nullopt;
-  const char* const index_end = number(begin + 33, end, position.index.value, 10);
-  if (index_end == nullptr || index_end == end || *index_end != '-') return std::nullopt;
-  if (number(index_end + 1, end, position.run, 16) != end) return std::nullopt;
-  return position;
-}
 
 /// `id`: empty, unless this is the last event of its log entry.
 std::string text_of(const Event& event, const std::string& id) {

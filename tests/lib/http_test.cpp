@@ -9,6 +9,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "flotilla/call_json.hpp"
 #include "http/text.hpp"
 #include "support/eventually.hpp"
 #include "support/program.hpp"
@@ -417,6 +418,16 @@ TEST_CASE("requests that two servers could understand differently are refused") 
   CHECK(server.db().status().fault == std::nullopt);
 }
 
+TEST_CASE("a body may come in chunks, but the line before a chunk has a limit") {
+  Server server;
+  const std::string head =
+      "PUT /tables/t/k HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n";
+  const std::string text(0x10000, 'x');
+  CHECK(status_of(server.raw(head + "10000\r\n" + text + "\r\n1\r\ny\r\n0\r\n\r\n")) == 204);
+  CHECK(server.db().get("t", "k").value() == text + 'y');
+  CHECK(status_of(server.raw(head + "1;" + text + "\r\ny\r\n0\r\n\r\n")) == 413);
+}
+
 TEST_CASE("a database without a port serves no HTTP") {
   test::TempDir directory;
   Options options;
@@ -424,6 +435,11 @@ TEST_CASE("a database without a port serves no HTTP") {
   options.map_size = 64u << 20;
   DB db = DB::open(options, {}).value();
   CHECK(serve_http(db).error() == Errc::invalid_argument);
+}
+
+TEST_CASE("a typed result with a million levels does not overflow the stack") {
+  CHECK(json_result("\x91\x91\x01", true) == "[[1]]");
+  CHECK(json_result(std::string(1'000'000, '\x91') + '\1', true).starts_with(R"({"base64":)"));
 }
 
 TEST_CASE("text is decoded and encoded") {
