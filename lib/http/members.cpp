@@ -39,7 +39,7 @@ Done start_change(DB& db, beast::verb method, const std::string& member, const s
 /// The methods of a path, or an empty string if there is no such path.
 std::string_view methods_of(const Target& target) {
   if (target.first == "transfer") return target.second.empty() ? "POST" : "";
-  if (target.second.empty()) return "GET, HEAD, POST, PUT";
+  if (target.second.empty()) return target.rest.empty() ? "GET, HEAD, POST, PUT" : "";
   if (!target.has_rest) return "DELETE";
   return target.rest == "promote" || target.rest == "replace" ? "POST" : "";
 }
@@ -51,7 +51,7 @@ asio::awaitable<void> answer_members(Exchange& exchange) {
   const std::string_view methods = methods_of(target);
   if (methods.empty()) co_return co_await exchange.send(Error(Errc::not_found, "there is no such path"));
   const auto name = exchange.request.method_string();
-  if (methods.find({name.data(), name.size()}) == std::string_view::npos) {
+  if (exchange.is(beast::verb::unknown) || methods.find({name.data(), name.size()}) == std::string_view::npos) {
     co_return co_await exchange.refuse_method(methods);
   }
   const bool transfers = target.first == "transfer";

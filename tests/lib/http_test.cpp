@@ -329,6 +329,12 @@ TEST_CASE("members are added, promoted and removed with the refusals of the data
   CHECK(status_of(server.ask("GET", "/members/ab")) == 405);
 }
 
+TEST_CASE("a change of members needs an id in its path, and the whole name of its method") {
+  Server server;
+  CHECK(status_of(server.ask("POST", "/members//promote")) == 404);
+  CHECK(status_of(server.ask("GE", "/members", R"({"id":"ab","address":"127.0.0.1:1"})")) == 405);
+}
+
 TEST_CASE("operators and monitoring get what they need") {
   Server server;
   CHECK(body_of(server.ask("GET", "/healthz")) == "ok\n");
