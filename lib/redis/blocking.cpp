@@ -108,6 +108,7 @@ void Session::listen() {
       self->ended_ = true;
     } else {
       self->arrived_ += *bytes;
+      self->count_input();
       // Redis keeps up to 1 GB for a client that does not read its replies.
       const std::size_t kept_max = self->sending_ ? std::size_t{64} << 20 : std::size_t{64} << 10;
       if ((self->sending_ || self->waiting_) && self->arrived_.size() < kept_max) self->listen();

@@ -108,8 +108,9 @@ void pause_clients(Server& server, const Words& words) {
 void Session::set_name(std::string_view name) {
   if (std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; }))
     throw Refusal{"ERR Client names cannot contain spaces, newlines or special characters."};
-  name_ = name;
-  server_->change(id_, [name](Server::Client& client) { client.name = name; });
+  std::string(name).swap(name_);  // an assignment would keep the memory of a longer name
+  mailbox_->hold(Held::name, indexed_bytes(name));
+  server_->change(id_, [name](Server::Client& client) { std::string(name).swap(client.name); });
 }
 
 void Session::kill_clients(const Words& words, Writer& out) {

@@ -29,7 +29,9 @@ class Group {
     reads_ = reads_ || command.kind != Command::answers;
   }
   void clear() {
+    constexpr std::size_t words_kept = 1024;
     words_.clear();
+    if (words_.capacity() > words_kept) words_.shrink_to_fit();
     commands_.clear();
     bytes_ = 0;
     writes_ = 0;

@@ -1,12 +1,14 @@
-// What a client gets without asking for it.
+// What a client gets without asking for it, and how much memory the member holds for it.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <cstddef>
 #include <functional>
 #include <mutex>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace flotilla::redis {
@@ -23,14 +25,34 @@ struct Letter {
 
 class Mailbox;
 
-/// The replies and letters that the clients of this member have not read yet. Thread: any.
-class Backlog {
+/// Why a member holds memory for a client.
+enum class Held {
+  letters,
+  replies,
+  input,
+  words,
+  transaction,
+  watches,
+  subscriptions,
+  tracked_keys,
+  prefixes,
+  name,
+  kinds
+};
+
+/// About the memory for a key or channel in the indexes of a client and of the server. Both have a copy of the name.
+inline std::size_t indexed_bytes(std::string_view name) {
+  return 256 + 2 * name.size();
+}
+
+/// The memory that this member holds for all of its clients together. Thread: any.
+class ClientMemory {
  public:
   std::atomic<std::size_t> bytes_max = 0;
 
  private:
   friend class Mailbox;
-  /// Disconnects the clients that are farthest behind, until the rest fits. Requires: no mailbox is locked.
+  /// Disconnects the clients that hold most, until the rest fits. Requires: no mailbox is locked.
   void trim();
 
   std::atomic<std::size_t> bytes_ = 0;
@@ -41,16 +63,18 @@ class Backlog {
 /// Thread: any.
 class Mailbox {
  public:
-  /// `bell` must only post something to the client's thread. close() must be called while `backlog` exists.
-  Mailbox(Backlog& backlog, std::function<void()> bell);
+  /// `bell` must only post something to the client's thread. close() must be called while `memory` exists.
+  Mailbox(ClientMemory& memory, std::function<void()> bell);
 
   /// Returns false if the mailbox is closed. A client that reads too slowly is disconnected, as Redis does it.
   bool post(Letter letter);
   std::vector<Letter> take();
-  /// Tells how many bytes wait for the client outside the mailbox.
-  void set_unsent(std::size_t bytes);
-  /// This client's part of the backlog.
-  std::size_t unread() const { return unread_; }
+  /// These set, raise and lower the memory of one kind. If all clients hold too much, this or another one is expelled.
+  void hold(Held kind, std::size_t bytes);
+  void hold_more(Held kind, std::size_t bytes);
+  void hold_less(Held kind, std::size_t bytes);
+  /// This client's part of the ClientMemory.
+  std::size_t held() const { return held_; }
   /// Refuses further letters. The client can still be expelled.
   void seal();
   /// Wakes the client, which then looks at what it waits for.
@@ -64,15 +88,16 @@ class Mailbox {
  private:
   void expel_locked();
   void count_locked();
+  std::size_t& part(Held kind) { return parts_[static_cast<std::size_t>(kind)]; }
+  void count_and_trim(std::unique_lock<std::mutex>& lock);
 
-  Backlog& backlog_;
-  std::atomic<std::size_t> unread_ = 0;
+  ClientMemory& memory_;
+  std::atomic<std::size_t> held_ = 0;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
   std::function<void()> bell_;
   std::vector<Letter> letters_;
-  std::size_t bytes_ = 0;
-  std::size_t unsent_ = 0;
+  std::array<std::size_t, static_cast<std::size_t>(Held::kinds)> parts_ = {};
   bool sealed_ = false;
   bool expelled_ = false;
 };

@@ -74,6 +74,12 @@ std::string take_quoted(std::string_view& line) {
 
 }  // namespace
 
+void Parser::forget() {
+  constexpr std::size_t places_kept = 128;
+  quoted_.clear();
+  if (places_.empty() && places_.capacity() > places_kept) places_.shrink_to_fit();
+}
+
 bool Parser::read_line(std::string_view in, std::size_t& at, Words& words) {
   auto line = take_line(in, at, "too big inline request");
   if (!line) return false;

@@ -28,7 +28,9 @@ class Parser {
   /// same `at` and a longer `in`. Throws a Refusal if the client does not speak the protocol. An empty command has no
   /// words.
   bool read(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words);
-  void forget() { quoted_.clear(); }
+  void forget();
+  /// The memory for a command that has arrived in part.
+  std::size_t held_bytes() const { return places_.capacity() * sizeof(places_[0]); }
 
  private:
   bool read_line(std::string_view in, std::size_t& at, Words& words);

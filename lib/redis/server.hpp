@@ -90,7 +90,7 @@ class Server {
   const std::shared_ptr<const CommandTable> table;
   const Options options;
   const std::int64_t since = local_time();
-  Backlog backlog;
+  ClientMemory memory;
   Waiters waiters;
   Channels channels;
   Tracking tracking{db};

@@ -23,6 +23,8 @@ constexpr std::size_t group_bytes_max = 256 * 1024;
 constexpr std::size_t out_bytes_max = 1 << 20;
 /// After reads that have spent so much, other clients of the thread get their turn.
 constexpr std::uint64_t turn_bytes_max = 16 << 20;
+/// A command with more words counts towards the ClientMemory while it runs, because it may wait for each of them as a key.
+constexpr std::size_t uncounted_words_max = 64;
 /// How long a client without the password is tolerated.
 constexpr std::chrono::seconds sign_in_time{10};
 
@@ -118,7 +120,7 @@ asio::awaitable<void> Session::run() {
     refuse("DENIED other machines need a password, and this member has none: set redis::Options::password");
     open_ = false;
   }
-  known.mailbox = mailbox_ = std::make_shared<Mailbox>(server_->backlog, [weak, executor] {
+  known.mailbox = mailbox_ = std::make_shared<Mailbox>(server_->memory, [weak, executor] {
     asio::post(executor, [weak] {
       if (const auto self = weak.lock()) self->hear_bell();
     });
@@ -173,7 +175,7 @@ asio::awaitable<void> Session::receive() {
 void Session::send() {
   if (resting_ && !sending_) take_mail();
   if (broken_) std::string().swap(out_);
-  mailbox_->set_unsent(sending_bytes_ + out_.size());
+  mailbox_->hold(Held::replies, sending_bytes_ + out_.size());
   if (sending_ || out_.empty()) return;
   sending_bytes_ = out_.size();
   sending_ = true;
@@ -204,9 +206,9 @@ asio::awaitable<void> Session::finish_sending() {
 
 asio::awaitable<void> Session::answer_all() {
   constexpr ParserLimits of_strangers{.words_max = 10, .word_bytes_max = 16 * 1024};
-  constexpr std::size_t in_bytes_kept = 1 << 20;
   std::size_t at = 0;
   Words words;
+  count_input();
   refresh_user();
   if (tracking_) {  // the client learns of earlier changes before it gets the next reply
     co_await catch_up(server_->tracking.feed());
@@ -227,6 +229,7 @@ asio::awaitable<void> Session::answer_all() {
     }
     if (!complete) break;
     if (words.empty()) continue;
+    if (words.size() > uncounted_words_max) mailbox_->hold(Held::words, words.capacity() * indexed_bytes(""));
     server_->commands.fetch_add(1, std::memory_order_relaxed);
     const Command* const command = server_->table->find(words[0]);
     if (belongs_to_group(command, words)) {
@@ -246,8 +249,10 @@ asio::awaitable<void> Session::answer_all() {
   co_await run_group();
   in_.erase(0, at);
   note_state();
-  if (in_.empty() && in_.capacity() > in_bytes_kept) std::string().swap(in_);
+  if (in_.size() < in_.capacity() / 4) in_.shrink_to_fit();
   parser_.forget();
+  count_input();
+  if (words.capacity() > uncounted_words_max) mailbox_->hold(Held::words, 0);
 }
 
 bool Session::belongs_to_group(const Command* command, const Words& words) const {
@@ -326,7 +331,7 @@ void Session::append(char form, std::string_view reply) {
   if (failed_) server_->counts.count_error(reply);
   if (replies_ != Replies::on || broken_) return;
   if (out_.size() + reply.size() > out_bytes_max) {  // many replies may follow before the next send()
-    mailbox_->set_unsent(sending_bytes_ + out_.size() + reply.size());
+    mailbox_->hold(Held::replies, sending_bytes_ + out_.size() + reply.size());
     broken_ = mailbox_->is_expelled();
   }
   if (!broken_) convert(form, reply, protocol_, out_);

@@ -64,6 +64,7 @@ class Session : public std::enable_shared_from_this<Session> {
   static const std::map<std::string_view, Own>& own_commands();
 
   asio::awaitable<void> receive();
+  void count_input() { mailbox_->hold(Held::input, in_.capacity() + arrived_.capacity() + parser_.held_bytes()); }
   void send();
   asio::awaitable<void> finish_sending();
   asio::awaitable<void> sleep_until(std::chrono::steady_clock::time_point time);
@@ -127,6 +128,8 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> watch(const Words& words);
   void unwatch(const Words& words, Writer& out);
   void end_transaction();
+  void forget_queued();
+  void forget_watched();
 
   // Messages.
   asio::awaitable<void> subscribe(const Words& words);

@@ -78,7 +78,9 @@ asio::awaitable<void> Session::begin_feed(LazyFeed& feed) {
 }
 
 void Session::join(Channels::Kind kind, std::string_view name, Index since) {
-  if (channels_[kind].emplace(name).second) server_->channels.subscribe(kind, name, mailbox_, since);
+  if (!channels_[kind].emplace(name).second) return;
+  server_->channels.subscribe(kind, name, mailbox_, since);
+  mailbox_->hold_more(Held::subscriptions, indexed_bytes(name));
 }
 
 void Session::confirm(const std::string& what, std::optional<std::string_view> name) {
@@ -96,7 +98,7 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
   co_await begin_feed(server_->channels.feed());
   const std::string what = lower(words[0]);
   const Index since = newest_index(db_);
-  for (std::size_t i = 1; i < words.size(); ++i) {
+  for (std::size_t i = 1; i < words.size() && !mailbox_->is_expelled(); ++i) {
     join(kind_of_subscription(what), words[i], since);
     confirm(what, words[i]);
   }
@@ -118,7 +120,7 @@ asio::awaitable<void> Session::unsubscribe(const Words& words) {
   take_mail();  // after the confirmation, the client would take a message for a reply
   if (wanted.empty()) confirm(what, std::nullopt);
   for (const std::string& name : wanted) {
-    channels_[kind].erase(name);
+    if (channels_[kind].erase(name) > 0) mailbox_->hold_less(Held::subscriptions, indexed_bytes(name));
     confirm(what, name);
   }
 }
@@ -128,6 +130,7 @@ void Session::unsubscribe_all() {
     for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channels::Kind(kind), name, mailbox_);
     channels_[kind].clear();
   }
+  if (mailbox_) mailbox_->hold(Held::subscriptions, 0);
 }
 
 void Session::pubsub(const Words& words, Writer& out) {

@@ -81,6 +81,8 @@ void Tracking::turn_on(std::uint64_t id, std::string_view user, const TrackingOp
   Client& client = clients_.try_emplace(id, Client{options}).first->second;
   client = Client{options, std::move(own), std::move(target), std::move(client.rows)};
   client.user = user;
+  client.own->hold(Held::prefixes, 0);
+  for (const std::string& prefix : options.prefixes) client.own->hold_more(Held::prefixes, indexed_bytes(prefix));
   if (options.mode == TrackingOptions::broadcast) broadcast_ids_.insert(id);
 }
 
@@ -94,6 +96,7 @@ void Tracking::turn_off(std::uint64_t id) {
   const auto client = clients_.extract(id);
   if (!client) return;
   broadcast_ids_.erase(id);
+  for (const Held kind : {Held::prefixes, Held::tracked_keys}) client.mapped().own->hold(kind, 0);
   for (const std::string_view row : client.mapped().rows) {
     const auto key = keys_.find(row);
     key->second.readers.erase(id);
@@ -106,7 +109,8 @@ void Tracking::remember(std::uint64_t id, std::string_view key) {
   const auto [at, is_new] = keys_.try_emplace(Space::row_name(key));
   if (is_new) at->second.name = key;
   at->second.readers.insert(id);
-  clients_.at(id).rows.insert(at->first);
+  Client& client = clients_.at(id);
+  if (client.rows.insert(at->first).second) client.own->hold_more(Held::tracked_keys, indexed_bytes(at->second.name));
   shrink();
 }
 
@@ -189,6 +193,7 @@ void Tracking::invalidate(Keys::iterator key, std::string_view writer) {
     if (writer == mark_of(id)) return false;
     Client& client = clients_.at(id);
     client.rows.erase(key->first);
+    client.own->hold_less(Held::tracked_keys, indexed_bytes(key->second.name));
     tell(client, {key->second.name});
     return true;
   });
@@ -198,6 +203,7 @@ void Tracking::invalidate(Keys::iterator key, std::string_view writer) {
 void Tracking::invalidate_all() {
   for (auto& [id, client] : clients_) {
     client.rows.clear();
+    client.own->hold(Held::tracked_keys, 0);
     tell(client, {});
   }
   keys_.clear();

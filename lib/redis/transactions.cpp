@@ -36,22 +36,36 @@ void Session::queue(const Words& words) {
   }
   if (command == nullptr && (find_own(words[0])->when & Own::at_exec) == 0)
     return reject(words, "ERR Command not allowed inside a transaction");
-  queued_bytes_ = transaction_.empty() ? 0 : queued_bytes_;
-  for (const std::string_view word : words) queued_bytes_ += word.size();
+  std::size_t bytes = 0;
+  for (const std::string_view word : words) bytes += word.size();
+  queued_bytes_ += bytes;
   if (queued_bytes_ > transaction_bytes_max) {
     spoilt_ = true;
-    transaction_.clear();
+    forget_queued();
     return refuse(fmt::format("ERR a transaction has at most {} MiB", transaction_bytes_max >> 20));
   }
   transaction_.emplace_back(words.begin(), words.end());
+  mailbox_->hold_more(Held::transaction, bytes + (words.size() + 2) * sizeof(std::string));
   status("QUEUED");
 }
 
 void Session::end_transaction() {
   in_transaction_ = false;
   spoilt_ = false;
+  forget_queued();
+  forget_watched();
+}
+
+void Session::forget_queued() {
   transaction_.clear();
+  transaction_.shrink_to_fit();
+  queued_bytes_ = 0;
+  mailbox_->hold(Held::transaction, 0);
+}
+
+void Session::forget_watched() {
   watched_.clear();
+  mailbox_->hold(Held::watches, 0);
 }
 
 void Session::multi(const Words&, Writer& out) {
@@ -139,13 +153,14 @@ asio::awaitable<void> Session::watch(const Words& words) {
   Space space(*txn, database_);
   for (std::size_t i = 1; i < words.size(); ++i) {
     const auto row = space.find(words[i]);
-    watched_.try_emplace({database_, std::string(words[i])}, row ? row->modified : 0);
+    if (watched_.try_emplace({database_, std::string(words[i])}, row ? row->modified : 0).second)
+      mailbox_->hold_more(Held::watches, indexed_bytes(words[i]));
   }
   status("OK");
 }
 
 void Session::unwatch(const Words&, Writer& out) {
-  watched_.clear();
+  forget_watched();
   out.status("OK");
 }
 

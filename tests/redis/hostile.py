@@ -3,8 +3,10 @@
 
 usage: hostile.py FLOTILLA [PAYLOADS]
 """
+import contextlib
 import functools
 import random
+import select
 import struct
 import sys
 import tempfile
@@ -133,13 +135,43 @@ def reads_have_a_limit_that_ordinary_ones_do_not_reach(ours):
 
 
 def the_client_with_most_unread_replies_is_disconnected(ours):
-    ours.ask('CONFIG', 'SET', 'unread-replies-max-bytes', 70_000_000)
+    ours.ask('CONFIG', 'SET', 'client-memory-max-bytes', 70_000_000)
     first, second = another(ours), another(ours)
     for client, count in (first, 12), (second, 8):
         client.send(['MGET', *['large'] * count])
         client.file.peek(1)
     assert len(second.read()) == 8 and len(first.file.read(48_000_000)) < 48_000_000
     assert len(second.ask('MGET', *['large'] * 12)) == 12  # neither of the earlier replies counts any more
+    ours.ask('CONFIG', 'SET', 'client-memory-max-bytes', 1 << 30)
+
+
+def what_clients_send_and_leave_behind_has_a_common_limit(ours):
+    """Each client alone is far below the limit, and twelve of them are above it."""
+    ours.ask('CONFIG', 'SET', 'client-memory-max-bytes', 4_000_000)
+    long, tracking = 'x' * 400_000, ['CLIENT', 'TRACKING', 'ON']
+    # The last command of each list gives the memory back.
+    ways = [[['SUBSCRIBE', long], ['UNSUBSCRIBE']], [['PSUBSCRIBE', long], ['RESET']], [['WATCH', *range(2000)], ['UNWATCH']],
+            [['MULTI'], *[['DEL', *[''] * 4000]] * 3, ['DISCARD']], [['CLIENT', 'SETNAME', long], ['RESET']],
+            [tracking, ['GET', long], ['SET', long, 1]], [[*tracking, 'BCAST', 'PREFIX', long], ['RESET']]]
+    for commands in ways:
+        with contextlib.closing(another(ours)) as client:
+            for command in commands * 12:
+                client.ask(*command)
+    deeds = [lambda client, way=way: [client.ask(*command) for command in way[:-1]] for way in ways]
+    deeds += [lambda client: client.socket.sendall(b'*1\r\n$500000\r\n' + long.encode()),
+              lambda client: client.send(['BLPOP', *range(2000), 0])]
+    for number, deed in enumerate(deeds):
+        clients = [another(ours) for _ in range(12)]
+        for client in clients:
+            with contextlib.suppress(ConnectionError, EOFError):
+                deed(client)
+        closed = select.poll()
+        for client in clients:
+            closed.register(client.socket, select.POLLRDHUP)
+        assert closed.poll(60_000) and ours.ask('PING') == b'+PONG', number
+        for client in clients:
+            client.close()
+    ours.ask('CONFIG', 'SET', 'client-memory-max-bytes', 1 << 30)
 
 
 def many_keys_can_be_watched(ours):
@@ -178,6 +210,7 @@ def main():
         many_keys_can_be_watched(ours)
         a_waiting_client_that_loses_its_rights_takes_nothing(ours)
         broadcasts_name_only_keys_that_the_user_may_read(ours)
+        what_clients_send_and_leave_behind_has_a_common_limit(ours)
 
 
 main()
