@@ -94,7 +94,8 @@ struct Arguments {
   int words;  ///< as Redis counts: with the name, and negative if there may be more
 };
 
-/// The commands that clients can call. Their names are compared without regard to case.
+/// The commands that clients can call. Their names are compared without regard to case. Your command replaces a command
+/// for data of the same name, such as GET. serve() refuses the name of one for the connection or the member, such as INFO.
 ///
 /// The commands that you add here are also commands of the database, with the same names. So DB::command(), timers
 /// (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error undoes what the command
@@ -137,11 +138,15 @@ struct Options {
   /// `linearizable`: a read sees everything that was written before, on any member. `local`: it may miss the newest
   /// writes of other clients, but needs no network.
   Consistency reads = Consistency::linearizable;
+  /// A command of the database may have the name of a command of Redis, such as "append". Redis clients then get the
+  /// command of Redis. serve() calls this function with each such name. If the function is empty, serve() fails instead.
+  std::function<void(std::string_view name)> on_hidden = {};
 };
 
 /// Adds the server to the port of `db`. It ends with the database. Clients can also call the
 /// other commands of `db`, and get strings or typed results. Error: invalid_argument, if the database has no port, if it was
-/// opened without commands.for_database(), or if another service has the port's other connections.
+/// opened without commands.for_database(), if a command of Redis would hide one of the application (Options::on_hidden), or
+/// if another service has the port's other connections.
 [[nodiscard]] Result<void> serve(DB& db, const Commands& commands, Options options = Options());
 
 }  // namespace flotilla::redis

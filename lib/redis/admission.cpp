@@ -114,7 +114,8 @@ void Session::finish(const Command& command, std::span<const std::string_view> w
                      std::string_view reply) {
   const std::string_view name = command.name;
   record(name, words, time, reply.starts_with('-'));
-  if (reply.starts_with('-') || (name != "publish" && name != "spublish")) return append(form, reply);
+  const bool publishes = (name == "publish" || name == "spublish") && command.entry == common_entry;
+  if (reply.starts_with('-') || !publishes) return append(form, reply);
   Writer out;
   out.integer(static_cast<std::int64_t>(
       server_->channels.receivers(name == "publish" ? Channels::plain : Channels::shard, words[1])));

@@ -10,6 +10,7 @@
 #include "flotilla/call_json.hpp"
 #include "flotilla/schema.hpp"
 #include "redis/catalogue.hpp"
+#include "redis/scripts.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -514,6 +515,32 @@ asio::awaitable<void> Session::call_other(const Words& words) {
   append(out);
 }
 
+namespace {
+
+/// A client that means a command of the application must not get one of Redis unnoticed.
+Result<void> check_names(const DB& db, const CommandTable& table, const Options& options) {
+  const auto is_built_in = [](const Command* command) {
+    return command != nullptr && (command->entry == common_entry || command->entry == scripts_entry);
+  };
+  const auto hidden = [](std::string_view name, std::string_view advice) {
+    return fail(
+        Errc::invalid_argument,
+        fmt::format(
+            "a command of Redis would hide the application's command '{}', so the Redis server was not started. {}",
+            name, advice));
+  };
+  for (const auto& [name, command] : table.all()) {
+    if (!is_built_in(&command) && Session::answers_itself(name)) return hidden(name, "Rename the command");
+  }
+  for (const CommandInfo& info : db.commands()) {
+    if (!is_built_in(table.find(info.name)) && !Session::answers_itself(info.name)) continue;
+    if (!options.on_hidden) return hidden(info.name, "Rename the command, or set redis::Options::on_hidden");
+    options.on_hidden(info.name);
+  }
+  return {};
+}
+
+}  // namespace
 }  // namespace flotilla::redis
 
 namespace flotilla {
@@ -528,6 +555,7 @@ Result<void> redis::serve(DB& db, const Commands& commands, Options options) {
                                 "the database lacks the Redis commands: add redis::data_types().for_database() from "
                                 "flotilla/redis.hpp to its Commands, or for_database() of your own redis::Commands"));
   }
+  if (auto distinct = check_names(db, *commands.table(), options); !distinct) return distinct;
   const auto server = std::make_shared<Server>(db, commands.table(), std::move(options));
   const auto handler = [server](Stream stream) {
     AsioStream client(std::move(stream));

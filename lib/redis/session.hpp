@@ -42,6 +42,8 @@ class Session : public std::enable_shared_from_this<Session> {
 
   /// Answers the client until it leaves.
   asio::awaitable<void> run();
+  /// Whether this is the name of a command for the connection or the member.
+  static bool answers_itself(std::string_view name) { return find_own(name) != nullptr; }
 
  private:
   /// A command for this connection or this member.

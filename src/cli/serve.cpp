@@ -179,7 +179,13 @@ int run_serve(const ServeWords& words, const Commands& commands) {
       return refuse(http.error());
   }
   if (words.redis || !password->empty()) {
-    const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password});
+    const auto warn = [](std::string_view name) {
+      log_to_stderr(LogLevel::warning,
+                    fmt::format("Redis clients that call '{}' get the command of Redis. Other clients get that of this "
+                                "program. To offer it to Redis clients, add it under a second name",
+                                name));
+    };
+    const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password, .on_hidden = warn});
     if (!redis) return refuse(redis.error());
   }
   const Status status = db->status();

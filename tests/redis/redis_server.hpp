@@ -144,21 +144,24 @@ class RedisServer {
     REQUIRE(redis::serve(db_, redis_test_commands()).has_value());
     REQUIRE(db_.barrier().get().has_value());
   }
-
- private:
-  DB open() const {
+  static flotilla::Options options_in(const TempDir& directory) {
     flotilla::Options options;
-    options.data_dir = directory_ / "data";
+    options.data_dir = directory / "data";
     options.map_size = 512u << 20;
     options.listen = "127.0.0.1:0";
     options.connections_per_address_max = 4096;
     options.bootstrap = true;
     options.log_sink = [](LogLevel, std::string_view) {};
+    return options;
+  }
+
+ private:
+  DB open() const {
     flotilla::Commands commands = redis_test_commands().for_database();
     commands.add(standard_commands());
     commands.add(flotilla::Command<std::pair<std::string, int>(std::string, int)>{"both"},
                  [](WriteTxn&, const std::string& text, int number) { return std::pair(text, number + 1); });
-    return DB::open(options, commands).value();
+    return DB::open(options_in(directory_), commands).value();
   }
   TempDir directory_;
   DB db_;

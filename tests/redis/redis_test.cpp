@@ -102,6 +102,25 @@ TEST_CASE("an application's own commands can be called, and a failure undoes not
   CHECK(client.ask({"NONSENSE", "x"}) == "-ERR unknown command 'NONSENSE', with args beginning with: 'x' ");
 }
 
+TEST_CASE("a command of Redis never hides a command of the application unnoticed") {
+  const auto mine = [](const redis::View&, const Args&) { return redis::Reply::status("mine"); };
+  const auto nothing = [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); };
+  const redis::Commands served = redis::data_types().read("publish", 0, mine);
+  Commands commands = served.for_database();
+  commands.add("Append", nothing).add("save", nothing);
+  const TempDir directory;
+  DB db = DB::open(RedisServer::options_in(directory), commands).value();
+  const auto refusal = [](const Result<void>& result) { return result ? "" : result.error().message(); };
+  CHECK(refusal(redis::serve(db, served)).find("'Append'") != std::string::npos);
+  std::string hidden;
+  const redis::Options tolerant{.on_hidden = [&](std::string_view name) { hidden += name; }};
+  CHECK(refusal(redis::serve(db, redis::Commands().read("INFO", 0, mine), tolerant)).find("'info'") !=
+        std::string::npos);
+  REQUIRE(redis::serve(db, served, tolerant));
+  CHECK(hidden == "Appendsave");
+  CHECK(RedisClient(db.status().listen).ask({"PUBLISH"}) == "mine");
+}
+
 TEST_CASE("a typed command takes digits for a string, and its reply has the types of its result") {
   RedisServer server;
   RedisClient client = server.client();
