@@ -178,7 +178,8 @@ void random_elements(Call& call, const Elements& elements, std::string_view pref
   if (size == 0 || count == 0) return call.out.array(0);
   if (count < 0) {  // the reply may contain an element more than once
     begin(wanted);
-    std::vector<std::string> names;  // of a small collection, which would otherwise be walked for each element
+    // The names of a small collection are read once. Otherwise, each element of the reply would need a walk.
+    std::vector<std::string> names;
     if (size <= uniform_max && wanted > 2) {
       for (auto at = elements.seek(prefix); names.size() < size; at.next()) names.emplace_back(at.name());
     }
