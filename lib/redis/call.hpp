@@ -9,6 +9,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <unordered_map>
 #include <vector>
 
 #include "flotilla/command.hpp"
@@ -107,10 +108,11 @@ class CommandTable {
   void remove(const std::string& name) { commands_.erase(name); }
   /// `name` in any case.
   const Command* find(std::string_view name) const;
-  const std::map<std::string, Command, std::less<>>& all() const { return commands_; }
+  /// Their order may differ between members.
+  const std::unordered_map<std::string, Command>& all() const { return commands_; }
 
  private:
-  std::map<std::string, Command, std::less<>> commands_;
+  std::unordered_map<std::string, Command> commands_;
 };
 
 /// Whether the client wants to wait while there is nothing for it. `words`: with the name.

@@ -1,6 +1,7 @@
 #include "redis/catalogue.hpp"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "redis/text.hpp"
 
@@ -256,12 +257,16 @@ const std::map<std::string, Description, std::less<>>& catalogue() {
 }
 
 const Description* describe(std::span<const std::string_view> words) {
-  const auto& all = catalogue();
+  static const auto all = [] {
+    std::unordered_map<std::string_view, const Description*> made;
+    for (const auto& [name, one] : catalogue()) made.emplace(name, &one);
+    return made;
+  }();
   const auto command = words.empty() ? all.end() : all.find(lower(words[0]));
-  if (command == all.end() || command->second.arity != 0) return nullptr;
-  if (words.size() == 1 || !command->second.keys.empty()) return &command->second;
-  const auto subcommand = all.find(command->first + '|' + lower(words[1].substr(0, 32)));
-  return &(subcommand == all.end() ? command : subcommand)->second;
+  if (command == all.end() || command->second->arity != 0) return nullptr;
+  if (words.size() == 1 || !command->second->keys.empty()) return command->second;
+  const auto subcommand = all.find(command->second->name + '|' + lower(words[1].substr(0, 32)));
+  return (subcommand == all.end() ? command : subcommand)->second;
 }
 
 std::vector<KeyUse> keys_of(std::span<const std::string_view> words) {

@@ -258,8 +258,8 @@ asio::awaitable<void> Session::answer_all() {
 
 bool Session::belongs_to_group(const Command* command, const Words& words) const {
   return command != nullptr && command->accepts(words.size()) && !waits(*command, words) && !in_transaction_ &&
-         authenticated_ && command->name != "select" && !only_listens() && replies_ != Replies::skip &&
-         !server_->is_paused() && !(user_ && user_->rights.objection(words));
+         authenticated_ && command->name != std::string_view("select") && !only_listens() &&
+         replies_ != Replies::skip && !server_->is_paused() && !(user_ && user_->rights.objection(words));
 }
 
 asio::awaitable<void> Session::answer(const Command* command, const Words& words) {

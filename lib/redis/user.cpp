@@ -158,7 +158,8 @@ bool User::has_all_keys(bool to_write) const {
 /// A command of the application, such as put, can change any table, even that of the users. So it is allowed only by its
 /// name, or to a user who has no restrictions.
 bool User::may_run(std::span<const std::string_view> words) const {
-  const std::string name = lower(words[0]);
+  const std::string lowered = lower(words[0]);
+  const std::string_view name = lowered;  // a view compares the sizes first
   if (name == "auth" || name == "hello" || name == "quit" || name == "reset") return true;
   const Description* const known = describe(words);
   bool restricted = !has_all_keys(true);
