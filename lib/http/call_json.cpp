@@ -23,7 +23,7 @@ Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed) {
   for (http::Json& value : parsed->root()) {
     if (!http::decode_bytes(value))
       return tl::unexpected(Error(Errc::invalid_argument, "an argument is no valid base64"));
-    arguments.push_back(typed ? pack(value) : value.is_string() ? value.get<std::string>() : value.dump());
+    arguments.push_back(typed ? pack(value) : value.is_string() ? value.get<std::string>() : http::write_json(value));
   }
   return arguments;
 }

@@ -443,6 +443,10 @@ TEST_CASE("a database without a port serves no HTTP") {
   CHECK(serve_http(db).error() == Errc::invalid_argument);
 }
 
+TEST_CASE("a list for a command without types may contain bytes that are no text") {
+  CHECK(json_arguments(R"([[{"base64":"/w=="}]])", false).value().at(0) == R"([{"base64":"/w=="}])");
+}
+
 TEST_CASE("a typed result with a million levels does not overflow the stack") {
   CHECK(json_result("\x91\x91\x01", true) == "[[1]]");
   CHECK(json_result(std::string(1'000'000, '\x91') + '\1', true).starts_with(R"({"base64":)"));
