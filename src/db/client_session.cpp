@@ -210,7 +210,7 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
   const std::string_view name = in.bytes();
   std::vector<std::string_view> args;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) args.push_back(in.bytes());
-  if (!in.done()) return;
+  if (!in.done()) return frames_->close();
   db_.command(name, args, member::Done(Completion([self = shared_from_this(), request](Result<Bytes> result) {
                 self->answer(request, result);
               })),

@@ -15,6 +15,7 @@
 #include "base/crc32c.hpp"
 #include "client/protocol.hpp"
 #include "db_fixture.hpp"
+#include "net/frame.hpp"
 #include "net/mux.hpp"
 #include "state/backup.hpp"
 
@@ -373,6 +374,18 @@ TEST_CASE("a command that is too large is refused at once, and does not disturb 
   const std::string large(2u << 20, 'x');
   CHECK(client.command("put", {"large", large}).get().error() == Errc::entry_too_large);
   CHECK(client.command("put", {"a", "c"}, {.timeout = 1s}).get().has_value());
+}
+
+TEST_CASE("a command with bytes after its arguments ends the connection") {
+  Cluster cluster(1);
+  std::string body = client::encode(client::RequestHead{1});
+  Encoder(body).bytes("id").u64(0).bytes("put").u32(0).raw("more");
+  StreamMux mux = StreamMux::open({}).value();
+  Stream stream = mux.dial(cluster.options(0).listen, net::clients_tag).value();
+  for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(client::Ask::command), body)))
+    REQUIRE(stream.write(part.view()));
+  const Result<Bytes> answer = stream.read(1, 60s);
+  CHECK((answer && answer->empty()));
 }
 
 TEST_CASE("a member answers no more than a client takes, and makes one copy at a time") {
