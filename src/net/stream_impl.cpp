@@ -1,5 +1,6 @@
 #include "net/stream_impl.hpp"
 
+#include <new>
 #include <utility>
 
 #include <fmt/format.h>
@@ -9,6 +10,10 @@ namespace {
 
 // Above this size the connection is paused, and TCP makes the sender wait.
 constexpr std::size_t read_ahead_bytes = 256u << 10;
+
+Error lack_of_memory() {
+  return Error(Errc::io_error, "this process has too little memory for the data of the stream");
+}
 
 }  // namespace
 
@@ -154,8 +159,14 @@ void StreamImpl::drop() {
 
 void StreamImpl::on_data(std::string_view bytes) {
   Lock lock(mutex_);
-  if (closed_) return;
-  read_ahead_.append(bytes);
+  if (ended_badly()) return;
+  try {
+    read_ahead_.append(bytes);
+  } catch (const std::bad_alloc&) {  // these bytes are lost, so the reader must not get later ones
+    error_ = lack_of_memory();
+    drop();
+    return end_operations(lock);
+  }
   if (read_.done) return complete_read(lock);
   if (read_ahead_.size() >= read_ahead_bytes) {
     paused_ = true;
@@ -166,7 +177,7 @@ void StreamImpl::on_data(std::string_view bytes) {
 
 void StreamImpl::on_end() {
   Lock lock(mutex_);
-  end_of_stream_ = true;
+  end_of_stream_ = !error_;
   if (read_.done) return complete_read(lock);
   changed_.notify_all();
 }
@@ -209,7 +220,12 @@ Result<Bytes> StreamImpl::take(std::size_t max) {
     if (!end_of_stream_ && error_) return fail(*error_);
     return Bytes();
   }
-  Bytes bytes = read_ahead_.take(max);
+  Bytes bytes;
+  try {
+    bytes = read_ahead_.take(max);
+  } catch (const std::bad_alloc&) {
+    return fail(lack_of_memory());
+  }
   if (paused_ && read_ahead_.size() < read_ahead_bytes / 2) resume();
   return bytes;
 }

@@ -3,6 +3,7 @@
 
 usage: scarce_memory.py FLOTILLA
 """
+import contextlib
 import http.client
 import os
 import pathlib
@@ -24,7 +25,7 @@ REQUESTS = [('/commands/none', b'[[' + NUMBERS + b']]'), ('/commands/none', b'['
 
 def ask(member, method, path, body=None):
     """Returns the status of the answer."""
-    connection = http.client.HTTPConnection('127.0.0.1', member.port, timeout=60)
+    connection = http.client.HTTPConnection('127.0.0.1', member.port, timeout=25)  # the member gives up after 30 s
     try:
         connection.request(method, path, body)
         return connection.getresponse().status
@@ -32,28 +33,45 @@ def ask(member, method, path, body=None):
         connection.close()
 
 
-def leave_room(member, room):
-    resource.prlimit(member.process.pid, resource.RLIMIT_DATA, (resource.RLIM_INFINITY,) * 2)
-    for _ in range(8):  # after this, each thread has started, and has freed its last request
-        assert ask(member, 'PUT', '/tables/t/k', b'v') == 204
-    status = pathlib.Path(f'/proc/{member.process.pid}/status').read_text()
-    used = int(re.search(r'VmData:\s*(\d+)', status)[1]) * 1024
-    resource.prlimit(member.process.pid, resource.RLIMIT_DATA, (used + room, resource.RLIM_INFINITY))
+@contextlib.contextmanager
+def member_with_room(room):
+    """Each case gets a new member, because an allocator keeps memory of earlier requests."""
+    with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory, arguments=['--http']) as cluster:
+        member, = cluster.members
+        for _ in range(8):  # all threads have started after this
+            assert ask(member, 'PUT', '/tables/t/k', b'v') == 204
+        status = pathlib.Path(f'/proc/{member.process.pid}/status').read_text()
+        used = int(re.search(r'VmData:\s*(\d+)', status)[1]) * 1024
+        resource.prlimit(member.process.pid, resource.RLIMIT_DATA, (used + room, resource.RLIM_INFINITY))
+        yield member
+        resource.prlimit(member.process.pid, resource.RLIMIT_DATA, (resource.RLIM_INFINITY,) * 2)
+        assert ask(member, 'PUT', '/tables/t/k', b'v') == 204, pathlib.Path(member.log).read_text()
+
+
+def a_write_without_room_for_its_body_or_its_log_entry_fails():
+    for room, status in (3, 503), (18, 504):
+        with member_with_room(room * MIB) as member:
+            assert ask(member, 'PUT', '/tables/t/k', bytes(7 * MIB)) == status, room
+
+
+def json_without_room_for_its_values_fails():
+    for path, body in REQUESTS:
+        for room, statuses in (20, {504}), (60, {400, 404, 504}):
+            with member_with_room(room * MIB) as member:
+                assert ask(member, 'POST', path, body) in statuses, (room, body[:20])
+
+
+def a_stream_without_room_for_what_arrives_ends_at_once():
+    for spare in range(16 << 10, 256 << 10, 32 << 10):
+        with member_with_room(7 * MIB + spare) as member, contextlib.suppress(ConnectionError):
+            ask(member, 'POST', '/batch', bytes(7 * MIB))
 
 
 def main():
     os.environ['MALLOC_MMAP_THRESHOLD_'] = str(MIB)  # large blocks go back to the system
-    with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory, arguments=['--http']) as cluster:
-        member, = cluster.members
-        for room, status in (3, 503), (18, 504):  # too little for the body, and for the log entry
-            leave_room(member, room * MIB)
-            assert ask(member, 'PUT', '/tables/t/k', bytes(7 * MIB)) == status
-        seen = set()
-        for room in 20, 60:
-            for path, body in REQUESTS:
-                leave_room(member, room * MIB)
-                seen.add(ask(member, 'POST', path, body))
-        assert 504 in seen and ask(member, 'GET', '/tables/t/k') == 200, seen
+    a_stream_without_room_for_what_arrives_ends_at_once()
+    a_write_without_room_for_its_body_or_its_log_entry_fails()
+    json_without_room_for_its_values_fails()
 
 
 main()
