@@ -2,8 +2,12 @@
 lib_include = include_directories('.')
 standard_lib = static_library('standard', 'access.cpp', 'health.cpp', 'http/etag.cpp', 'standard.cpp', 'standard_db.cpp', 'survey.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, openssl_dep])
-http_page = configure_file(input: 'http/page_text.hpp.in', output: 'page_text.hpp',
-  configuration: {'page': import('fs').read('http/page.html')})
+# The status page is served as one file: its style sheet and its script replace the comments that name them.
+page_text = import('fs').read('http/page.html')
+foreach part : ['page.css', 'page.js']
+  page_text = page_text.replace('/* ' + part + ' */\n', import('fs').read('http' / part))
+endforeach
+http_page = configure_file(input: 'http/page_text.hpp.in', output: 'page_text.hpp', configuration: {'page': page_text})
 http_api = configure_file(input: 'http/openapi_text.hpp.in', output: 'openapi_text.hpp',
   configuration: {'openapi': import('fs').read('http/openapi.json')})
 # The HTTP server, also on the public headers alone.
