@@ -8,78 +8,9 @@
 #include "base/crc32c.hpp"
 #include "net/frame.hpp"
 #include "net/hello.hpp"
-#include "net/support.hpp"
+#include "net/link_fixture.hpp"
 
-using namespace flotilla;
-using namespace flotilla::net;
-using namespace flotilla::test;
-using namespace std::chrono_literals;
-
-namespace {
-
-const ClusterId our_cluster{1, 2};
-const ClusterId other_cluster{3, 4};
-
-Hello hello_of(std::uint64_t node, std::uint64_t incarnation = 1, ClusterId cluster = our_cluster) {
-  return {.cluster_id = cluster, .node_id = NodeId{node}, .incarnation = incarnation, .address = "a:1"};
-}
-
-/// A member that listens, and the events of its server.
-struct Listening {
-  Listening(testing::SimNetwork& network, testing::SimScheduler& scheduler, const std::string& name,
-            LinkServer::Options options)
-      : host(network, scheduler, name), mux(host.loop, host.transport, {}) {
-    REQUIRE(mux.listen(name + ":1").has_value());
-    LinkServer::Events events{
-        .up =
-            [this](LinkServer::ConnectionId id, const Hello& remote) {
-              ups.emplace_back(id, remote);
-              return on_up ? on_up(id, remote) : Result<void>();
-            },
-        .frame =
-            [this](LinkServer::ConnectionId id, ReceivedFrame frame) {
-              frames.emplace_back(id, std::string(frame.body.view()));
-              if (on_frame) on_frame(id, std::move(frame));
-            },
-        .down = [this](LinkServer::ConnectionId id, const Error& error) { downs.emplace_back(id, error); }};
-    server.emplace(host.loop, mux, std::move(options), std::move(events));
-  }
-  Host host;
-  Mux mux;
-  std::optional<LinkServer> server;
-  std::function<Result<void>(LinkServer::ConnectionId, const Hello&)> on_up;
-  std::function<void(LinkServer::ConnectionId, ReceivedFrame)> on_frame;
-  std::vector<std::pair<LinkServer::ConnectionId, Hello>> ups;
-  std::vector<std::pair<LinkServer::ConnectionId, std::string>> frames;
-  std::vector<std::pair<LinkServer::ConnectionId, Error>> downs;
-};
-
-/// A member that dials, and the events of its link.
-struct Dialling {
-  Dialling(Host& host, Link::Options options) {
-    Link::Events events{.up = [this](const Hello& remote) { ups.push_back(remote); },
-                        .frame = [this](ReceivedFrame frame) { frames.emplace_back(frame.body.view()); },
-                        .down =
-                            [this, &host](const Error& error) {
-                              downs.push_back(error);
-                              down_at.push_back(host.loop.now());
-                            }};
-    link.emplace(host.loop, host.transport, std::move(options), std::move(events));
-  }
-  std::optional<Link> link;
-  std::vector<Hello> ups;
-  std::vector<std::string> frames;
-  std::vector<Error> downs;
-  std::vector<Duration> down_at;
-};
-
-struct World {
-  testing::SimScheduler scheduler{7};
-  testing::SimNetwork network{scheduler};
-  Host near{network, scheduler, "near"};
-};
-
-}  // namespace
+namespace link_test {
 
 TEST_SUITE_BEGIN("net.link");
 
@@ -238,138 +169,6 @@ TEST_CASE("a later incarnation replaces the connection of an earlier one, and an
   CHECK_FALSE(first.link->up());
   CHECK(far.server->connections() == 1);
   CHECK(far.downs.size() == 2);
-}
-
-TEST_CASE("a link dials again after growing delays until the other member runs") {
-  World world;
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(30s);
-  REQUIRE(link.downs.size() > 10);
-  for (std::size_t at = 1; at < link.down_at.size(); ++at) {
-    CAPTURE(at);
-    const Duration wait = link.down_at[at] - link.down_at[at - 1];
-    const Duration base = std::min<Duration>(2s, 50ms * (1 << std::min<std::size_t>(at - 1, 6)));
-    CHECK(wait >= base);
-    CHECK(wait <= base * 3 / 2 + 1ms);
-  }
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  world.scheduler.run_for(4s);
-  CHECK(link.link->up());
-}
-
-TEST_CASE("two links with different seeds dial at different times") {
-  World world;
-  Dialling one(world.near, {.address = "far:1", .local = hello_of(1), .seed = 1});
-  Dialling two(world.near, {.address = "far:1", .local = hello_of(1), .seed = 2});
-  world.scheduler.run_for(20s);
-  CHECK(one.down_at.back() != two.down_at.back());
-}
-
-TEST_CASE("a broken connection is reported once, and the link connects again soon") {
-  World world;
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(2s);
-  REQUIRE(link.link->up());
-  world.network.reset("near", "far");
-  world.scheduler.run_for(1ms);
-  CHECK_FALSE(link.link->up());
-  CHECK(link.downs.size() == 1);
-  CHECK(far.downs.size() == 1);
-  world.scheduler.run_for(200ms);
-  CHECK(link.link->up());
-  CHECK(link.ups.size() == 2);
-  CHECK(far.ups.size() == 2);
-  CHECK(far.ups[0].first != far.ups[1].first);
-}
-
-TEST_CASE("a member that accepts connections and closes them is dialled after growing delays (H16)") {
-  World world;
-  Host far(world.network, world.scheduler, "far");
-  Mux mux(far.loop, far.transport, {});
-  REQUIRE(mux.listen("far:1").has_value());
-  REQUIRE(mux.add(Tag{},
-                  [](auto connection, auto) {
-                    connection->send(bytes_of(encode_hello(hello_of(2))));
-                    connection->finish();
-                    static std::vector<std::unique_ptr<Connection>> kept;  // kept open until the end of the test run
-                    connection.reset();
-                  })
-              .has_value());
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(20s);
-  CHECK(link.downs.size() < 25);
-}
-
-TEST_CASE("dialling a host that does not answer times out, and the link dials again") {
-  World world;
-  world.network.partition("near", "far");
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1), .dial_timeout = 500ms});
-  world.scheduler.run_for(510ms);
-  REQUIRE(link.downs.size() == 1);
-  CHECK(link.downs[0] == Errc::timeout);
-  world.network.heal_all();
-  world.scheduler.run_for(3s);
-  CHECK(link.link->up());
-}
-
-TEST_CASE("a link connects immediately when a member that was away for long is heard of") {
-  World world;
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(60s);
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  REQUIRE_FALSE(link.link->up());
-  link.link->dial_soon();
-  world.scheduler.run_for(2ms);
-  CHECK(link.link->up());
-  link.link->dial_soon();
-  world.scheduler.run_for(1s);
-  CHECK(far.ups.size() == 1);
-}
-
-TEST_CASE("a dial that has waited through a network failure starts again when the member is heard of") {
-  World world;
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  world.network.partition("near", "far");
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(60ms);
-  world.network.heal_all();
-  link.link->dial_soon();
-  world.scheduler.run_for(2ms);
-  CHECK(link.link->up());
-}
-
-TEST_CASE("a link dials at most every 50 ms, no matter how often its member is heard of") {
-  World world;
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  for (int count = 0; count < 5000; ++count) {
-    link.link->dial_soon();
-    world.scheduler.run_for(1ms);
-  }
-  CHECK(link.downs.size() > 50);
-  CHECK(link.downs.size() <= 101);
-}
-
-TEST_CASE("a link is up within seconds after an outage, although TCP would retry only after a minute") {
-  World world;
-  world.network.weather.resend_doublings_max = 10;
-  world.network.weather.user_timeout = std::chrono::hours(1);
-  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
-  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
-  world.scheduler.run_for(1s);
-  REQUIRE(link.link->up());
-  world.network.partition("near", "far");
-  CHECK(link.link->send(frame_of(1, "lost")));
-  world.scheduler.run_for(30s);
-  CHECK_FALSE(link.link->up());
-  world.network.heal_all();
-  world.scheduler.run_for(4s);
-  REQUIRE(link.link->up());
-  CHECK(link.link->send(frame_of(1, "arrives")));
-  world.scheduler.run_for(100ms);
-  REQUIRE_FALSE(far.frames.empty());
-  CHECK(far.frames.back().second == "arrives");
 }
 
 TEST_CASE("a service with too many connections closes the one that has been silent for longest") {
@@ -673,3 +472,5 @@ TEST_CASE("two runs with the same seed are the same") {
 }
 
 TEST_SUITE_END();
+
+}  // namespace link_test

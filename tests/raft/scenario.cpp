@@ -8,6 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "raft/scenario_text.hpp"
+
 namespace flotilla::raft::testing {
 namespace {
 
@@ -24,74 +26,6 @@ std::pair<Index, Term> position(const std::string& word) {
   if (slash == std::string::npos) FAIL("not index/term: ", word);
   return {Index{number(word.substr(0, slash))}, Term{number(word.substr(slash + 1))}};
 }
-
-std::string text(const Configuration& configuration) {
-  const auto list = [](const std::vector<MemberInfo>& members) {
-    std::string ids;
-    for (const MemberInfo& member : members) {
-      ids += (ids.empty() ? "" : " ") + std::to_string(member.id.value) + (member.voter ? "" : "L");
-    }
-    return ids;
-  };
-  std::string all = list(configuration.members);
-  if (configuration.joint()) all += " & " + list(configuration.outgoing);
-  return "{" + all + "}";
-}
-
-std::string text(const Entry& entry) {
-  std::string what;
-  switch (entry.type) {
-    case EntryType::noop: what = "noop"; break;
-    case EntryType::command: what = std::string(entry.payload.view()); break;
-    case EntryType::session: what = "session"; break;
-    case EntryType::configuration:
-      what = text(decode_configuration(entry.payload.view()).value_or(Configuration{}));
-      break;
-  }
-  return fmt::format("{}/{}{}{}", entry.index.value, entry.term.value, what.empty() ? "" : " ", what);
-}
-
-std::string text(const std::vector<Entry>& entries) {
-  std::string all;
-  for (const Entry& entry : entries) all += (all.empty() ? "" : ", ") + text(entry);
-  return "[" + all + "]";
-}
-
-struct BodyText {
-  std::string operator()(const VoteRequest& body) const {
-    return fmt::format("{}vote?{} last {}/{}", body.pre ? "pre" : "", body.transfer ? " (ordered)" : "",
-                       body.last_index.value, body.last_term.value);
-  }
-  std::string operator()(const VoteReply& body) const {
-    return fmt::format("{}vote {}", body.pre ? "pre" : "", body.granted ? "yes" : "no");
-  }
-  std::string operator()(const AppendRequest& body) const {
-    return fmt::format("append after {}/{} {} commit {}", body.prev_index.value, body.prev_term.value,
-                       text(body.entries), body.commit_index.value);
-  }
-  std::string operator()(const AppendReply& body) const {
-    if (body.accepted)
-      return fmt::format("appended up to {}{}", body.match_index.value, body.rejected_index ? " full" : "");
-    return fmt::format("rejected after {} conflict {}/{} last {}", body.rejected_index.value, body.conflict_index.value,
-                       body.conflict_term.value, body.last_index.value);
-  }
-  std::string operator()(const Heartbeat& body) const {
-    return fmt::format("heartbeat commit {} round {}", body.commit_index.value, body.read_round);
-  }
-  std::string operator()(const HeartbeatReply& body) const { return fmt::format("alive round {}", body.read_round); }
-  std::string operator()(const ReadIndexRequest& body) const { return fmt::format("read? {}", body.id); }
-  std::string operator()(const ReadIndexReply& body) const {
-    if (!body.accepted) return fmt::format("read {} refused", body.id);
-    return fmt::format("read {} at {}", body.id, body.read_index.value);
-  }
-  std::string operator()(const TimeoutNow&) const { return "timeout now"; }
-  std::string operator()(const SnapshotRequest& body) const {
-    return fmt::format("snapshot {}/{} {}", body.index.value, body.index_term.value, text(body.configuration));
-  }
-  std::string operator()(const SnapshotReply& body) const {
-    return body.accepted ? fmt::format("installed up to {}", body.match_index.value) : "not installed";
-  }
-};
 
 /// The word that selects this kind of message.
 struct BodyKind {
@@ -149,11 +83,6 @@ Entry entry_of(const std::string& word) {
 }
 
 }  // namespace
-
-std::string to_text(const Message& message) {
-  return fmt::format("{} -> {} t{} {}", message.from.value, message.to.value, message.term.value,
-                     std::visit(BodyText{}, message.body));
-}
 
 // --- The file
 
@@ -545,14 +474,14 @@ void Scenario::trace_ready(std::uint64_t id, const Ready& ready) {
     say(fmt::format("{} is {} in term {}{}", id, to_string(core.role()), core.term().value,
                     leader && leader != node_id(id) ? fmt::format(" of {}", leader.value) : ""));
   }
-  if (ready.configuration_changed) say(fmt::format("{} is in {}", id, text(core.configuration())));
+  if (ready.configuration_changed) say(fmt::format("{} is in {}", id, to_text(core.configuration())));
   for (const Message& message : ready.messages) say(to_text(message));
   if (ready.hard_state.has_value()) {
     say(fmt::format("{} writes term {} vote {}", id, ready.hard_state->term.value, ready.hard_state->voted_for.value));
   }
   if (ready.log_restart.has_value()) say(fmt::format("{} resets its log after {}", id, ready.log_restart->index.value));
-  if (!ready.entries.empty()) say(fmt::format("{} writes {}", id, text(ready.entries)));
-  if (!ready.committed.empty()) say(fmt::format("{} applies {}", id, text(ready.committed)));
+  if (!ready.entries.empty()) say(fmt::format("{} writes {}", id, to_text(ready.entries)));
+  if (!ready.committed.empty()) say(fmt::format("{} applies {}", id, to_text(ready.committed)));
   for (const ReadState& read : ready.reads) {
     say(read.read_index.has_value() ? fmt::format("{} reads {} at {}", id, read.id, read.read_index->value)
                                     : fmt::format("{} cannot read {}", id, read.id));
@@ -577,7 +506,7 @@ void Scenario::show_state(const Words& words) {
     say(fmt::format("{} {} term {} vote {} leader {} commit {} stable {} last {}/{} {}", id, to_string(facts.role),
                     facts.term.value, facts.voted_for.value, facts.leader_id.value, facts.commit_index.value,
                     facts.stable_index.value, facts.last_index.value, facts.last_term.value,
-                    text(cluster_->core(id).configuration())));
+                    to_text(cluster_->core(id).configuration())));
   }
 }
 
@@ -589,7 +518,7 @@ void Scenario::show_log(const Words& words) {
     const std::string base =
         disk.base.index ? fmt::format("after {}/{} ", disk.base.index.value, disk.base.term.value) : "";
     say(fmt::format("{} term {} vote {} {}{}", id, disk.hard_state.term.value, disk.hard_state.voted_for.value, base,
-                    text(disk.entries)));
+                    to_text(disk.entries)));
   }
 }
 

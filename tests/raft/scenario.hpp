@@ -55,7 +55,4 @@ class Scenario {
   std::string trace_;
 };
 
-/// Returns a message as text, for example "append after 3/1 [4/2 x] commit 3".
-std::string to_text(const Message& message);
-
 }  // namespace flotilla::raft::testing
