@@ -185,7 +185,7 @@ void Applier::show() {
 }
 
 /// Completes the call if this process made it and still waits for it.
-void Applier::end_call(state::Outcome& outcome, Duration now, Progress& progress) {
+void Applier::end_call(state::Outcome& outcome, Duration now, Report& progress) {
   if (outcome.call.session != calls_.session()) return;
   if (outcome.call.sequence == 0) {
     progress.session_outcomes.push_back(std::move(outcome.result));
@@ -222,8 +222,8 @@ void Applier::install(state::Directory& directory, const state::Applied& receive
   });
 }
 
-Result<Applier::Progress> Applier::install_now(state::Directory& directory, const state::Applied& received,
-                                               bool& half_way) {
+Result<Applier::Report> Applier::install_now(state::Directory& directory, const state::Applied& received,
+                                             bool& half_way) {
   FLOTILLA_ASSERT_ON(executor_);
   const auto fenced = store_.fenced();
   try {
@@ -246,7 +246,7 @@ Result<Applier::Progress> Applier::install_now(state::Directory& directory, cons
   FLOTILLA_ASSERT(store_.applied().index == received.index);
   ++installed_;
   if (fenced) go_on();
-  Progress progress;
+  Report progress;
   progress.applied_index = received.index;
   progress.digest = store_.applied().digest;
   // The snapshot includes entries that this member never applied. The session table has the results of their calls.
@@ -258,7 +258,7 @@ Result<Applier::Progress> Applier::install_now(state::Directory& directory, cons
   return progress;
 }
 
-/// Three Progress objects avoid allocations: apply fills the first, the second collects what the loop has not seen yet,
+/// Three Report objects avoid allocations: apply fills the first, the second collects what the loop has not seen yet,
 /// and the loop reads the third.
 void Applier::tell() {
   {

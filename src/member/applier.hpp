@@ -24,7 +24,7 @@ namespace flotilla::member {
 /// Thread: loop, unless a function says otherwise. Only the apply executor writes the store.
 class Applier {
  public:
-  struct Progress {
+  struct Report {
     Index applied_index;
     std::uint64_t digest = 0;                     ///< see state::Applied
     std::vector<DigestAt> milestones;             ///< see state::Store
@@ -41,7 +41,7 @@ class Applier {
     }
   };
   struct Events {
-    std::function<void(const Progress&)> applied;  ///< runs on the loop
+    std::function<void(const Report&)> applied;  ///< runs on the loop
     /// Runs on the loop. With `disk_full` or `map_full`, the submitted entries wait until retry(). With nullopt, there
     /// is space again, and they are being applied.
     std::function<void(const std::optional<Error>&)> full;
@@ -75,7 +75,7 @@ class Applier {
   /// Replaces the database with the snapshot that `directory` has received, between two batches. The snapshot may
   /// include entries that are submitted later. `done` runs on the loop, and an error means that nothing has changed. If
   /// the replacement fails half-way, Events::failed runs instead of `done`.
-  using Installed = std::function<void(Result<Progress>)>;
+  using Installed = std::function<void(Result<Report>)>;
   void install(state::Directory& directory, const state::Applied& received, Installed done);
   /// Passes `done` the database as it is after exactly this entry. invalid_argument: it has applied later ones already.
   /// `done` runs on the apply executor, unless the member stops before. Thread: any.
@@ -99,8 +99,8 @@ class Applier {
   Result<std::vector<state::Outcome>> apply_to_store();
   Result<void> apply();
   void show();
-  void end_call(state::Outcome& outcome, Duration now, Progress& progress);
-  Result<Progress> install_now(state::Directory& directory, const state::Applied& received, bool& half_way);
+  void end_call(state::Outcome& outcome, Duration now, Report& progress);
+  Result<Report> install_now(state::Directory& directory, const state::Applied& received, bool& half_way);
   void end(const Error& error);
   void tell();
 
@@ -116,19 +116,19 @@ class Applier {
   Queue<raft::Entry> queued_;           // guarded by mutex_
   Queue<Submitted> submitted_;          // guarded by mutex_: when the entries in queued_ were submitted
   bool scheduled_ = false;              // guarded by mutex_
-  Progress unreported_;                 // guarded by mutex_
+  Report unreported_;                   // guarded by mutex_
   bool reporting_ = false;              // guarded by mutex_: a task on the loop will report unreported_
   std::atomic<bool> retrying_ = false;  ///< a retry is queued, perhaps behind a long task
   std::atomic<bool> held_back_ = false;
   // Used on the apply executor only:
   std::vector<raft::Entry> batch_;     ///< if not empty between two tasks, it waits for retry()
-  Progress progress_;                  ///< of the current batch
+  Report progress_;                    ///< of the current batch
   std::multimap<Index, Seen> sights_;  ///< see read_at()
   bool full_ = false;                  ///< as last reported to Events::full
   bool paused_ = false;
   bool failed_ = false;
   std::uint64_t installed_ = 0;  ///< number of databases that install() has replaced
-  Progress reported_;            ///< used on the loop only
+  Report reported_;              ///< used on the loop only
   Histogram wait_, apply_, completion_, command_;
   Histogram batch_entries_;                 ///< numbers of entries, not durations
   std::atomic<std::uint64_t> entries_ = 0;  ///< number of applied entries

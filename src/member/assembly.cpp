@@ -31,7 +31,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
       agreement_(platform_.loop, driver_.core(), options_.log_sink),
       log_upkeep_(platform_.loop, driver_, options_),
       applier_(platform_.loop, platform_.apply, *storage.started.store, storage.calls, options_,
-               {.applied = [this](const Applier::Progress& progress) { applied(progress); },
+               {.applied = [this](const Applier::Report& progress) { applied(progress); },
                 .full = [this](const auto& why) { full(Space::Writer::state, why); },
                 .failed = [this](const Error& error) { cannot_apply(error); },
                 .hold_back = [this] { return checkpoints_.holds_back_apply(); },
@@ -101,7 +101,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .store = *storage.started.store,
                   .directory = *storage.started.directory,
                   .announcer = announcer_},
-                 {.installed = [this](const Applier::Progress& progress) { installed(progress); },
+                 {.installed = [this](const Applier::Report& progress) { installed(progress); },
                   .failed = [this](const Error& error) { fail_stop(error); }}),
       healing_({.loop = platform_.loop,
                 .driver = driver_,
@@ -404,7 +404,7 @@ void Assembly::full(Space::Writer writer, const std::optional<Error>& why) {
   if (!stopped_) space_watch_.full(writer, why);
 }
 
-void Assembly::applied(const Applier::Progress& progress) {
+void Assembly::applied(const Applier::Report& progress) {
   FLOTILLA_ASSERT_ON(platform_.loop);
   checkpoints_.applied(progress.bytes);
   if (stopped_) return;
@@ -427,12 +427,12 @@ void Assembly::cannot_apply(const Error& error) {
   if (!stopped_ && !healing_.reason()) healing_.begin(error, core.commit_index());
 }
 
-void Assembly::installed(const Applier::Progress& progress) {
+void Assembly::installed(const Applier::Report& progress) {
   healing_.end({progress.applied_index, progress.digest});
   take_outcomes(progress);
 }
 
-void Assembly::take_outcomes(const Applier::Progress& progress) {
+void Assembly::take_outcomes(const Applier::Report& progress) {
   removed_ = removed_ || storage_.started.store->was_removed(driver_.core().id());
   requests_.applied(progress.ended);
   for (const Result<Bytes>& outcome : progress.session_outcomes) {

@@ -98,10 +98,10 @@ class Assembly {
   bool is_idle() const;
 
   void full(Space::Writer writer, const std::optional<Error>& why);
-  void applied(const Applier::Progress& progress);
-  void installed(const Applier::Progress& progress);
+  void applied(const Applier::Report& progress);
+  void installed(const Applier::Report& progress);
   void cannot_apply(const Error& error);
-  void take_outcomes(const Applier::Progress& progress);
+  void take_outcomes(const Applier::Report& progress);
   void configuration_changed();
   void check_cluster_option() const;
   Result<void> admitted(const ClusterId& cluster_id);

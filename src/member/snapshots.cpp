@@ -73,7 +73,7 @@ void Snapshots::install(const raft::SnapshotOffer& offer) {
 }
 
 void Snapshots::install_taken(const state::Applied& received) {
-  parts_.applier.install(parts_.directory, received, [this, received](Result<Applier::Progress> progress) {
+  parts_.applier.install(parts_.directory, received, [this, received](Result<Applier::Report> progress) {
     installed(received, std::move(progress));
   });
 }
@@ -108,7 +108,7 @@ bool Snapshots::heal_this() {
   return true;
 }
 
-void Snapshots::installed(const state::Applied& received, Result<Applier::Progress> progress) {
+void Snapshots::installed(const state::Applied& received, Result<Applier::Report> progress) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   if (progress) {
     parts_.compaction.abort(Error(Errc::stopped, "a snapshot has replaced the database, so no compaction is needed"));

@@ -36,7 +36,7 @@ class Snapshots {
     Announcer& announcer;
   };
   struct Events {
-    std::function<void(const Applier::Progress&)> installed;
+    std::function<void(const Applier::Report&)> installed;
     std::function<void(const Error&)> failed;  ///< a local fault
   };
   /// A member without a port neither sends nor receives snapshots.
@@ -65,7 +65,7 @@ class Snapshots {
  private:
   void sent(NodeId receiver, const raft::SnapshotMeta& meta);
   void install_taken(const state::Applied& received);
-  void installed(const state::Applied& received, Result<Applier::Progress> progress);
+  void installed(const state::Applied& received, Result<Applier::Report> progress);
   std::optional<services::SnapshotSender::Receiver> receiver_of(NodeId id) const;
 
   const Context& context_;

@@ -19,7 +19,7 @@ constexpr std::uint8_t marks_frame = 65;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
 
-net::Frame to_frame(std::uint8_t type, std::uint64_t number) {
+net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
   Encoder(body).u64(number);
   return net::to_frame(type, std::move(body));
@@ -103,8 +103,8 @@ void Consensus::connect(const MemberInfo& member, bool unlisted) {
   const auto up = [this, id](const net::Hello&) {
     Receiver& receiver = receivers_.at(id);
     receiver.asked = true;
-    receiver.link->send(to_frame(clock_frame, options_.wall_clock()));
-    receiver.link->send(to_frame(shortage_frame, shortage_));
+    receiver.link->send(number_to_frame(clock_frame, options_.wall_clock()));
+    receiver.link->send(number_to_frame(shortage_frame, shortage_));
   };
   net::Link::Events events{
       .up = up,
@@ -156,7 +156,7 @@ void Consensus::tell_clock() {
   FLOTILLA_ASSERT_ON(context_.loop);
   const std::uint64_t time = options_.wall_clock();
   for (const auto& [id, receiver] : receivers_) {
-    if (receiver.link->up()) receiver.link->send(to_frame(clock_frame, time));
+    if (receiver.link->up()) receiver.link->send(number_to_frame(clock_frame, time));
   }
 }
 
@@ -165,7 +165,7 @@ void Consensus::tell_shortage(const std::optional<Error>& why) {
   const auto code = static_cast<std::uint64_t>(why ? why->code().value() : 0);
   if (code == std::exchange(shortage_, code)) return;
   for (const auto& [id, receiver] : receivers_) {
-    if (receiver.link->up()) receiver.link->send(to_frame(shortage_frame, code));
+    if (receiver.link->up()) receiver.link->send(number_to_frame(shortage_frame, code));
   }
 }
 
@@ -182,7 +182,8 @@ void Consensus::tell(const std::vector<DigestAt>& marks) {
 void Consensus::ask_for_copy(NodeId member, Index at_least) {
   FLOTILLA_ASSERT_ON(context_.loop);
   const auto at = receivers_.find(member);
-  if (at != receivers_.end() && at->second.link->up()) at->second.link->send(to_frame(copy_frame, at_least.value));
+  if (at != receivers_.end() && at->second.link->up())
+    at->second.link->send(number_to_frame(copy_frame, at_least.value));
 }
 
 Result<void> Consensus::admit(net::LinkServer::ConnectionId connection, const net::Hello& hello) {

@@ -62,32 +62,32 @@ std::uint64_t Batch::time_of(const raft::Entry& entry) const {
   return std::max(applied_.time, entry.time);
 }
 
-Result<Progress> Batch::run_and_commit(std::span<const raft::Entry> entries) {
+Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   FLOTILLA_ASSERT(!entries.empty());
   FLOTILLA_ASSERT(outcomes_.empty());
   outcomes_.reserve(entries.size());
   auto ran = run(entries);
-  if (ran && *ran == Progress::done) ran = commit().map([] { return Progress::done; });
+  if (ran && *ran == BatchStep::done) ran = commit().map([] { return BatchStep::done; });
   if (ran) return ran;
   // A first part may fit into the map. Then a checkpoint makes room for the rest. Likewise, the entries before an unknown
   // command can be applied.
   const bool partly = ran.error() == Errc::map_full || ran.error() == Errc::unknown_command;
-  if (partly && entries.size() > 1) return Progress::full;
+  if (partly && entries.size() > 1) return BatchStep::full;
   const Environment& env = parts_.database.environment();
   return fail(cause_of_write_error(ran.error(), env.directory(), env.files()));
 }
 
-Result<Progress> Batch::run(std::span<const raft::Entry> entries) {
+Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
   for (const raft::Entry& entry : entries) {
     FLOTILLA_ASSERT(entry.index == applied_.index.next());
     FLOTILLA_ASSERT(entry.term >= applied_.term);
     effect_ = {};
     const auto progress = run_entry(entry);
-    if (!progress || *progress != Progress::done) return progress;
+    if (!progress || *progress != BatchStep::done) return progress;
     ran(entry);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
   }
-  return Progress::done;
+  return BatchStep::done;
 }
 
 void Batch::ran(const raft::Entry& entry) {
@@ -100,12 +100,12 @@ void Batch::ran(const raft::Entry& entry) {
   if (new_second || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
 }
 
-Result<Progress> Batch::run_entry(const raft::Entry& entry) {
+Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
   switch (entry.type) {
-    case raft::EntryType::noop: return Progress::done;
+    case raft::EntryType::noop: return BatchStep::done;
     case raft::EntryType::command: return apply_command(entry);
-    case raft::EntryType::configuration: return apply_configuration(entry).map([] { return Progress::done; });
-    case raft::EntryType::session: return apply_session(entry).map([] { return Progress::done; });
+    case raft::EntryType::configuration: return apply_configuration(entry).map([] { return BatchStep::done; });
+    case raft::EntryType::session: return apply_session(entry).map([] { return BatchStep::done; });
   }
   return fail(Errc::stopped,
               fmt::format("entry {} has type {}, which this build does not know. The log keeps it; update "
@@ -135,14 +135,14 @@ void Batch::answer(const CallId& call, const raft::Entry& entry, Result<Bytes> r
   outcomes_.push_back({call, entry.index, entry.term, std::move(result)});
 }
 
-Result<Progress> Batch::apply_command(const raft::Entry& entry) {
+Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   CommandPayload& payload = parts_.command;
   if (!decode_command(entry.payload.view(), payload)) {
     return fail(Errc::stopped, fmt::format("command entry {} is malformed", entry.index.value));
   }
   const auto answer = [&](Result<Bytes> result) {
     this->answer(payload.call, entry, std::move(result));
-    return Progress::done;
+    return BatchStep::done;
   };
   // This comes before the answers to repeated calls, because a member without the command must not answer them either.
   const unsigned version = entry.revision + 1u;
@@ -166,7 +166,7 @@ Result<Progress> Batch::apply_command(const raft::Entry& entry) {
   if (timed) {
     const int code = end_timer(payload.request.id);
     if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
-    if (code == MDB_TXN_FULL) return Progress::full;
+    if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "end a timer"));
   }
   const bool named = !timed && !payload.request.id.empty();
@@ -182,13 +182,13 @@ Result<Progress> Batch::apply_command(const raft::Entry& entry) {
   const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
   auto ending = skipped ? Result<Ending>(failed->second) : call(*command, entry);
   if (!ending) {
-    if (state_.fault_code() == MDB_TXN_FULL) return Progress::full;
+    if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
     return fail(ending.error());
   }
   if (ending->out_of_memory && !skipped) {
     const auto too_much = asks_too_much(entry);
     if (!too_much) return fail(too_much.error());
-    if (!*too_much) return Progress::again;
+    if (!*too_much) return BatchStep::again;
   }
   if (timed && !ending->result && !skipped) {  // nobody else hears of it
     log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
@@ -196,7 +196,7 @@ Result<Progress> Batch::apply_command(const raft::Entry& entry) {
   }
   if (!ending->result && !skipped && (state_.wrote() || ending->out_of_memory)) {
     failed_commands.emplace(entry.index.value, std::move(*ending));
-    return Progress::again;
+    return BatchStep::again;
   }
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
@@ -204,7 +204,7 @@ Result<Progress> Batch::apply_command(const raft::Entry& entry) {
   if (named && (ending->result || ending->result.error() != Errc::session_full)) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
-    if (code == MDB_TXN_FULL) return Progress::full;
+    if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
   return finish(*ending);

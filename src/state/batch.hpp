@@ -51,7 +51,7 @@ struct EarlierRuns {
 };
 
 /// How far a run got.
-enum class Progress : std::uint8_t {
+enum class BatchStep : std::uint8_t {
   done,
   again,  ///< a command failed and has to be undone, or ran out of memory: abort, then run the batch again
   full,   ///< the LMDB transaction or the map has no room for the whole batch: abort, then run it in two parts
@@ -78,7 +78,7 @@ class Batch {
 
   /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
   /// map_full and unknown_command is a local fault.
-  [[nodiscard]] Result<Progress> run_and_commit(std::span<const raft::Entry> entries);
+  [[nodiscard]] Result<BatchStep> run_and_commit(std::span<const raft::Entry> entries);
   /// Undoes everything, including the changes of sessions in memory.
   [[nodiscard]] Result<void> abort();
 
@@ -88,13 +88,13 @@ class Batch {
   const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
 
  private:
-  Result<Progress> run(std::span<const raft::Entry> entries);
-  Result<Progress> run_entry(const raft::Entry& entry);
+  Result<BatchStep> run(std::span<const raft::Entry> entries);
+  Result<BatchStep> run_entry(const raft::Entry& entry);
   Result<void> apply_configuration(const raft::Entry& entry);
   Result<void> apply_session(const raft::Entry& entry);
   void ran(const raft::Entry& entry);
   void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
-  Result<Progress> apply_command(const raft::Entry& entry);
+  Result<BatchStep> apply_command(const raft::Entry& entry);
   int end_timer(std::string_view id);
   void note_version(std::string_view command, const VersionInUse& newest);
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;

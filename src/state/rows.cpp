@@ -126,16 +126,16 @@ std::optional<VersionsInUse> decode_versions(std::string_view bytes) {
   return versions;
 }
 
-std::string encode(const NodeRow& row) {
+std::string encode(const MemberRow& row) {
   std::string out;
   Encoder(out).u64(row.incarnation).u64(row.session);
   encode_names(out, row.commands);
   return out;
 }
 
-std::optional<NodeRow> decode_node(std::string_view bytes) {
+std::optional<MemberRow> decode_node(std::string_view bytes) {
   Decoder in(bytes);
-  NodeRow row;
+  MemberRow row;
   row.incarnation = in.u64();
   row.session = in.u64();
   auto commands = decode_names(in);

@@ -64,17 +64,17 @@ std::optional<VersionsInUse> decode_versions(std::string_view bytes);
 
 /// The newest session that a member registered. The row stays when the session ends, because an incarnation is never
 /// used twice.
-struct NodeRow {
+struct MemberRow {
   std::uint64_t incarnation = 0;
   std::uint64_t session = 0;
   std::vector<std::string> commands = {};  ///< see SessionPayload
 
   /// The row of a removed member, which can never register a session again.
-  static NodeRow removed() { return {~std::uint64_t{0}, 0}; }
-  friend bool operator==(const NodeRow&, const NodeRow&) = default;
+  static MemberRow removed() { return {~std::uint64_t{0}, 0}; }
+  friend bool operator==(const MemberRow&, const MemberRow&) = default;
 };
-std::string encode(const NodeRow& row);
-std::optional<NodeRow> decode_node(std::string_view bytes);
+std::string encode(const MemberRow& row);
+std::optional<MemberRow> decode_node(std::string_view bytes);
 
 /// The reserved table in one transaction. All functions return LMDB's code.
 class Rows {

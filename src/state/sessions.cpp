@@ -146,8 +146,8 @@ void Sessions::end(std::uint64_t session) {
 Result<Bytes> Sessions::open(const SessionPayload& payload) {
   const auto at = nodes_.find(payload.node_id.value);
   if (at != nodes_.end()) {
-    const NodeRow& newest = at->second;
-    if (newest == NodeRow::removed()) return fail(Errc::proposal_dropped, "the member was removed from the cluster");
+    const MemberRow& newest = at->second;
+    if (newest == MemberRow::removed()) return fail(Errc::proposal_dropped, "the member was removed from the cluster");
     // A second copy of an entry gets the same answer as the first.
     const bool again = newest.incarnation == payload.incarnation && newest.session == payload.session;
     if (again && sessions_.contains(payload.session)) return Bytes();
@@ -174,7 +174,7 @@ void Sessions::end_removed(const raft::Configuration& before, const raft::Config
   const auto end_if_gone = [&](const MemberInfo& member) {
     if (contains(after, member.id)) return;
     if (const auto at = nodes_.find(member.id.value); at != nodes_.end()) end(at->second.session);
-    nodes_[member.id.value] = NodeRow::removed();
+    nodes_[member.id.value] = MemberRow::removed();
     changed_nodes_.insert(member.id.value);
   };
   std::ranges::for_each(before.members, end_if_gone);
@@ -184,7 +184,7 @@ void Sessions::end_removed(const raft::Configuration& before, const raft::Config
 Nodes Sessions::nodes() const {
   Nodes known;
   for (const auto& [id, newest] : nodes_) {
-    if (newest == NodeRow::removed()) {
+    if (newest == MemberRow::removed()) {
       known.removed.insert(NodeId{id});
     } else {
       known.runs.emplace(NodeId{id}, Run{newest.incarnation, newest.session});

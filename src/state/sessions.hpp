@@ -117,7 +117,7 @@ class Sessions {
   Session* find(std::uint64_t session);
 
   std::unordered_map<std::uint64_t, Session> sessions_;
-  std::unordered_map<std::uint64_t, NodeRow> nodes_;
+  std::unordered_map<std::uint64_t, MemberRow> nodes_;
   // Ids of changed rows. They are sorted, so that every member writes its rows in the same order.
   std::set<std::uint64_t> changed_;
   std::set<std::uint64_t> changed_nodes_;

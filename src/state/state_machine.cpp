@@ -91,8 +91,8 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
                                        std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
   database.release_idle_readers();
-  auto progress = Progress::again;
-  for (int runs = 0; progress == Progress::again && runs < runs_max; ++runs) {
+  auto progress = BatchStep::again;
+  for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
     auto txn = lmdb::Txn::begin_write(database.environment().handle());
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
@@ -101,7 +101,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());
-    if (ran && *ran == Progress::done) {
+    if (ran && *ran == BatchStep::done) {
       for (Outcome& outcome : batch.outcomes()) outcomes.push_back(std::move(outcome));
       committed(database.environment(), batch);
       return {};

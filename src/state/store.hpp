@@ -108,7 +108,7 @@ class Store {
   /// Bytes by which the database file has grown since the last checkpoint, or bytes of replaced pages that cannot be
   /// reused before the next one, whichever is more.
   std::uint64_t grown_bytes() const;
-  /// Progress of the running finish_checkpoint(), from 0 to 1; 0 if none is running.
+  /// BatchStep of the running finish_checkpoint(), from 0 to 1; 0 if none is running.
   double checkpoint_progress() const;
 
   // ---- timers

@@ -80,7 +80,7 @@ Result<void> CrashMember::start() {
                                 .failed = [this](const flotilla::Error& error) { fault_ = error; }});
   applier_ = std::make_unique<member::Applier>(
       queue_, queue_, *started().store, *calls_, limits_,
-      member::Applier::Events{.applied = [](const member::Applier::Progress&) {},
+      member::Applier::Events{.applied = [](const member::Applier::Report&) {},
                               .full = [this](const auto& why) { state_full_ = why; },
                               .failed = [this](const flotilla::Error& error) { fault_ = error; }});
   compaction_ = std::make_unique<member::Compaction>(
@@ -231,9 +231,9 @@ Result<void> CrashMember::install() {
   if (auto received = receive(*copy); !received) return received;
   const state::Applied& applied = copy->applied();
   Recorder::mark(MarkKind::installing, index, applied.term.value);
-  std::optional<Result<member::Applier::Progress>> installed;
+  std::optional<Result<member::Applier::Report>> installed;
   applier_->install(*started().directory, applied,
-                    [&](Result<member::Applier::Progress> progress) { installed = std::move(progress); });
+                    [&](Result<member::Applier::Report> progress) { installed = std::move(progress); });
   if (auto done = outcome(); !done) return done;
   if (!*installed) return fail(installed->error());
   Recorder::mark(MarkKind::installed, index);

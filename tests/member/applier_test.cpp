@@ -124,9 +124,9 @@ TEST_CASE("an installed snapshot ends exactly the calls that it includes, with t
   }
   const Options batches = test::batch_limits(100, 1000);
   Applier applier(loop, loop, *store, calls, batches,
-                  {.applied = [](Applier::Progress) {}, .failed = [](const Error& error) { FAIL(error.message()); }});
-  std::optional<Applier::Progress> progress;
-  applier.install(directory, received, [&](Result<Applier::Progress> done) { progress = std::move(done.value()); });
+                  {.applied = [](Applier::Report) {}, .failed = [](const Error& error) { FAIL(error.message()); }});
+  std::optional<Applier::Report> progress;
+  applier.install(directory, received, [&](Result<Applier::Report> done) { progress = std::move(done.value()); });
   scheduler.run_for(std::chrono::seconds(1));
   REQUIRE(progress);
   CHECK(progress->applied_index == Index{4});
@@ -147,9 +147,8 @@ TEST_CASE("if an entry cannot be applied, the reason is reported once and nothin
   Calls calls(session, options);
   std::vector<Error> faults;
   const Options batches = test::batch_limits(1, 1000);
-  Applier applier(
-      loop, loop, *store, calls, batches,
-      {.applied = [](Applier::Progress) {}, .failed = [&](const Error& error) { faults.push_back(error); }});
+  Applier applier(loop, loop, *store, calls, batches,
+                  {.applied = [](Applier::Report) {}, .failed = [&](const Error& error) { faults.push_back(error); }});
   applier.submit({entry_of(1, raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session}))),
                   test::command_entry(2, "no_such_command", {}, {session, 1}), append(3, 2, "a")});
   scheduler.run_for(std::chrono::seconds(1));
