@@ -13,28 +13,12 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/metrics.hpp"
-#include "flotilla/options.hpp"
 #include "flotilla/types.hpp"
+#include "log/log_options.hpp"
 #include "raft/entry.hpp"
 #include "raft/ready.hpp"
 
 namespace flotilla::log {
-
-struct LogOptions {
-  std::string directory;
-  /// Largest size of a segment, rounded up to a multiple of 512. The segments of a short log are smaller. A block that
-  /// is larger than this gets a segment of its own size.
-  std::size_t segment_bytes = Options().segment_bytes;
-  std::size_t payload_bytes_max = raft::payload_bytes_limit;
-  /// On: a thread of the log fills the next segment with zeros ahead of time. Off (in the simulator): a segment is
-  /// created when it is needed.
-  bool prepare_ahead = true;
-  /// On: a group is durable when append() returns. Off: a group is durable once sync() has returned or its segment is
-  /// full. A power loss then takes the newest groups.
-  bool sync_each_group = true;
-  /// Id of a new log, which no other log has. 0: drawn at random.
-  std::uint64_t stream_id = 0;
-};
 
 struct Chain;
 

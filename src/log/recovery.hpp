@@ -7,11 +7,13 @@
 #include <string>
 #include <vector>
 
+#include "base/digest_at.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "log/format.hpp"
-#include "log/log.hpp"
 #include "log/log_map.hpp"
+#include "log/log_options.hpp"
+#include "raft/ready.hpp"
 
 namespace flotilla::log {
 

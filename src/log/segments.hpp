@@ -15,7 +15,7 @@
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
-#include "log/log.hpp"
+#include "log/log_options.hpp"
 #include "log/recovery.hpp"
 #include "log/segment_maker.hpp"
 
