@@ -239,7 +239,8 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
 }
 
 void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes) {
-  const bool application = service.peeked || static_cast<Tag>(bytes[0]) >= clients_tag;
+  const auto is_for_members = [](Tag tag) { return tag < application_tags_begin && tag != clients_tag; };
+  const bool application = service.peeked || !is_for_members(static_cast<Tag>(bytes[0]));
   const bool crowded = census->of(connection->host()) > options.connections_per_address_max;
   if (application && (crowded || census->of(Use::application) >= options.connections_max - reserved)) {
     ++stats.refused;
