@@ -25,6 +25,7 @@ constexpr std::size_t slice_batches = 4;
 }  // namespace
 
 struct Compaction::Run {
+  // More than ten fields, because the tasks of several threads share its lifetime. Each uses only its own group.
   Done done;
   std::filesystem::path made;
   std::atomic<bool> ended = false;

@@ -238,6 +238,7 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
   auto store = state::Store::open({.directory = directory,
                                    .map_size = options_.map_size,
                                    .sync = sync,
+                                   .verify_bytes_max = ~std::uint64_t{0},
                                    .log_sink = log_sink_or_default(options_.log_sink)},
                                   commands);
   if (!store && store.error() == Errc::damaged) {

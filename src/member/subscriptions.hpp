@@ -107,6 +107,7 @@ class Subscriptions {
   const std::function<ClusterId()> cluster_id_;
   const std::uint64_t run_;
   const LogSink& log_sink_;
+  // More than ten fields, because four of them only help to find subscribers in all_ quickly.
   std::atomic<bool> any_ = false;        ///< there are subscribers
   std::atomic<bool> scheduled_ = false;  ///< a dispatch() is queued
 

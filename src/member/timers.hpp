@@ -45,6 +45,7 @@ class Timers {
   const Parts parts_;
   const LogSink& log_sink_;
   const Duration tick_;
+  // More than ten fields, because four of them only remember an alarm and what was logged.
   Term term_;  ///< of the last round
   /// Timers whose commands are appended but not applied yet, so their rows still exist. By id, with the entry.
   std::map<std::string, Index, std::less<>> appended_;

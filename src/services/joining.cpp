@@ -66,6 +66,7 @@ void Joiner::ask_next(Duration delay) {
 }
 
 void Joiner::ask(const Address& address) {
+  FLOTILLA_ASSERT_ON(context_.loop);
   net::Link::Events events{.up =
                                [this](const net::Hello&) {
                                  std::string body;
@@ -87,6 +88,7 @@ void Joiner::ask(const Address& address) {
 
 /// Reports the answers of all addresses, because a single one may be misleading.
 void Joiner::refused(const Address& by, std::string why) {
+  FLOTILLA_ASSERT_ON(context_.loop);
   refusals_[by] = std::move(why);
   std::string all;
   for (const auto& [address, reason] : refusals_) all += (all.empty() ? "" : "; ") + address + ": " + reason;
@@ -94,6 +96,7 @@ void Joiner::refused(const Address& by, std::string why) {
 }
 
 void Joiner::receive(const Address& from, const net::ReceivedFrame& frame) {
+  FLOTILLA_ASSERT_ON(context_.loop);
   Decoder in(frame.body.view());
   const auto code = static_cast<Errc>(in.u32());
   const ClusterId cluster_id{in.u64(), in.u64()};

@@ -46,7 +46,7 @@ struct StoreOptions {
   /// Files up to this size are verified: every page of the checkpoint is checked before LMDB opens the file, because
   /// LMDB follows damaged pages wherever they lead. This reads the whole contents. A copy that this process has just
   /// made does not need it.
-  std::uint64_t verify_bytes_max = std::numeric_limits<std::uint64_t>::max();
+  std::uint64_t verify_bytes_max = Options().verify_bytes_max;
   LogSink log_sink;
   files::FileSystem* files = &files::posix_file_system();
 };
@@ -108,7 +108,7 @@ class Store {
   /// Bytes by which the database file has grown since the last checkpoint, or bytes of replaced pages that cannot be
   /// reused before the next one, whichever is more.
   std::uint64_t grown_bytes() const;
-  /// BatchStep of the running finish_checkpoint(), from 0 to 1; 0 if none is running.
+  /// Progress of the running finish_checkpoint(), from 0 to 1; 0 if none is running.
   double checkpoint_progress() const;
 
   // ---- timers

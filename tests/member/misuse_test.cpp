@@ -418,4 +418,14 @@ TEST_CASE("a member warns if Options::cluster lists none of the members that its
   cluster.stop(1);
 }
 
+TEST_CASE("a port without a database has the same defaults as that of a member") {
+  const StreamMuxOptions port;
+  const Options member;
+  CHECK(port.unclassified_max == member.unclassified_max);
+  CHECK(port.classify_timeout == member.classify_timeout);
+  CHECK(port.connections_max == member.connections_max);
+  CHECK(port.connections_per_address_max == member.connections_per_address_max);
+  CHECK(port.service_threads == member.service_threads);
+}
+
 TEST_SUITE_END();
