@@ -22,7 +22,8 @@ scratch = root / "build" / "mutants"
 source = scratch / "source"
 binary = source / "build" / "release"  # as in ./dev, so that precompiled.sh applies
 catalogd = "examples/catalog/catalogd"  # test_api starts it
-copied = ["src", "include", "lib", "examples", "tests", "packaging", "subprojects", "meson.build", "meson_options.txt"]
+copied = ["src", "include", "lib", "examples", "tests", "packaging", "subprojects", "meson.build", "meson_options.txt",
+          "docs", "README.md"]
 
 # Which mutant is on, and which places a run reaches: a byte for each, in a file that all processes of the run share.
 places_max = 4096
