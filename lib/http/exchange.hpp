@@ -29,8 +29,9 @@ class Watchdog {
   explicit Watchdog(AsioStream& client) : client_(client), timer_(client.get_executor()) {}
   void expect(std::chrono::seconds within) {
     timer_.expires_after(within);
-    timer_.async_wait([&client = client_](const boost::system::error_code& cancelled) {
-      if (!cancelled) client.close();
+    // A timer that has just expired cannot be cancelled any more, so the handler may run after the connection has ended.
+    timer_.async_wait([&client = client_, alive = std::weak_ptr(alive_)](const boost::system::error_code& cancelled) {
+      if (!cancelled && !alive.expired()) client.close();
     });
   }
   void relax() { timer_.cancel(); }
@@ -38,6 +39,7 @@ class Watchdog {
  private:
   AsioStream& client_;
   asio::steady_timer timer_;
+  const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };
 
 struct Exchange {
