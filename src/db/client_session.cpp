@@ -279,11 +279,11 @@ void ClientSession::backup(const Request& request) {
 
 /// Reads everything, which may take minutes, so it has a thread of its own.
 void ClientSession::summarize(const Request& request, Index at) {
-  auto claim = db_.claim_copying();
-  if (!claim) return answer(request, fail(claim.error()));
-  const auto seen = [self = shared_from_this(), request, claim = std::move(*claim)](Result<ReadTxn> txn) {
+  const auto seen = [self = shared_from_this(), request](Result<ReadTxn> txn) {
     if (!txn) return self->answer(request, fail(txn.error()));
-    run_detached([self, request, claim, txn = std::make_shared<ReadTxn>(std::move(*txn))] {
+    auto claim = self->db_.claim_copying();  // only now, because the entry may never come
+    if (!claim) return self->answer(request, fail(claim.error()));
+    run_detached([self, request, claim = std::move(*claim), txn = std::make_shared<ReadTxn>(std::move(*txn))] {
       const auto content = content_of(*txn);
       self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
     });

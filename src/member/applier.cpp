@@ -14,6 +14,7 @@ namespace {
 
 /// Largest number of calls that are completed before the loop is woken for the next calls of their callers.
 constexpr std::size_t told_together = 32;
+constexpr std::size_t sights_max = 16;
 
 Sizes sizes_of(const Distribution& numbers) {
   const auto number = [](Duration value) { return static_cast<std::uint64_t>(value.count()); };
@@ -165,6 +166,9 @@ void Applier::read_at(Index index, Seen done) {
   executor_.post([this, index, done = std::move(done)]() mutable {
     sights_.emplace(index, std::move(done));
     show();
+    if (sights_.size() <= sights_max) return;
+    const Seen farthest = std::move(sights_.extract(std::prev(sights_.end())).mapped());
+    farthest(fail(Errc::in_use, "too many readers wait for an entry of the log. Ask for an earlier one"));
   });
 }
 

@@ -367,6 +367,14 @@ TEST_CASE("members are compared as of the same log entry while commands run") {
   CHECK(client.content().value().tables != all[0].tables);
 }
 
+TEST_CASE("clients that ask for the content at an entry that never comes keep no one else from copying") {
+  Cluster cluster(1);
+  for (std::uint64_t i = 0; i < 20; ++i) {
+    CHECK_FALSE(open(all_of(cluster)).content(Index{1'000'000 + i}, {.timeout = std::chrono::milliseconds(20)}));
+  }
+  CHECK(open(all_of(cluster)).content().has_value());
+}
+
 TEST_CASE("a command that is too large is refused at once, and does not disturb others") {
   Cluster cluster(1, [](Options& options) { options.entry_bytes_max = 1u << 20; });
   Client client = open(all_of(cluster));
