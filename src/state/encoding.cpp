@@ -1,5 +1,7 @@
 #include "flotilla/encoding.hpp"
 
+#include <bit>
+#include <cmath>
 #include <cstring>
 
 #include <msgpack/pack.hpp>
@@ -41,6 +43,18 @@ constexpr unsigned char list_16 = 0xdc;  // then list_32
 constexpr unsigned char map_16 = 0xde;   // then map_32
 constexpr unsigned char small_negative = 0xe0;
 
+/// Whole numbers are written as integers. msgpack-c would do that too, but its result for 2^64 depends on the processor.
+template <class Bits, class Number>
+void pack_number(Bytes& bytes, unsigned char first, Number value) {
+  if (value == std::trunc(value) && value >= Number(-0x1p63) && value < Number(0x1p64)) {
+    return pack(bytes, [value](auto& to) {
+      value < 0 ? to.pack_int64(static_cast<std::int64_t>(value)) : to.pack_uint64(static_cast<std::uint64_t>(value));
+    });
+  }
+  bytes += static_cast<char>(first);
+  for (std::size_t i = sizeof(Bits); i-- > 0;) bytes += static_cast<char>(std::bit_cast<Bits>(value) >> (8 * i));
+}
+
 }  // namespace
 
 void ValueWriter::nothing() {
@@ -56,10 +70,10 @@ void ValueWriter::natural(std::uint64_t value) {
   pack(bytes_, [value](auto& to) { to.pack_uint64(value); });
 }
 void ValueWriter::number(float value) {
-  pack(bytes_, [value](auto& to) { to.pack_float(value); });
+  pack_number<std::uint32_t>(bytes_, float_32, value);
 }
 void ValueWriter::number(double value) {
-  pack(bytes_, [value](auto& to) { to.pack_double(value); });
+  pack_number<std::uint64_t>(bytes_, float_64, value);
 }
 void ValueWriter::text(std::string_view bytes) {
   pack(bytes_, [bytes](auto& to) {

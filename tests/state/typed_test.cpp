@@ -329,4 +329,11 @@ TEST_CASE("a command says whether it is typed, also after it was replaced") {
   CHECK_FALSE(types_of("shout"));
 }
 
+TEST_CASE("numbers at the limits of integers have the same bytes on every processor") {
+  CHECK(encode_value(0x1p64f) == std::string("\xca\x5f\x80\0\0", 5));
+  CHECK(encode_value(0x1p64) == std::string("\xcb\x43\xf0\0\0\0\0\0\0", 9));
+  CHECK(encode_value(0x1p63) == std::string("\xcf\x80\0\0\0\0\0\0\0", 9));
+  CHECK(encode_value(-0x1p63) == std::string("\xd3\x80\0\0\0\0\0\0\0", 9));
+}
+
 TEST_SUITE_END();
