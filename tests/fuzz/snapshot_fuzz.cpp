@@ -119,6 +119,6 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   if (!writer || !writer->write(file)) std::abort();
   const auto received = writer->finish();
   // A member refuses a snapshot that ends at another entry than announced.
-  if (received && received->index == Index{399}) use(scratch / "incoming", *received);
+  if (received && received->index == Index{399} && received->term == Term{1}) use(scratch / "incoming", *received);
   return 0;
 }
