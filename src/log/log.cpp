@@ -162,9 +162,7 @@ Result<void> Log::Impl::open_applied_position(Recovered& recovered) {
   // A power loss may have kept the position, but not its entry.
   const Index index = position->mark.index;
   const bool in_log = index >= map.first_index() && index <= map.last_index() && map.term_at(index) == position->term;
-  if (!in_log || index <= end.applied.index) return {};
-  recovered.marks.push_back(position->mark);
-  recovered.commit_index = std::max(recovered.commit_index, index);
+  if (in_log && index > end.applied.index) recovered.marks.push_back(position->mark);
   return {};
 }
 

@@ -526,7 +526,9 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
     return fail(agree.error());
   }
   const auto& recovered = started->log->recovered();
-  Index last = std::min(recovered.commit_index, recovered.last_index);
+  // An entry that was applied is committed, even if no block says so yet.
+  const Index applied_before = recovered.marks.empty() ? Index{} : recovered.marks.back().index;
+  Index last = std::min(std::max(recovered.commit_index, applied_before), recovered.last_index);
   for (;;) {
     const auto done = replay(options, *started->store, *started->log, last);
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);

@@ -481,21 +481,24 @@ TEST_CASE("segments are small in a short log, and larger in a long one") {
   CHECK(largest == options.segment_bytes);
 }
 
-TEST_CASE("a noted mark counts as committed, but only if it is intact and the log has its entry") {
+TEST_CASE("a noted mark counts only if it is intact and the log has its entry") {
   MemoryFileSystem files;
   REQUIRE(append(*must_open(files, small_options()), entries(1, 3, 2), vote(2)));
-  const auto committed = [&] { return must_open(files, small_options())->recovered().commit_index.value; };
-  const auto committed_after = [&](std::uint64_t term, std::uint64_t index) {
-    must_open(files, small_options())->note_applied(Term{term}, {Index{index}, 7});
-    return committed();
+  const auto marked = [&] {
+    const auto marks = must_open(files, small_options())->recovered().marks;
+    return marks.empty() ? 0 : marks.back().index.value;
   };
-  CHECK(committed_after(1, 3) == 0);
-  CHECK(committed_after(2, 4) == 0);
-  CHECK(committed_after(2, 3) == 3);
+  const auto marked_after = [&](std::uint64_t term, std::uint64_t index) {
+    must_open(files, small_options())->note_applied(Term{term}, {Index{index}, 7});
+    return marked();
+  };
+  CHECK(marked_after(1, 3) == 0);
+  CHECK(marked_after(2, 4) == 0);
+  CHECK(marked_after(2, 3) == 3);
   std::string bytes = files.contents("log/synced");
   bytes.at(56) ^= 1;
   files.set_contents("log/synced", bytes);
-  CHECK(committed() == 0);
+  CHECK(marked() == 0);
 }
 
 TEST_SUITE_END();
