@@ -95,14 +95,13 @@ std::optional<Session> decode_session_row(std::string_view bytes) {
   session.acknowledged_below = in.u64();
   const std::size_t count = in.u32();
   if (!in.ok() || count > in.remaining() / result_header_bytes) return std::nullopt;
-  std::uint64_t at_least = session.acknowledged_below;
   for (std::size_t i = 0; i < count; ++i) {
     StoredResult result;
     result.sequence = in.u64();
     result.code = in.u16();
     result.bytes = in.bytes();
-    if (!in.ok() || result.sequence < at_least) return std::nullopt;
-    at_least = result.sequence + 1;
+    if (!in.ok() || result.sequence < session.acknowledged_below) return std::nullopt;
+    if (i > 0 && result.sequence <= session.results.back().sequence) return std::nullopt;
     session.store(std::move(result));
   }
   if (!in.done()) return std::nullopt;

@@ -4,6 +4,7 @@
 
 #include <set>
 
+#include "base/codec.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -298,6 +299,12 @@ TEST_CASE("a session row can be decoded, and a damaged one is refused") {
   std::string below = bytes;
   below[28] = 4;  // sequence of the first result
   CHECK_FALSE(flotilla::state::decode_session_row(below));
+}
+
+TEST_CASE("a session row is refused if a result follows the highest possible sequence") {
+  std::string row;
+  flotilla::Encoder(row).u64(7).u64(1).u64(5).u32(2).u64(~0ull).u16(0).bytes("").u64(1).u16(0).bytes("");
+  CHECK_FALSE(flotilla::state::decode_session_row(row));
 }
 
 TEST_SUITE_END();
