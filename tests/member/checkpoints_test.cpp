@@ -316,4 +316,16 @@ TEST_CASE("a requested checkpoint includes everything applied so far, even if an
   CHECK(results[2]->error() == Errc::shutting_down);
 }
 
+TEST_CASE("a database grows less between two checkpoints if its disk has little room") {
+  const test::TempDir dir;
+  const auto store = test::open_store(dir / "state", files::posix_file_system());
+  const raft::Entry entry = test::command_entry(1, "put", {"k", std::string(4u << 20, 'x')});
+  REQUIRE(store->apply({&entry, 1}));
+  Options options;
+  options.disk_reserve_bytes = 1;
+  CHECK(Checkpoints::growth_allowed(*store, options) >= 8u << 20);
+  options.disk_reserve_bytes = std::size_t{1} << 60;
+  CHECK(Checkpoints::growth_allowed(*store, options) == 4u << 20);
+}
+
 TEST_SUITE_END();

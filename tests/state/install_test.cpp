@@ -233,6 +233,22 @@ TEST_CASE("finishing a checkpoint of a replaced database changes nothing") {
   CHECK(target.get("k") == "first");
 }
 
+TEST_CASE("a checkpoint changes nothing if its database is replaced while it is being written (F8)") {
+  Source source;
+  Target target;
+  REQUIRE(target.store().apply(std::vector{configuration_entry(1)}));
+  const auto begun = target.store().begin_checkpoint().value();
+  bool replaced = false;
+  const auto meanwhile = [&] {
+    if (!std::exchange(replaced, true)) REQUIRE(target.install(target.receive(source.copy()).value()));
+    return true;
+  };
+  CHECK(target.store().finish_checkpoint(*begun, meanwhile, flotilla::state::CheckpointKind::copy) == Index{});
+  REQUIRE(replaced);
+  CHECK(target.store().last_checkpoint().index == Index{3});
+  CHECK(target.store().checkpoint());
+}
+
 TEST_CASE("a missing or broken link to the database is reported") {
   TempDir dir;
   CHECK(Directory::open(dir.path(), true).error() == Errc::not_found);
