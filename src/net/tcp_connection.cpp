@@ -104,7 +104,6 @@ class SendQueue {
 struct Luggage {
   Descriptor fd;  ///< none if the connection is broken
   NotInherited not_inherited;
-  bool ended = false;
   SendQueue unsent;
   std::optional<Error> broken;
 };
@@ -218,7 +217,7 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
   /// The last operation here has ended.
   void send_luggage() {
     const auto moved = std::exchange(moved_, nullptr);
-    Luggage luggage{Descriptor(released_), std::move(not_inherited_), ended_, std::move(unsent_), std::move(broken_)};
+    Luggage luggage{Descriptor(released_), std::move(not_inherited_), std::move(unsent_), std::move(broken_)};
     moved->loop_->post([moved, luggage = std::move(luggage)]() mutable { moved->arrive(std::move(luggage)); });
   }
 
@@ -226,7 +225,6 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
     travels_ = false;
     if (dead_) return;
     loop_->add(*this);
-    ended_ = luggage.ended;
     broken_ = std::move(luggage.broken);
     luggage.unsent.append(std::move(unsent_));
     unsent_ = std::move(luggage.unsent);
