@@ -27,6 +27,13 @@ struct Changed : Supervised {
   Index entry;
 };
 
+Commands program(std::string value) {
+  return Commands().add("set", [value](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.table("t").put("k", value);
+    return Bytes();
+  });
+}
+
 }  // namespace
 
 TEST_SUITE_BEGIN("member.replay");
@@ -95,12 +102,6 @@ TEST_CASE("what a command did is known after an idle second, even if nothing was
 }
 
 TEST_CASE("what a command did is known as soon as its caller has the result (P8)") {
-  const auto program = [](std::string value) {
-    return Commands().add("set", [value](WriteTxn& txn, const Args&) -> Result<Bytes> {
-      txn.table("t").put("k", value);
-      return Bytes();
-    });
-  };
   testing::Cluster cluster(program("old"), {.members = 1});
   REQUIRE(cluster.command(0, "set", {}));
   cluster.kill(0);
@@ -108,6 +109,19 @@ TEST_CASE("what a command did is known as soon as its caller has the result (P8)
   const auto refused = cluster.start(0);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::diverged);
+}
+
+TEST_CASE("after an idle second, even a power loss does not erase what a command did (E1)") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    testing::Cluster cluster(program("old"), {.members = 1, .seed = seed});
+    REQUIRE(cluster.command(0, "set", {}));
+    cluster.run_for(1s);
+    cluster.lose_power(0);
+    cluster.set_program(0, program("new"));
+    // The start is refused, unless a checkpoint already includes the command.
+    CHECK((!cluster.start(0) || cluster.get(0, "t", "k").value() == "old"));
+  }
 }
 
 TEST_SUITE_END();

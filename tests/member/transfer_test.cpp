@@ -473,6 +473,21 @@ TEST_CASE("if a receiver gets an older copy, the log is kept from the last entry
   CHECK(from.sender->first_needed() == Index{10});
 }
 
+TEST_CASE("a receiver whose disk hangs keeps answering, so that the sender does not give up (F12)") {
+  World world;
+  Receiver to(world);
+  Host host(world.network, world.scheduler, "raw");
+  RawSender from(world, host, 1);
+  world.scheduler.pause(&to.bulk, world.scheduler.now() + 1h);
+  from.begin(2, 5, 1u << 20);
+  for (int round = 0; round < 4; ++round) {
+    world.scheduler.run_for(snapshot_patience / 2);
+    const std::size_t before = from.answers.size();
+    to.receiver->tick();
+    CHECK(world.scheduler.run_until([&] { return from.answers.size() > before; }, 1s));
+  }
+}
+
 TEST_SUITE_END();
 
 }  // namespace transfer_test
