@@ -50,9 +50,9 @@ def rows(members, quick):
     if quick:
         return all_rows + [catalogue]
     # These rows change the sizes of values, so they come last.
-    return all_rows + [Row('put_ten', 64, once=True), Row('cas', 64), Row('get', 1), Row('get_local', 64),
+    return all_rows + [Row('put_ten', 64), Row('cas', 64), Row('get', 1), Row('get_local', 64),
                        Row('scan', 1), *[Row(f'ycsb_{x}', 64) for x in 'abcf'], catalogue,
-                       Row('put', 64, value=1 << 10, once=True), Row('put', 64, value=16 << 10, once=True)]
+                       Row('put', 64, value=1 << 10), Row('put', 64, value=16 << 10)]
 
 
 class Catalogue:
