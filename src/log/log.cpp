@@ -379,10 +379,11 @@ void Log::applied(const DigestAt& mark) {
   if (mark.index > impl_->end.applied.index && mark.index <= last_index()) impl_->end.applied = mark;
 }
 
-// An error costs only this check. If the disk is broken, the next write of the log reports that.
-void Log::note_applied(Term term, const DigestAt& mark) {
+Result<void> Log::note_applied(Term term, const DigestAt& mark) {
   const auto bytes = encode(AppliedPosition{impl_->end.stream, term, mark});
-  static_cast<void>(impl_->applied_position->write_at(synced_position_bytes, {bytes.data(), bytes.size()}));
+  auto done = impl_->applied_position->write_at(synced_position_bytes, {bytes.data(), bytes.size()});
+  if (!done && done.error() == Errc::disk_full) return {};  // as in note_durable()
+  return done;
 }
 
 Result<void> Log::append(std::span<const Write> group) {

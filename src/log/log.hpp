@@ -56,7 +56,7 @@ class Log {
   void applied(const DigestAt& mark);
   /// Writes the newest mark beside the segments, without a sync. So the next start knows it even if the process is
   /// killed before another block. Thread: apply, while other functions may run.
-  void note_applied(Term term, const DigestAt& mark);
+  [[nodiscard]] Result<void> note_applied(Term term, const DigestAt& mark);
 
   /// What one Ready asks the log to write.
   struct Write {

@@ -121,7 +121,15 @@ Result<std::vector<state::Outcome>> Applier::apply_to_store() {
   try {
     auto outcomes = store_.apply(batch_);
     const state::Applied& newest = store_.applied();
-    if (outcomes && events_.note) events_.note(newest.term, {newest.index, newest.digest});
+    if (outcomes && events_.note) {
+      if (auto noted = events_.note(newest.term, {newest.index, newest.digest}); !noted) {
+        return fail(
+            Errc::io_error,
+            fmt::format(
+                "the log cannot be written: {}. Nothing acknowledged is lost: fix the disk, then restart this member",
+                noted.error().message()));
+      }
+    }
     return outcomes;
   } catch (const std::exception& thrown) {  // out of memory, or a broken invariant: stop applying
     return fail(Errc::stopped, std::string("applying failed: ") + thrown.what());

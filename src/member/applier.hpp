@@ -51,7 +51,7 @@ class Applier {
     /// Runs on the apply executor before each batch. If it returns true, the batch waits until retry(). May be empty.
     std::function<bool()> hold_back;
     /// Runs on the apply executor after each batch, before a caller gets its result. May be empty.
-    std::function<void(Term, const DigestAt&)> note;
+    std::function<Result<void>(Term, const DigestAt&)> note;
   };
   Applier(Loop& loop, Executor& executor, state::Store& store, Calls& calls, const Options& options, Events events);
 

@@ -489,7 +489,7 @@ TEST_CASE("a noted mark counts only if it is intact and the log has its entry") 
     return marks.empty() ? 0 : marks.back().index.value;
   };
   const auto marked_after = [&](std::uint64_t term, std::uint64_t index) {
-    must_open(files, small_options())->note_applied(Term{term}, {Index{index}, 7});
+    REQUIRE(must_open(files, small_options())->note_applied(Term{term}, {Index{index}, 7}));
     return marked();
   };
   CHECK(marked_after(1, 3) == 0);
