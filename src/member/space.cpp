@@ -44,6 +44,13 @@ Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const sta
 Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {
   Findings found{.as_of = store.applied_index()};  // read first, so that every later entry counts; some may count twice
   found.gone = find_gone(files, options.data_dir, true);
+  if (!found.gone && store.file_was_replaced()) {
+    found.gone =
+        Error(Errc::io_error,
+              fmt::format("{} was replaced by a copy while this member was running. The copy lacks all commands since "
+                          "it was made. If the original still exists, move it back before you start the member again",
+                          options.data_dir.string()));
+  }
   found.free_bytes = files.free_bytes(options.data_dir).value_or(0);
   if (options.disk_reserve_bytes > 0) {
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);

@@ -357,6 +357,16 @@ std::uint64_t Store::free_disk_bytes() const {
   return free.value_or(std::numeric_limits<std::uint64_t>::max());
 }
 
+bool Store::file_was_replaced() const {
+  mdb_filehandle_t descriptor = -1;
+  struct stat opened {};
+  struct stat named {};
+  const auto database = parts_->databases.get();
+  const Environment& env = database->environment();
+  if (env.forked() || mdb_env_get_fd(env.handle(), &descriptor) != 0 || ::fstat(descriptor, &opened) != 0) return false;
+  return ::stat((env.directory() / "data.mdb").c_str(), &named) == 0 && named.st_ino != opened.st_ino;
+}
+
 std::uint64_t Store::file_bytes() const {
   mdb_filehandle_t descriptor = -1;
   struct stat info {};

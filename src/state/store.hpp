@@ -185,6 +185,8 @@ class Store {
 
   // ---- sizes and readers
 
+  /// Whether another file now has the name of the open data file.
+  bool file_was_replaced() const;
   std::uint64_t file_bytes() const;
   /// Free space on its disk. Returns the largest number if the system does not tell.
   std::uint64_t free_disk_bytes() const;

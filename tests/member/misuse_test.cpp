@@ -355,6 +355,20 @@ TEST_CASE("a member whose directory is renamed or emptied stops and gives the re
   REQUIRE(db->close());
 }
 
+TEST_CASE("a member whose files are replaced by copies stops and gives the reason") {
+  TempDir dir;
+  Options options = test_options(dir / "data");
+  options.checkpoint_interval = std::chrono::hours(1);  // a checkpoint would notice it too
+  auto db = DB::open(options, test_commands());
+  REQUIRE(db);
+  REQUIRE(db->command("put", {"k", "v"}).get());
+  REQUIRE(db->checkpoint().get());
+  std::filesystem::copy_file(dir / "data" / "state" / "data.mdb", dir / "copy");
+  std::filesystem::rename(dir / "copy", dir / "data" / "state" / "data.mdb");
+  eventually([&] { return db->status().fault.has_value(); });
+  CHECK(db->status().fault->message().find("replaced by a copy") != std::string::npos);
+}
+
 TEST_CASE("a directory cannot be opened while a ReadTxn of a closed DB still reads it") {
   TempDir dir;
   const Options options = test_options(dir / "data");
