@@ -115,12 +115,12 @@ TEST_CASE("after an idle second, even a power loss does not erase what a command
   for (std::uint64_t seed = 1; seed <= 10; ++seed) {
     CAPTURE(seed);
     testing::Cluster cluster(program("old"), {.members = 1, .seed = seed});
+    cluster.run_for(1s);  // for the first checkpoint
     REQUIRE(cluster.command(0, "set", {}));
     cluster.run_for(1s);
     cluster.lose_power(0);
     cluster.set_program(0, program("new"));
-    // The start is refused, unless a checkpoint already includes the command.
-    CHECK((!cluster.start(0) || cluster.get(0, "t", "k").value() == "old"));
+    CHECK_FALSE(cluster.start(0));
   }
 }
 

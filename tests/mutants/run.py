@@ -286,7 +286,7 @@ def failure(run, limit, environment):
     except subprocess.TimeoutExpired:
         os.killpg(process.pid, signal.SIGKILL)
         process.communicate()
-        return f"no end within {limit:.0f} s"
+        return f"no end within {limit:.0f} s: {' '.join(map(str, run.arguments))}"
     finally:
         shutil.rmtree(f"/dev/shm/flotilla-sim-{process.pid}", ignore_errors=True)
         shutil.rmtree(temporary, ignore_errors=True)
