@@ -39,6 +39,7 @@ struct Compaction::Run {
   std::optional<state::Directory::Staged> staged;
   std::unique_ptr<state::Store> copy;
   std::shared_ptr<state::NewCheckpoint> checkpoint;
+  bool again = false;  ///< the work of on() needs another task
   bool paused = false;
   bool fault = false;              ///< the error is a local fault, after which the member stops
   std::filesystem::path replaced;  ///< the old database, which can be deleted
@@ -58,7 +59,7 @@ std::optional<Index> Compaction::first_needed() const {
 /// Runs `work` on `executor`, then `then` on the loop. An error ends the run.
 template <class Work, class Then>
 void Compaction::on(Executor& executor, const std::shared_ptr<Run>& run, Work work, Then then) {
-  executor.post([this, run, &loop = parts_.loop, work = std::move(work), then = std::move(then)]() mutable {
+  executor.post([this, run, &executor, &loop = parts_.loop, work = std::move(work), then = std::move(then)]() mutable {
     if (run->ended) return;
     auto result = [&]() -> Result<void> {
       try {
@@ -68,6 +69,7 @@ void Compaction::on(Executor& executor, const std::shared_ptr<Run>& run, Work wo
         return fail(Errc::stopped, thrown.what());
       }
     }();
+    if (std::exchange(run->again, false)) return on(executor, run, std::move(work), std::move(then));
     loop.post([this, run, result = std::move(result), then = std::move(then)]() mutable {
       if (run->ended) return;
       if (!result) return failed(run, result.error());
@@ -117,10 +119,11 @@ void Compaction::catch_up(const std::shared_ptr<Run>& run) {
   const std::uint64_t gap = goal > applied ? goal - applied : 0;
   const bool paused = run->phase == Phase::paused;
   if (gap <= (paused ? 0 : slice_batches * options_.batch_entries_max)) return caught_up(run);
-  if (!paused && gap >= std::exchange(run->gap, gap)) {
-    // The gap no longer shrinks. If it fits into one read, the copy cannot come closer. Otherwise larger reads help,
+  const std::uint64_t gap_before = std::exchange(run->gap, gap);
+  if (!paused && gap >= gap_before) {
+    // The gap no longer shrinks. If the last read covered it, the copy cannot come closer. Otherwise larger reads help,
     // because the log is read only between two writes.
-    if (gap <= run->chunk_entries) return caught_up(run);
+    if (gap_before <= run->chunk_entries) return caught_up(run);
     run->chunk_bytes = std::min(2 * run->chunk_bytes, chunk_bytes_max);
   }
   // This read does not ask for the term of the previous entry, because the log may begin here.
@@ -130,30 +133,28 @@ void Compaction::catch_up(const std::shared_ptr<Run>& run) {
     while (!entries.empty() && entries.back().index > goal) entries.pop_back();
     if (entries.empty()) return failed(run, Error(Errc::stopped, "the log lacks entries that the copy needs"));
     run->chunk_entries = entries.size();
-    apply(run, std::make_shared<const std::vector<raft::Entry>>(std::move(entries)), 0);
+    apply(run, std::move(entries));
   });
 }
 
-/// Applies one slice per task, because commands wait while the task runs.
-void Compaction::apply(const std::shared_ptr<Run>& run, std::shared_ptr<const std::vector<raft::Entry>> chunk,
-                       std::size_t from) {
-  std::size_t end = from;
-  for (std::size_t bytes = 0; end < chunk->size() && end - from < slice_batches * options_.batch_entries_max &&
-                              bytes < slice_batches * options_.batch_bytes_max;) {
-    bytes += raft::record_bytes((*chunk)[end++]);
-  }
+/// Applies one slice per task, because commands wait while the task runs. Each task queues the next one itself. On a way
+/// through the loop, any number of batches could overtake it.
+void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry> entries) {
   on(
       parts_.apply, run,
-      [run, chunk, from, end]() -> Result<void> {
-        const auto outcomes = run->copy->apply(std::span(*chunk).subspan(from, end - from));
+      [run, chunk = std::move(entries), end = std::size_t{0}, &options = options_]() mutable -> Result<void> {
+        const std::size_t from = end;
+        for (std::size_t bytes = 0; end < chunk.size() && end - from < slice_batches * options.batch_entries_max &&
+                                    bytes < slice_batches * options.batch_bytes_max;) {
+          bytes += raft::record_bytes(chunk[end++]);
+        }
+        const auto outcomes = run->copy->apply(std::span(chunk).subspan(from, end - from));
         if (!outcomes) return fail(outcomes.error());
-        if (run->copy->applied_index() < (*chunk)[end - 1].index) return fail(Errc::disk_full, "no space for the copy");
+        if (run->copy->applied_index() < chunk[end - 1].index) return fail(Errc::disk_full, "no space for the copy");
+        run->again = end < chunk.size();
         return {};
       },
-      [this, run, chunk, end] {
-        if (end < chunk->size()) return apply(run, chunk, end);
-        catch_up(run);
-      });
+      [this, run] { catch_up(run); });
 }
 
 void Compaction::caught_up(const std::shared_ptr<Run>& run) {

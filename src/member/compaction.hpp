@@ -62,7 +62,7 @@ class Compaction {
 
   void open(const std::shared_ptr<Run>& run);
   void catch_up(const std::shared_ptr<Run>& run);
-  void apply(const std::shared_ptr<Run>& run, std::shared_ptr<const std::vector<raft::Entry>> chunk, std::size_t from);
+  void apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry> entries);
   void caught_up(const std::shared_ptr<Run>& run);
   void checkpoint(const std::shared_ptr<Run>& run);
   void pause(const std::shared_ptr<Run>& run);
