@@ -8,12 +8,23 @@ namespace {
 
 // This is not a std::string, because functions of atexit() run after the destructors of thread-local objects.
 thread_local char last_message[4096];
+thread_local int last_code = FLOTILLA_OK;
 thread_local unsigned long shortages = 0;
+
+/// Sums of sizes must not overflow. Nothing that the database stores comes near this limit.
+void require_plausible(std::size_t size) {
+  if (size < UINT32_MAX) return;
+  throw std::invalid_argument("the size or count " + std::to_string(size) + " is too large; was it a negative number?");
+}
 
 }  // namespace
 
 unsigned long memory_shortages() noexcept {
   return shortages;
+}
+
+const char* message_for(int code) noexcept {
+  return code == last_code ? last_message : "the callback failed without a message; flotilla_fail() gives it one";
 }
 
 int report_exception() noexcept {
@@ -40,11 +51,13 @@ int report(const Result<void>& result) noexcept {
 std::string_view view_of(flotilla_bytes bytes) {
   if (bytes.size == 0) return "";
   require(bytes.data);
+  require_plausible(bytes.size);
   return {bytes.data, bytes.size};
 }
 
 std::vector<std::string_view> views_of(const flotilla_bytes* all, std::size_t count) {
   if (count > 0) require(all);
+  require_plausible(count);
   std::vector<std::string_view> views(count);
   for (std::size_t i = 0; i < count; ++i) views[i] = view_of(all[i]);
   return views;
@@ -97,5 +110,6 @@ int flotilla_fail(int code, const char* message) {
   const std::string_view kept = std::string_view(or_empty(message)).substr(0, sizeof(last_message) - 1);
   std::memmove(last_message, kept.data(), kept.size());  // `message` may be the last message itself
   last_message[kept.size()] = '\0';
+  last_code = code;
   return code;
 }

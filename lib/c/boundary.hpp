@@ -15,6 +15,9 @@ namespace flotilla::c {
 /// How often memory ran out in calls of this thread.
 unsigned long memory_shortages() noexcept;
 
+/// The message for a code that a callback returned. It is never that of an error with another code.
+const char* message_for(int code) noexcept;
+
 /// Sets the message of this thread to that of the exception that is being handled, and returns its code.
 int report_exception() noexcept;
 

@@ -32,8 +32,9 @@ void tell(flotilla_feed_fn handler, void* context, const News& news) {
                       bytes_of(event.table), bytes_of(event.key), bytes_of(event.value)});
   }
   flotilla_txn view(news.view);
+  flotilla_fail(FLOTILLA_OK, "");
   const int code = handler(context, news.view == nullptr ? nullptr : &view, events.data(), events.size());
-  if (code != FLOTILLA_OK) throw std::runtime_error(flotilla_message());
+  if (code != FLOTILLA_OK) throw std::runtime_error(message_for(code));
 }
 
 }  // namespace

@@ -110,12 +110,12 @@ Result<Bytes> run_command(flotilla_command_fn run, void* context, WriteTxn& writ
   flotilla_txn txn(&write);
   const unsigned long shortages_before = memory_shortages();
   // The message of an earlier command must not become part of this result, because a restarted member would not have it.
-  flotilla_fail(FLOTILLA_OK, "the command failed without a message");
+  flotilla_fail(FLOTILLA_OK, "");
   const int code = run(context, &txn, views.data(), views.size());
   // Other members have enough memory, so a shortage must not decide the result, even if the command ignored it.
   if (code == FLOTILLA_NO_MEMORY || memory_shortages() != shortages_before) throw std::bad_alloc();
-  if (code == FLOTILLA_EXCEPTION) throw std::runtime_error(flotilla_message());
-  if (code != FLOTILLA_OK) return fail(static_cast<Errc>(code), flotilla_message());
+  if (code == FLOTILLA_EXCEPTION) throw std::runtime_error(message_for(code));
+  if (code != FLOTILLA_OK) return fail(static_cast<Errc>(code), message_for(code));
   return std::move(txn.result);
 }
 

@@ -28,6 +28,10 @@ static int store(void* runs, flotilla_txn* txn, const flotilla_bytes* args, size
   flotilla_table_put(table, args[0], flotilla_text("stored"));
   flotilla_txn_free(txn);  // has no effect
   if (is(args[0], "loud")) return flotilla_fail(FLOTILLA_INVALID_ARGUMENT, "too loud");
+  if (is(args[0], "handled")) {
+    CHECK(flotilla_table_remove(table, flotilla_text("absent"), NULL) == FLOTILLA_NOT_FOUND);
+    return FLOTILLA_INVALID_ARGUMENT;
+  }
   if (is(args[0], "silent")) return -1;
   if (is(args[0], "short") && *(int*)runs == 1) return FLOTILLA_NO_MEMORY;
   return flotilla_txn_set_result(txn, args[0]);
@@ -118,6 +122,16 @@ static void a_subscriber_and_a_completion_hear_of_a_command(void) {
   flotilla_subscription_free(subscription);
 }
 
+static void a_command_does_not_get_the_message_of_an_error_that_it_handled(void) {
+  CHECK(call("handled", NULL, NULL) == FLOTILLA_INVALID_ARGUMENT && strstr(flotilla_message(), "without a message"));
+}
+
+static void absurd_sizes_are_errors(void) {
+  const flotilla_bytes endless = {"a", (size_t)-1}, small = {"a", 1};
+  CHECK(flotilla_command(db, "store", &endless, 1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_command(db, "store", &small, (size_t)-1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
+}
+
 static void null_pointers_are_errors(void) {
   const flotilla_bytes nowhere = {NULL, 1};
   CHECK(flotilla_close(NULL) == FLOTILLA_INVALID_ARGUMENT);
@@ -156,6 +170,8 @@ int main(int count, char** words) {
   a_failed_command_is_rolled_back_and_has_its_own_message();
   a_command_without_memory_runs_again();
   a_subscriber_and_a_completion_hear_of_a_command();
+  a_command_does_not_get_the_message_of_an_error_that_it_handled();
+  absurd_sizes_are_errors();
   null_pointers_are_errors();
   a_read_transaction_outlives_its_database();
   return 0;
