@@ -1,11 +1,13 @@
 """Mistakes raise exceptions. They never crash the interpreter."""
 import copy
+import itertools
 import queue
 import subprocess
 import sys
 import textwrap
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
 
 import flotilla
 from support import PATIENCE, Case
@@ -93,6 +95,57 @@ class MisuseTest(Case):
         self.assertRaises(TypeError, copy.deepcopy, db.read())
         self.assertRaises(ValueError, db.command, "noop\0")
         self.assertRaises(OverflowError, db.wait_ready, 2**32)
+
+    def test_a_table_converts_and_reverses_like_a_dict(self):
+        db = self.open()
+        db.command("put", "t", "ab", "1")
+        db.command("put", "t", "cd", "2")
+        table = db.read().table("t")
+        self.assertEqual(dict(table), {b"ab": b"1", b"cd": b"2"})
+        self.assertEqual(list(table.values()), [b"1", b"2"])
+        self.assertEqual(list(reversed(table)), [b"cd", b"ab"])
+
+    def test_an_interrupted_get_leaves_no_transaction_open(self):
+        def interrupt(frame, *_):
+            if frame.f_code.co_name != "__del__" and next(steps) == step:
+                raise KeyboardInterrupt
+
+        db = self.open(readers_max=16)
+        db.command("put", "t", "k", "v")
+        for step, _ in itertools.product(range(1000), range(17)):  # each call and return, often enough to reach the limit
+            steps = itertools.count()
+            try:
+                sys.setprofile(interrupt)
+                db.get("t", "k")
+                sys.setprofile(None)
+                break
+            except KeyboardInterrupt:
+                self.assertEqual(db.get("t", "k"), b"v")
+        self.assertTrue(10 < step < 999)
+
+    def test_functions_whose_bodies_would_not_run_are_refused(self):
+        async def coroutine(*_):
+            pass
+
+        for add, function in itertools.product([self.commands.add, self.open().subscribe], [coroutine, lambda *_: (yield)]):
+            self.assertRaisesRegex(TypeError, "async def", add, function)
+
+    def test_an_exception_names_the_line_of_the_application(self):
+        wrong = [lambda txn: txn.table("t")["absent"],
+                 lambda txn: 5]
+        for number, function in enumerate(wrong):
+            self.commands.add(function, name=str(number))
+        db = self.open()
+        for number, function in enumerate(wrong):
+            with self.fails("command_failed", f"misuse_test.py:{function.__code__.co_firstlineno})"):
+                db.command(str(number))
+
+    def test_wrong_types_are_explained(self):
+        self.assertRaisesRegex(TypeError, "option listen cannot be None", self.open, listen=None)
+        self.assertRaisesRegex(TypeError, "flotilla.Commands", flotilla.DB, self.folder, [print])
+        self.commands.add(lambda txn: txn.schedule(datetime(2030, 1, 1), "noop"), name="naive")
+        with self.fails("command_failed", "time zone"):
+            self.open().command("naive")
 
     def test_a_handler_may_raise_and_may_close_its_subscription(self):
         db, subscriptions, closed = self.open(), queue.Queue(), threading.Event()

@@ -1,5 +1,6 @@
 """The declarations of flotilla.h, and conversions between its types and Python's."""
 import ctypes
+import inspect
 import itertools
 import math
 import os
@@ -148,7 +149,24 @@ def output(kind, function, *args):
     return value
 
 
-def report(exception):
+def require_plain(function):
+    """Refuses a function whose body would not run when it is called."""
+    for is_deferred in inspect.iscoroutinefunction, inspect.isasyncgenfunction, inspect.isgeneratorfunction:
+        if is_deferred(function) or is_deferred(type(function).__call__):
+            raise TypeError("a command or a handler must not use `async def` or `yield`, because its body would never "
+                            "run; a plain handler can call asyncio.run_coroutine_threadsafe()")
+
+
+def place(exception, function):
+    """Returns the innermost line outside this package, or else where the function begins."""
+    for frame, line in reversed(list(traceback.walk_tb(exception.__traceback__))):
+        if frame.f_globals.get("__package__") != __package__:
+            return f"{frame.f_code.co_filename}:{line}"
+    code = getattr(function, "__code__", None)
+    return f"{code.co_filename}:{code.co_firstlineno}" if code else repr(function)
+
+
+def report(exception, context):
     """Returns the code for a callback that raised an exception. It never raises, because ctypes would return garbage."""
     if isinstance(exception, MemoryError):
         return NO_MEMORY
@@ -157,8 +175,7 @@ def report(exception):
             codes = {"invalid_argument": INVALID_ARGUMENT, "not_found": NOT_FOUND, "exception": EXCEPTION}
             code, message = codes.get(exception.code, COMMAND_FAILED), str(exception)
         else:
-            *_, (frame, line) = traceback.walk_tb(exception.__traceback__)
-            code, message = EXCEPTION, f"{type(exception).__name__}: {exception} ({frame.f_code.co_filename}:{line})"
+            code, message = EXCEPTION, f"{type(exception).__name__}: {exception} ({place(exception, contexts.get(context))})"
         return library.flotilla_fail(code, message.encode(errors="replace"))
     except MemoryError:
         return NO_MEMORY

@@ -24,6 +24,7 @@ class Commands:
             return functools.partial(self.add, name=name, version=version, removing=removing)
         if not callable(function):
             raise TypeError("a command is a function; to give it another name, write add(function, name=...)")
+        _c.require_plain(function)
         self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), bool(removing)))
         return function
 
@@ -43,6 +44,8 @@ def _run(context, handle, args, count):
             result = _c.contexts[context](WriteTxn(lease), *[args[i].copy() for i in range(count)])
         finally:
             lease.end()
+        if not isinstance(result, (bytes, bytearray, memoryview, str, type(None))):
+            raise TypeError(f"a command returns None, bytes or str, not {type(result).__name__}")
         return _c.OK if result is None else library.flotilla_txn_set_result(handle, _c.view(result))
     except BaseException as exception:
-        return _c.report(exception)
+        return _c.report(exception, context)

@@ -7,7 +7,7 @@ from ctypes import c_uint32
 from . import _c, _exit, _feed
 from ._c import Error, library
 from ._commands import Commands
-from ._txn import Lease, ReadTxn
+from ._txn import ReadLease, ReadTxn
 
 
 class DB(_c.Uncopyable):
@@ -21,6 +21,9 @@ class DB(_c.Uncopyable):
     _free = library.flotilla_free  # the globals of a module may be gone when __del__ runs
 
     def __init__(self, data_dir, commands=None, **options):
+        if commands is not None and not isinstance(commands, Commands):
+            raise TypeError(f"commands must be a flotilla.Commands, not {type(commands).__name__}; "
+                            "make one, and add() each function to it")
         self._handle = _c.Handle()
         self._contexts = []  # of the commands
         self._subscriptions = {}  # handles by context
@@ -36,7 +39,7 @@ class DB(_c.Uncopyable):
         options = _c.output(_c.Handle, library.flotilla_options_new)
         try:
             for name, value in values.items():
-                _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(value))))
+                _c.check(library.flotilla_options_set(options, _c.text(name), _c.text(_option_text(name, value))))
             commands._register(options, self._contexts)
             _c.check(library.flotilla_open(options, self._handle))
         finally:
@@ -67,8 +70,7 @@ class DB(_c.Uncopyable):
 
     def read(self, *, linearizable=False, timeout=None):
         """Opens a ReadTxn. It sees what this member has applied or, if `linearizable`, what has succeeded on any member."""
-        handle = _c.output(_c.Handle, library.flotilla_read, self._handle, bool(linearizable), _c.milliseconds(timeout))
-        return ReadTxn(Lease(handle))
+        return ReadTxn(ReadLease(self._handle, bool(linearizable), _c.milliseconds(timeout)))
 
     def get(self, table, key, *, linearizable=False, timeout=None):
         """Returns one value, or None if the key does not exist."""
@@ -83,6 +85,7 @@ class DB(_c.Uncopyable):
         """
         if not callable(handler):
             raise TypeError("the handler of a subscription is a function")
+        _c.require_plain(handler)
         what = _c.text(table), _c.view(prefix), _c.text(topic)
         context = _c.new_context(handler)
         try:
@@ -123,7 +126,9 @@ class DB(_c.Uncopyable):
         self._free(handle)
 
 
-def _option_text(value):
+def _option_text(name, value):
+    if not isinstance(value, (int, str, bytes, os.PathLike, list, tuple)):
+        raise TypeError(f"the option {name} cannot be {value!r}; give an int, a str, a path or a list, or leave it out")
     if isinstance(value, int):
         return str(value).lower()  # a bool is an int
     return ",".join(value) if isinstance(value, (list, tuple)) else os.fsencode(value)

@@ -51,4 +51,4 @@ def tell(context, view, events, count):
             _c.contexts[context](txn if view else None, [_copy(events[i]) for i in range(count)])
         return _c.OK
     except BaseException as exception:
-        return _c.report(exception)
+        return _c.report(exception, context)

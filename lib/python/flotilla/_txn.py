@@ -40,8 +40,6 @@ class Lease(_c.Uncopyable):
         if self._acquire():
             self._release()
 
-    __del__ = end
-
     def _acquire(self, is_finalizing=sys.is_finalizing):
         # When the interpreter ends, it stops daemon threads, even if they hold the lock.
         return self._lock.acquire(blocking=not is_finalizing())
@@ -52,6 +50,21 @@ class Lease(_c.Uncopyable):
             handle, self._handle = self._handle, None
             self._free(handle)
         self._lock.release()
+
+
+class ReadLease(Lease):
+    """Opens a read transaction, and frees it even if a KeyboardInterrupt cuts the opening or a use short."""
+
+    _handle = None
+
+    def __init__(self, *args):
+        super().__init__(_c.Handle())
+        _c.check(library.flotilla_read(*args, self._handle))
+
+    def __del__(self):
+        # Nothing can be using it now, whatever the count and the lock say.
+        handle, self._handle, self._ended = self._handle, None, True
+        self._free(handle)
 
 
 class Table:
@@ -120,8 +133,18 @@ class Table:
         with self._lease:
             return _c.output(c_uint64, library.flotilla_table_size, self._handle).value
 
-    def __iter__(self):
+    def keys(self):
+        """Yields the key of each pair, so a key with duplicates appears once for each value."""
         return (key for key, _ in self.items())
+
+    def values(self):
+        """Yields the value of each pair."""
+        return (value for _, value in self.items())
+
+    __iter__ = keys
+
+    def __reversed__(self):
+        return (key for key, _ in self.items(reverse=True))
 
     def __contains__(self, key):
         return self.get(key) is not None
@@ -186,6 +209,8 @@ class WriteTxn(Txn):
 
     def schedule(self, time, command, *args):
         """Runs a command once, when the datetime `time` has come. Returns the id of the timer."""
+        if not isinstance(time, datetime) or time.utcoffset() is None:
+            raise TypeError("a timer needs a datetime with a time zone, such as txn.time() + timedelta(seconds=5)")
         time_us = (time - EPOCH) // MICROSECOND
         return self._output(_c.Bytes, library.flotilla_txn_schedule, time_us, _c.text(command), *_c.views(args)).take()
 
