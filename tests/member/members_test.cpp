@@ -96,7 +96,8 @@ TEST_CASE("every member accepts each change, and knows its result when the call 
     CHECK(line_of(first, id)->address == "127.0.0.1:3");
     const auto promoted = first.promote(id, soon).get();
     REQUIRE_FALSE(promoted);
-    CHECK(promoted.error() == Errc::timeout);
+    // A follower asks the leader again and again. If the deadline comes before an answer, it cannot know the outcome.
+    CHECK((promoted.error() == Errc::timeout || (!ask_leader && promoted.error() == Errc::outcome_unknown)));
     CHECK(promoted.error().message().find("entries behind") != std::string::npos);
     check_ok(first.remove(id).get());
     CHECK_FALSE(line_of(first, id));
