@@ -95,7 +95,7 @@ class OnExecutor {
 };
 
 /// Starts an operation that reports one `Value`, which is a Result. In a coroutine, Asio 1.74 ends the process if the start
-/// of an operation throws. So a lack of memory, for example for the copy of large arguments, becomes a result.
+/// of an operation throws. This function therefore catches std::bad_alloc and reports it as an error.
 template <class Value, class Start, class Token>
 auto initiate(Start start, Token&& token) {
   return boost::asio::async_initiate<Token, void(Value)>(

@@ -11,8 +11,8 @@ namespace flotilla::http {
 
 using Json = nlohmann::json;
 
-/// Owns a value that may be large. The destructor of a Json allocates memory for its elements, and ends the process if
-/// there is none. This one allocates nothing. So do not copy lists or objects out of a document.
+/// Owns a JSON value and destroys it without allocating memory. The destructor of a plain Json allocates, and ends the
+/// process if that fails. Refer to the lists and objects in a document instead of copying them.
 class Document {
  public:
   /// Both return nullopt if the input is malformed, or nested too deeply.

@@ -25,7 +25,7 @@ constexpr std::size_t slice_batches = 4;
 }  // namespace
 
 struct Compaction::Run {
-  // More than ten fields, because the tasks of several threads share its lifetime. Each uses only its own group.
+  // This has more than ten fields because several threads work on one compaction. Each uses its own group of them.
   Done done;
   std::filesystem::path made;
   std::atomic<bool> ended = false;
@@ -137,8 +137,8 @@ void Compaction::catch_up(const std::shared_ptr<Run>& run) {
   });
 }
 
-/// Applies one slice per task, because commands wait while the task runs. Each task queues the next one itself. On a way
-/// through the loop, any number of batches could overtake it.
+/// Applies one slice per task, because commands wait while the task runs. Each task queues the next one itself. If the
+/// loop queued it, any number of batches could run in between.
 void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry> entries) {
   on(
       parts_.apply, run,

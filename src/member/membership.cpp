@@ -176,8 +176,8 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const raft::Core& core,
   return preparation;
 }
 
-/// Whether a voter would leave before a majority of the others has shown that it still runs. The core checks only the
-/// last election timeout, and a member may have died just now.
+/// Whether `goal` removes a voter before a majority of the remaining voters has answered. The core accepts any answer
+/// from the last election timeout, so it misses a member that has just died.
 bool removes_too_early(const LeaderView& view, const std::vector<MemberInfo>& goal) {
   const std::vector<MemberInfo>& members = view.core.configuration().members;
   const bool removes = std::any_of(members.begin(), members.end(), [&](const MemberInfo& member) {
