@@ -86,6 +86,8 @@ void add_versions(Lines& lines, const member::Examination& found) {
 
 std::string_view verdict(const member::Examination& found) {
   if (found.sound() && found.live) return "nothing wrong was seen, but only a stopped member can be verified";
+  if (found.sound() && found.log && found.log->garbled_synced)
+    return "a start would succeed, but the log may have lost its end";
   if (found.sound()) return "sound";
   if (!found.identity && found.problems.front().error == Errc::not_found) return "there is nothing to examine";
   if (found.refused()) return "a start would fail, see PROBLEM; nothing was changed";

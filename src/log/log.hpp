@@ -33,7 +33,8 @@ class Log {
     Index first_index;  ///< the oldest entry; last_index + 1 in an empty log
     Index last_index;
     Term last_term;
-    bool torn_tail = false;  ///< recovery cut off blocks that were never known to be durable
+    bool torn_tail = false;       ///< recovery cut off blocks that were never known to be durable
+    bool garbled_synced = false;  ///< the file `synced` was unreadable, so the log may have lost its end unnoticed
     /// The marks of all blocks and of the last note_applied(), in ascending order of their indexes.
     std::vector<DigestAt> marks;
     /// Number of the newest block that recovery found. 0: it found none, and open() created the log. Every log has a

@@ -27,6 +27,14 @@ std::string advice() {
       replace_directory);
 }
 
+/// Segments begin as zeros, so a sector that an interrupted write has not reached holds only zeros.
+bool has_empty_sector(std::string_view block) {
+  for (std::size_t at = 0; at < block.size(); at += sector_bytes) {
+    if (all_zero(block.substr(at, sector_bytes))) return true;
+  }
+  return false;
+}
+
 class Walker {
  public:
   Walker(files::FileSystem& files, const LogOptions& options) : files_(files), options_(options) {}
@@ -109,6 +117,8 @@ class Walker {
                       "better copy of the data is left, `flotilla recover DIR` continues with what this log has",
                       synced_position_path(options_.directory), advice()));
     }
+    chain_.garbled_synced = !synced && synced.error() == Errc::damaged;
+    if (chain_.garbled_synced) return {};
     if (!synced) return fail(synced.error());
     synced_ = *synced;
     return {};
@@ -177,10 +187,12 @@ class Walker {
   Result<bool> walk_block(const Opened& in, ReadBuffer& buffer) {
     Result<std::string_view> head = buffer.view(end_offset_, block_header_bytes);
     if (!head) return fail(std::move(head.error()));
+    written_whole_ = false;
     BlockHeader header;
     switch (parse_block_header(*head, header)) {
       case HeaderState::invalid:
         if (head->empty()) return broken("the file ends");
+        written_whole_ = !all_zero(*head);
         return broken(all_zero(*head) ? "there is no block" : "the header has a wrong checksum");
       case HeaderState::other_version: return unknown_version(in, end_offset_);
       case HeaderState::valid: break;
@@ -192,6 +204,7 @@ class Walker {
     Result<std::string_view> bytes = buffer.view(end_offset_, whole_sectors(header.bytes));
     if (!bytes) return fail(std::move(bytes.error()));
     if (bytes->size() != whole_sectors(header.bytes)) return broken("the file ends inside the block");
+    written_whole_ = !has_empty_sector(*bytes);
     if (!all_zero(bytes->substr(header.bytes))) return broken("the padding is not zero");
     places_.clear();
     if (const std::string_view wrong = parse_records(header, bytes->substr(0, header.bytes)); !wrong.empty()) {
@@ -314,6 +327,13 @@ class Walker {
     }
     durable_through = std::max(durable_through, synced_.number);
     if (durable_through > chain_.number) return too_short(durable_through);
+    if ((chain_.garbled_synced || chain_.lacks_synced) && written_whole_) {
+      return damage(
+          segments_[end_segment_], end_offset_,
+          fmt::format(
+              "{}, although the write was not interrupted, and {} no longer says whether this block was durable",
+              broken_, synced_position_path(options_.directory)));
+    }
     chain_.durable_through = durable_through;
     // The segments before this one were removed only after its first block was durable, so no crash can have torn it.
     if (end_segment_ == 0 && end_offset_ == 0 && segments_.front().segment.id != 1) {
@@ -381,6 +401,7 @@ class Walker {
   std::size_t end_segment_ = 0;
   std::uint64_t end_offset_ = 0;
   std::string_view broken_;
+  bool written_whole_ = false;       ///< no missing sector explains why the block is broken
   std::vector<RecordPlace> places_;  ///< of the block that is being checked
 };
 

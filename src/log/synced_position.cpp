@@ -46,7 +46,7 @@ Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std:
   const char* const from = bytes->data();
   const bool valid = bytes->starts_with(synced_magic) && get_fixed<std::uint32_t>(from + 8) == version &&
                      get_fixed<std::uint32_t>(from + 12) == crc_of(from);
-  if (!valid) return SyncedPosition{};
+  if (!valid) return fail(Errc::damaged, path + " has a wrong checksum");
   return SyncedPosition{get_fixed<std::uint64_t>(from + 16), get_fixed<std::uint64_t>(from + 24)};
 }
 

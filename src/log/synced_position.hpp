@@ -29,7 +29,7 @@ std::array<char, synced_position_bytes> encode(const SyncedPosition& position) n
 /// The file and its name are durable when this returns.
 [[nodiscard]] Result<void> create_synced_position(files::FileSystem& files, const std::string& directory,
                                                   const SyncedPosition& position);
-/// The position is unknown if the file's checksum is wrong. not_found: the file is missing or too short.
+/// Errors: not_found if the file is missing or too short; damaged if its checksum is wrong.
 [[nodiscard]] Result<SyncedPosition> read_synced_position(files::FileSystem& files, const std::string& directory);
 
 /// The newest entry that this member has applied. It follows the position in the same file, and may be missing.

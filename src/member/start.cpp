@@ -184,6 +184,9 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   if (!log) return fail(log.error());
   started.log = std::move(*log);
   if (auto held = check_not_emptied(started.log->recovered(), options.data_dir); !held) return fail(held.error());
+  if (const auto doubt = doubt_about(started.log->recovered(), options.data_dir)) {
+    log_line(options.log_sink, LogLevel::warning, "{}", *doubt);
+  }
   auto directory = state::Directory::open(options.data_dir, true, files);
   if (!directory) return fail(directory.error());
   started.directory = std::make_unique<state::Directory>(std::move(*directory));
@@ -296,6 +299,15 @@ Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::
       fmt::format(
           "{} is empty, although this member has written to it. Without its log, it could vote twice. To continue, {}",
           log_path(data_dir), replace_directory));
+}
+
+std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
+  if (!recovered.garbled_synced) return std::nullopt;
+  return fmt::format(
+      "{} has a wrong checksum, so it is unknown whether the log is complete. The log ends with entry {}{}. If this "
+      "member acknowledged later entries, it has lost them. Check the disk and the newest data",
+      log::synced_position_path(log_path(data_dir)), recovered.last_index.value,
+      recovered.torn_tail ? ", before an incomplete block" : "");
 }
 
 Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recovered& recovered,

@@ -106,6 +106,8 @@ Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::p
 Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& data_dir);
 /// Returns `damaged` if the log has no block.
 Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir);
+/// Returns a warning if recovery could not check that the log is complete.
+std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir);
 /// For a database that was installed from a snapshot and stands at `applied`: whether the log must be reset to continue
 /// after it. Returns `damaged` if this would remove committed entries.
 Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recovered& recovered, const TermAt& term_at);

@@ -66,6 +66,15 @@ class Repairs(unittest.TestCase):
         self.assertIn(b'unfinished_recover', ran.stderr)
         self.assertEqual(self.program.attempt('doctor', member.directory).returncode, 1)
 
+    def test_a_member_with_a_garbled_synced_starts_with_a_warning(self):
+        member = self.member('garbled')
+        member.kill()
+        (member.directory / 'log/synced').write_bytes(b'?' * 68)
+        self.assertIn('may have lost its end', self.program.run('doctor', member.directory))
+        member.start(self.program)
+        member.wait()
+        self.assertIn('log/synced has a wrong checksum', member.log.read_text())
+
     def test_status_gives_up_waiting(self):
         ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')
         self.assertEqual(ran.returncode, 3)

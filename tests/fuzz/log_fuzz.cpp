@@ -70,8 +70,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string second(in.rest());
   files.set_contents("log/" + log::segment_name(1), mend ? mended(first) : first);
   if (!second.empty()) files.set_contents("log/" + log::segment_name(2), mend ? mended(second) : second);
-  files.set_contents(log::synced_position_path("log"),
-                     std::string(log::synced_position_bytes, '\0'));  // no position is known to be durable
+  if (!log::create_synced_position(files, "log", {})) std::abort();  // no position is known to be durable
   const std::string before = files.contents("log/" + log::segment_name(1));
 
   const log::LogOptions options{
