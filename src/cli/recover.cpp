@@ -7,6 +7,7 @@
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "flotilla/stream.hpp"
+#include "member/salvage.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -19,6 +20,9 @@ new cluster, and keeps all of its entries. Start it again, and all others with e
 Commands that only the lost members had stored are lost, even if they were reported successful. So first make sure that
 the lost members do not come back. To be able to go back yourself, copy the directories before.
 
+If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
+follow it up to the damage. This also works for a cluster of one member.
+
 It refuses if something still answers at the address of a lost member.
 
 Exit status: 0 recovered; 1 refused, and nothing was changed, or damaged; 64 wrong usage.)";
@@ -26,6 +30,7 @@ Exit status: 0 recovered; 1 refused, and nothing was changed, or damaged; 64 wro
 struct RecoverWords {
   std::vector<std::string> directories;
   bool yes = false;
+  bool salvage = false;
   bool ignore_answers = false;
 };
 
@@ -40,6 +45,11 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     if (found.log && found.checkpoint) {
       lines.add("", "at least the entries up to {} are committed",
                 std::max(found.log->commit_index, found.checkpoint->index).value);
+    }
+    if (found.needs_salvage) {
+      lines.add("WARNING", "the log is damaged or missing, so later entries may be lost. `flotilla doctor` says more");
+    } else if (const auto doubt = found.log ? member::doubt_about(*found.log, found.directory) : std::nullopt) {
+      lines.add("WARNING", "{}", *doubt);
     }
     if (found.lacks_synced) {
       lines.add("WARNING",
@@ -67,10 +77,33 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
   return std::nullopt;
 }
 
+Error offer_salvage(const member::Examination& found) {
+  return {
+      Errc::damaged,
+      fmt::format("the log of {} is damaged or missing, but the data up to entry {} can be saved. Nothing was changed. "
+                  "If no other member, copy or backup has newer data, repeat this with --salvage",
+                  found.directory.string(), found.last->index.value)};
+}
+
+std::string consequences(const member::Examination& found) {
+  if (found.needs_salvage) {
+    return fmt::format(
+        "\nThe member of {} becomes the only voter of a new cluster, with the data up to entry {}.\n"
+        "Any later commands are lost, even if they were reported successful.\n"
+        "What is left of the old log moves to {}.\n",
+        found.directory.string(), found.last->index.value, member::damaged_log_path(found));
+  }
+  return fmt::format(
+      "\nThe member of {} becomes the only voter of a new cluster, with all of its entries.\n"
+      "Commands after entry {} that only the lost members had stored are lost, even if they were\n"
+      "reported successful. Do not start the lost members again.\n",
+      found.directory.string(), found.last->index.value);
+}
+
 int run_recover(const RecoverWords& words) {
   std::vector<member::Examination> survivors;
   for (const std::string& directory : words.directories) {
-    survivors.push_back(member::examine(directory, {.synced = log::SyncedFile::optional}));
+    survivors.push_back(member::examine(directory, {.for_recovery = true}));
   }
   show_survivors(survivors);
   const auto chosen = member::choose_survivor(survivors);
@@ -87,11 +120,8 @@ int run_recover(const RecoverWords& words) {
                           "with --ignore-answers",
                           *answers)));
   }
-  print(stdout,
-        fmt::format("\nThe member of {} becomes the only voter of a new cluster, with all of its entries.\n"
-                    "Commands after entry {} that only the lost members had stored are lost, even if they were\n"
-                    "reported successful. Do not start the lost members again.\n",
-                    directory, found.last->index.value));
+  if (found.needs_salvage && !words.salvage) return refuse(offer_salvage(found));
+  print(stdout, consequences(found));
   if (!confirmed("Continue?", words.yes)) {
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
   }
@@ -108,6 +138,8 @@ void add_recover(Program& program) {
       "recover", "make a new cluster after a majority of the voters was lost for good", recover_details, run_recover);
   verb.add_option("DIR", words.directories, "the data directories of the members that are left")->required();
   verb.add_flag("--yes", words.yes, "do not ask");
+  verb.add_flag("--salvage", words.salvage,
+                "continue although the log is damaged, and give up what follows the damage");
   verb.add_flag("--ignore-answers", words.ignore_answers,
                 "continue although something answers, because it does not belong to this cluster any more");
 }

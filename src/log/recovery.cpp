@@ -23,8 +23,8 @@ constexpr std::size_t chunk_bytes = 1u << 20;
 std::string advice() {
   return fmt::format(
       "This log may lack entries that the member acknowledged, so nothing was changed. If this is a copy, copy the "
-      "directory again while no member runs in it. Otherwise, {}",
-      replace_directory);
+      "directory again while no member runs in it. Otherwise, {}. {}",
+      replace_directory, last_resort);
 }
 
 /// Segments begin as zeros, so a sector that an interrupted write has not reached holds only zeros.
@@ -50,6 +50,20 @@ class Walker {
     return std::move(chain_);
   }
 
+  /// Follows the chain from segment `first` up to the first damage. The result has no segments if no block is good.
+  Result<Chain> run_until_damage(std::uint64_t first) {
+    const auto failed = [](const Result<void>& done) { return !done && done.error() != Errc::damaged; };
+    if (auto done = open_segments(first); failed(done)) return fail(done.error());
+    if (auto done = read_first_headers(); failed(done)) return fail(done.error());
+    if (auto done = read_synced(SyncedFile::optional); !done) return fail(done.error());
+    const bool is_foreign = synced_.stream != 0 && synced_.stream != chain_.stream;
+    if (segments_.empty() || is_foreign || !begin()) return Chain{};
+    if (auto done = walk_segments(); failed(done)) return fail(done.error());
+    if (walked_ == 0) return Chain{};
+    for (std::size_t which = 0; which <= end_segment_; ++which) chain_.segments.push_back(segments_[which].segment);
+    return std::move(chain_);
+  }
+
  private:
   struct Opened {
     SegmentFile segment;
@@ -62,12 +76,12 @@ class Walker {
                                            offset, found, advice()));
   }
 
-  Result<void> open_segments() {
+  Result<void> open_segments(std::uint64_t first = 0) {
     Result<std::vector<std::string>> names = files_.list(options_.directory);
     if (!names) return fail(std::move(names.error()));
     for (const std::string& name : *names) {  // sorted by id, because ids have a fixed width
       const std::optional<std::uint64_t> id = segment_id(name);
-      if (!id) continue;
+      if (!id || *id < first) continue;
       if (!segments_.empty() && *id != segments_.back().segment.id + 1) {
         return fail(Errc::damaged, fmt::format("{}: segment {} is missing. {}", options_.directory,
                                                segment_name(segments_.back().segment.id + 1), advice()));
@@ -111,11 +125,8 @@ class Walker {
     if (!synced && synced.error() == Errc::not_found) {
       chain_.lacks_synced = true;
       if (file == SyncedFile::optional) return {};
-      return fail(
-          Errc::damaged,
-          fmt::format("{} is missing or too short, so this may be an incomplete copy. {}. If no "
-                      "better copy of the data is left, `flotilla recover DIR` continues with what this log has",
-                      synced_position_path(options_.directory), advice()));
+      return fail(Errc::damaged, fmt::format("{} is missing or too short, so this may be an incomplete copy. {}",
+                                             synced_position_path(options_.directory), advice()));
     }
     chain_.garbled_synced = !synced && synced.error() == Errc::damaged;
     if (chain_.garbled_synced) return {};
@@ -430,6 +441,20 @@ Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const 
 
 Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced) {
   return Walker(files, options).run(synced);
+}
+
+Result<std::vector<Chain>> readable_parts(files::FileSystem& files, const LogOptions& options) {
+  std::vector<Chain> parts;
+  const auto segments = list_segments(files, options.directory);
+  if (!segments && segments.error() == Errc::not_found) return parts;
+  if (!segments) return fail(segments.error());
+  for (const SegmentStart& start : *segments) {
+    if (!parts.empty() && start.segment.id <= parts.back().segments.back().id) continue;
+    auto part = Walker(files, options).run_until_damage(start.segment.id);
+    if (!part) return fail(part.error());
+    if (!part->segments.empty()) parts.push_back(std::move(*part));
+  }
+  return parts;
 }
 
 }  // namespace flotilla::log

@@ -5,6 +5,7 @@
 #include <deque>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "base/digest_at.hpp"
@@ -16,6 +17,10 @@
 #include "raft/ready.hpp"
 
 namespace flotilla::log {
+
+/// The last sentence of an error about a damaged log.
+inline constexpr std::string_view last_resort =
+    "If no better copy of the data is left, `flotilla recover DIR` shows what can be saved";
 
 struct SegmentFile {
   std::uint64_t id = 0;
@@ -64,5 +69,9 @@ enum class SyncedFile : std::uint8_t { required, optional };
 
 /// Errors: `damaged` with the file, the offset and what was found there; version_unsupported; io_error.
 Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced = SyncedFile::required);
+
+/// Returns the undamaged parts of a log, oldest first. Each begins with a segment, and is only good for Log::read_only().
+/// Errors: version_unsupported, io_error.
+Result<std::vector<Chain>> readable_parts(files::FileSystem& files, const LogOptions& options);
 
 }  // namespace flotilla::log

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "member/read_only_files.hpp"
+#include "member/salvage.hpp"
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
 #include "raft/configuration.hpp"
@@ -97,12 +98,15 @@ class Examiner {
 
   void look_at_member() {
     if (auto trusted = check_rolled_back(files_, dir()); !trusted) return problem("directory", trusted.error());
-    if (auto parts = check_parts(files_, dir()); !parts) return problem("directory", parts.error());
+    if (auto parts = check_parts(files_, dir()); !parts && !options_.for_recovery) {
+      return problem("directory", parts.error());
+    }
     look_at_log();
     if (!look_at_directory() || !look_at_checkpoint()) return;
     look_at_holder();
     look_at_content();
     if (found_.sound()) agree();
+    if (options_.for_recovery && only_log_is_damaged()) salvage();
     if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (!found_.sound()) found_.start.clear();
@@ -110,7 +114,8 @@ class Examiner {
 
   void look_at_log() {
     const log::LogOptions options{.directory = log_path(dir())};
-    const auto chain = log::walk(files_, options, options_.synced);
+    const auto chain =
+        log::walk(files_, options, options_.for_recovery ? log::SyncedFile::optional : log::SyncedFile::required);
     if (!chain) return problem("log", chain.error());
     log_ = log::Log::read_only(files_, options, *chain);
     found_.log = log_->recovered();
@@ -171,11 +176,35 @@ class Examiner {
     found_.content = std::move(*content);
   }
 
+  state::Applied applied_at_start() const { return found_.content ? found_.content->applied : found_.checkpointed(); }
+
+  bool only_log_is_damaged() const {
+    return !found_.sound() && std::all_of(found_.problems.begin(), found_.problems.end(), [](const auto& one) {
+      return one.part == "log" && (one.error == Errc::damaged || one.error == Errc::not_found);
+    });
+  }
+
+  void salvage() {
+    found_.problems.clear();
+    found_.log.reset();
+    found_.lacks_synced = false;
+    found_.needs_salvage = true;
+    auto usable = usable_log(files_, found_);
+    if (!usable) return problem("log", usable.error());
+    log_ = std::move(*usable);
+    if (!log_) return finish_without_entries(applied_at_start());
+    found_.log = log_->recovered();
+    replay(applied_at_start());
+  }
+
+  void finish_without_entries(const state::Applied& applied) {
+    found_.last = Examination::Last{applied.term, applied.index, applied.time};
+    finish(applied.configuration);
+  }
+
   /// Checks that log and database belong together, as a start does, and lists the next steps of a start.
   void agree() {
-    state::Applied applied;
-    if (found_.checkpoint) applied = {.index = found_.checkpoint->index, .term = found_.checkpoint->term};
-    if (found_.content) applied = found_.content->applied;
+    const state::Applied applied = applied_at_start();
     const TermAt term_at = [this](Index index) { return log_->term_at(index); };
     if (found_.checkpoint) {
       then("returns the database to its checkpoint at entry {}", applied.index.value);
@@ -187,8 +216,7 @@ class Examiner {
       if (!anew) return problem("log", anew.error());
       if (*anew) {
         then("resets the log to continue after entry {}, where the installed snapshot ends", applied.index.value);
-        found_.last = Examination::Last{applied.term, applied.index, applied.time};
-        return finish(applied.configuration);
+        return finish_without_entries(applied);
       }
     }
     if (auto checked = check_against_log(applied, *found_.log, term_at); !checked) {

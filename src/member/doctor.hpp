@@ -48,7 +48,8 @@ struct Examination {
   std::vector<log::SegmentStart> segments;
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
   std::optional<TornTail> torn_tail;
-  bool lacks_synced = false;           ///< log/synced is missing, and ExamineOptions::synced allows that
+  bool lacks_synced = false;           ///< log/synced is missing, and ExamineOptions::for_recovery allows that
+  bool needs_salvage = false;          ///< the same for a damaged log; `log` and `last` describe what can be saved
   std::string database;                ///< "state.N", the target of the link data/state
   std::vector<std::string> leftovers;  ///< files of interrupted changes, which a start removes
   std::optional<state::Checkpoint> checkpoint;
@@ -66,6 +67,11 @@ struct Examination {
   std::vector<std::string> start;  ///< steps of a start, in order; empty for a live member
   std::vector<Problem> problems;
 
+  /// Returns the index and the term of the checkpoint, which are 0 without one.
+  state::Applied checkpointed() const {
+    if (!checkpoint) return {};
+    return {.index = checkpoint->index, .term = checkpoint->term};
+  }
   bool sound() const { return problems.empty(); }
   /// Whether a start would fail.
   bool refused() const {
@@ -77,8 +83,8 @@ struct ExamineOptions {
   bool content = true;  ///< read and verify the whole database
   /// The member's Options::verify_bytes_max. A start does not verify a larger database file.
   std::uint64_t verify_bytes_max = Options().verify_bytes_max;
-  /// A start requires log/synced. A recovery does not, because it accepts that the newest entries may be lost.
-  log::SyncedFile synced = log::SyncedFile::required;
+  /// A start requires a complete log. A recovery does not, because it accepts that the newest entries may be lost.
+  bool for_recovery = false;
 };
 
 /// Examines `data_dir` without changing it. Blocks for as long as it takes to read the log and, with `content`, the

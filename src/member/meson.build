@@ -3,7 +3,7 @@ member_lib = static_library('member', 'agreement.cpp', 'announcer.cpp', 'applier
   'doctor.cpp', 'driver.cpp', 'formation.cpp', 'healing.cpp', 'history.cpp', 'idle_compaction.cpp', 'identity.cpp', 'join_requests.cpp',
   'leadership.cpp', 'log_clock.cpp', 'log_upkeep.cpp', 'log_writer.cpp', 'member.cpp', 'membership.cpp',
   'proposals.cpp', 'reads.cpp', 'recently.cpp', 'recover.cpp', 'replay.cpp', 'requests.cpp', 'restore.cpp', 'retention.cpp', 'runs.cpp',
-  'silent_voters.cpp', 'snapshots.cpp',
+  'salvage.cpp', 'silent_voters.cpp', 'snapshots.cpp',
   'space.cpp', 'space_watch.cpp', 'start.cpp', 'status_board.cpp', 'subscriptions.cpp', 'timekeeper.cpp', 'timers.cpp', 'unfinished.cpp',
   dependencies: [log_dep, services_dep])
 member_dep = declare_dependency(link_with: member_lib, dependencies: [log_dep, services_dep])

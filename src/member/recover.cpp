@@ -4,10 +4,12 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <tuple>
 
 #include <fmt/format.h>
 
 #include "log/synced_position.hpp"
+#include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
 
@@ -23,7 +25,12 @@ bool is_interrupted(const Examination& found) {
   return found.problems.size() == 1 && found.problems.front().part == "recovery";
 }
 
-Result<void> check_survivor(const Examination& found) {
+/// Whether the member can start as it is. Requires: check_survivor() accepts it.
+bool can_start(const Examination& found) {
+  return found.sound() && !found.lacks_synced && !found.needs_salvage;
+}
+
+Result<void> check_survivor(const Examination& found, bool has_others) {
   const std::string directory = found.directory.string();
   if (found.live) {
     return fail(Errc::in_use,
@@ -32,22 +39,45 @@ Result<void> check_survivor(const Examination& found) {
   }
   if (!found.sound() && !is_interrupted(found)) {
     const Error& error = found.problems.front().error;
-    return fail(Error(error.code(), fmt::format("{} cannot be used. {}. To recover without it, leave it out", directory,
-                                                error.message())));
+    std::string text = fmt::format("{} cannot be used. {}", directory, error.message());
+    if (has_others) text += ". To recover without it, leave it out";
+    if (error == Errc::rolled_back) {
+      text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);
+    }
+    return fail(Error(error.code(), std::move(text)));
   }
   if (found.identity && found.identity->cluster_id && found.last && found.last->index) return {};
   return fail(Errc::invalid_argument,
-              fmt::format("{} holds no data of a cluster; nothing was changed. Leave it out", directory));
+              fmt::format("{} holds no data of a cluster; nothing was changed. {}", directory,
+                          has_others ? "Leave it out"
+                                     : "Name the directory of another member, or use `flotilla restore FILE DIR`"));
 }
 
-/// Whether the cluster can go on with these members. A member that lacks log/synced cannot start.
+/// Whether the cluster can go on with these members.
 bool is_majority(const std::vector<Examination>& survivors, const raft::Configuration& configuration) {
   const auto survived = [&](NodeId id) {
     return std::optional(std::any_of(survivors.begin(), survivors.end(), [id](const Examination& one) {
-      return one.identity->node_id == id && !one.lacks_synced;
+      return one.identity->node_id == id && can_start(one);
     }));
   };
   return raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
+}
+
+/// Says how a cluster that has not lost its majority continues.
+std::string how_to_continue(const std::vector<Examination>& survivors) {
+  if (survivors.size() == 1)
+    return "this member is the only voter of its cluster and needs no recovery, so nothing was changed. Start it";
+  std::string unable;
+  for (const Examination& one : survivors) {
+    if (!can_start(one)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
+  }
+  const std::string fact =
+      "these members are a majority of their cluster's voters, so nothing is lost, and nothing was changed";
+  if (unable.empty()) return fact + ". Start them";
+  return fmt::format(
+      "even without {0}, {1}. Move {0} away, then start all members. A member with an empty directory receives the "
+      "data from the others",
+      unable, fact);
 }
 
 /// Makes sure that no member continues from an older log than the chosen one.
@@ -77,7 +107,7 @@ Result<void> check_unchanged(files::FileSystem& files, const Examination& found)
 Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
   std::map<NodeId, std::filesystem::path> named;
   for (const Examination& found : survivors) {
-    if (auto checked = check_survivor(found); !checked) return fail(checked.error());
+    if (auto checked = check_survivor(found, survivors.size() > 1); !checked) return fail(checked.error());
     if (const auto [before, first] = named.emplace(found.identity->node_id, found.directory); !first) {
       return fail(Errc::invalid_argument,
                   fmt::format("{} and {} are the same member; nothing was changed. Name each member once",
@@ -90,13 +120,12 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             found.directory.string(), survivors.front().directory.string()));
   }
   const auto is_behind = [](const Examination& left, const Examination& right) {
-    return std::pair(left.last->term, left.last->index) < std::pair(right.last->term, right.last->index);
+    return std::tuple(left.last->term, left.last->index, !left.needs_salvage) <
+           std::tuple(right.last->term, right.last->index, !right.needs_salvage);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
   if (!is_interrupted(*chosen) && is_majority(survivors, chosen->configuration)) {
-    return fail(Errc::invalid_argument,
-                "these members are a majority of their cluster's voters, so nothing is lost, and nothing was changed. "
-                "Start them");
+    return fail(Errc::invalid_argument, how_to_continue(survivors));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());
 }
@@ -112,11 +141,15 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
     if (&other == &found) continue;
     if (auto marked = mark_superseded(files, other, found); !marked) return marked;
   }
-  constexpr std::string_view advice = "Its data is complete. Run `flotilla recover` again, with this directory alone";
+  constexpr std::string_view advice =
+      "The interruption has lost nothing. Run `flotilla recover` again, with this directory alone";
   if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) return begun;
   // Only now, because with this file a log that may be incomplete could otherwise vote in the old cluster.
   if (found.lacks_synced) {
     if (auto made = log::create_synced_position(files, log_path(found.directory), {}); !made) return made;
+  }
+  if (found.needs_salvage) {
+    if (auto replaced = replace_log(files, found); !replaced) return replaced;
   }
   if (auto made = make_only_voter(surroundings, found.directory, *found.identity, found.last->time); !made) return made;
   const std::string decision = fmt::format(

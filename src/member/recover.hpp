@@ -18,7 +18,9 @@ namespace flotilla::member {
 [[nodiscard]] Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors);
 
 /// Makes the chosen member the only voter of a new cluster. It keeps its data and all entries of its log, and commits
-/// them when it starts. The file data/recovered then says what was done. First marks the directories of the other
+/// them when it starts. Of a damaged log, it keeps what can be saved (salvage.hpp).
+///
+/// The file data/recovered then says what was done. First marks the directories of the other
 /// survivors, so that no member starts there. After an interruption, the chosen member is either unchanged, or refuses
 /// to start until recover() is repeated for it alone.
 [[nodiscard]] Result<void> recover(const Surroundings& surroundings, const std::vector<Examination>& survivors,

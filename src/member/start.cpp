@@ -285,20 +285,19 @@ Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& 
     const auto exists = files.exists(part);
     if (!exists) return fail(exists.error());
     if (*exists) continue;
-    return fail(Errc::damaged,
-                fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}",
-                            part, replace_directory));
+    return fail(
+        Errc::damaged,
+        fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}", part,
+                    replace_directory, part == log_path(data_dir) ? fmt::format(". {}", log::last_resort) : ""));
   }
   return {};
 }
 
 Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
   if (recovered.blocks > 0) return {};
-  return fail(
-      Errc::damaged,
-      fmt::format(
-          "{} is empty, although this member has written to it. Without its log, it could vote twice. To continue, {}",
-          log_path(data_dir), replace_directory));
+  return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
+                                         "could vote twice. To continue, {}. {}",
+                                         log_path(data_dir), replace_directory, log::last_resort));
 }
 
 std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
@@ -331,8 +330,9 @@ Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recov
 Result<void> check_against_log(const state::Applied& applied, const log::Log::Recovered& recovered,
                                const TermAt& term_at) {
   const auto damaged = [&](const std::string& what) {
-    return fail(Errc::damaged, fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}",
-                                           applied.index.value, applied.term.value, what, replace_directory));
+    return fail(Errc::damaged,
+                fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}. {}",
+                            applied.index.value, applied.term.value, what, replace_directory, log::last_resort));
   };
   if (applied.term > recovered.hard_state.term) {
     return damaged(fmt::format("knows only term {}", recovered.hard_state.term.value));

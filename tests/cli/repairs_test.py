@@ -75,6 +75,26 @@ class Repairs(unittest.TestCase):
         member.wait()
         self.assertIn('log/synced has a wrong checksum', member.log.read_text())
 
+    def salvage(self, member):
+        self.assertIn('flotilla recover', ' '.join(self.program.attempt('doctor', member.directory).stdout.split()))
+        self.assertIn('--salvage', self.program.attempt('recover', '--yes', member.directory).stderr)
+        self.program.run('recover', '--yes', '--salvage', member.directory)
+        member.start(self.program)
+        member.wait()
+
+    def test_salvage_keeps_the_entries_before_the_damage_and_the_old_log(self):
+        member = self.member('rotten')
+        for value in ('first', 'second', 'third'):
+            member.run('put', 't', 'key', value)
+        member.kill()
+        segment = min(member.directory.glob('log/*.seg'))
+        rotten = segment.read_bytes().replace(b'second', b'sekond')
+        segment.write_bytes(rotten)
+        self.salvage(member)
+        self.assertEqual(member.run('get', 't', 'key'), 'first\n')
+        self.assertTrue(min(member.directory.glob('log.damaged.*/*.seg')).read_bytes() == rotten)
+        self.assertEqual(self.member('joined', '--join', member.address).run('get', 't', 'key'), 'first\n')
+
     def test_status_gives_up_waiting(self):
         ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')
         self.assertEqual(ran.returncode, 3)

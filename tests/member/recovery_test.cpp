@@ -76,7 +76,7 @@ void check_accepts_two_members(DB& first, const Path& directory) {
 
 std::vector<Examination> examined(const std::vector<Path>& directories) {
   std::vector<Examination> all;
-  for (const Path& directory : directories) all.push_back(member::examine(directory, {}));
+  for (const Path& directory : directories) all.push_back(member::examine(directory, {.for_recovery = true}));
   return all;
 }
 
@@ -354,6 +354,26 @@ TEST_CASE("a recovery takes the log whose last entry has the highest term, and t
   CHECK(chosen({survivor(1, 3, 50), damaged}).error() == Errc::damaged);
 }
 
+TEST_CASE("a refused recovery gives advice that can be followed") {
+  const auto says = [](const std::vector<Examination>& survivors, std::string_view text) {
+    return member::choose_survivor(survivors).error().message().find(text) != std::string::npos;
+  };
+  Examination odd = survivor(4, 4, 1);
+  odd.lacks_synced = true;
+  CHECK(says({survivor(1, 4, 1), survivor(2, 4, 1), survivor(3, 4, 1), odd}, "Move 4 away"));
+  odd.problems.push_back({"directory", Error(Errc::rolled_back)});
+  CHECK(says({survivor(1, 4, 1), odd}, "leave it out"));
+  CHECK_FALSE(says({odd}, "leave it out"));
+  CHECK(says({odd}, "remove 4/rolled_back"));
+}
+
+TEST_CASE("a recovery takes a damaged log only if more of it is left than the others have") {
+  Examination damaged = survivor(1, 4, 10);
+  damaged.needs_salvage = true;
+  CHECK(member::choose_survivor({damaged, survivor(2, 4, 10)}) == std::size_t{1});
+  CHECK(member::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
+}
+
 TEST_CASE("a backup is refused inside the data directory, where a member may remove it") {
   const TempDir dir;
   DB db = DB::open(test_options(dir / "data"), test_commands()).value();
@@ -465,6 +485,39 @@ TEST_CASE("a power loss during a recovery leaves the old member, the new one, or
     const auto [identity, hash] = started_alone(disk, directory);
     CHECK(identity.cluster_id != old);
     CHECK(hash == expected);
+  });
+}
+
+TEST_CASE("a power loss during a salvage loses none of the entries that can be saved") {
+  const TempDir place;
+  files::MemoryFileSystem disk(place.path());
+  const Path directory = place / "member";
+  const TempDir dir;
+  Options options = test_options(dir / "member");
+  options.segment_bytes = 64u << 10;
+  const auto run = [&](int commands) {
+    DB db = opened(options);
+    put(db, commands);
+    return hash_of(db);
+  };
+  run(2);
+  copy_to(disk, options.data_dir, directory);
+  const std::uint64_t expected = run(5);
+  copy_to(disk, options.data_dir / "log", directory / "log");  // the log is now ahead of the checkpoint
+  disk.set_contents(directory / "node",
+                    files::read_file(files::posix_file_system(), options.data_dir / "node").value());
+  disk.set_contents(directory / "log" / log::segment_name(9), "the segments before this one are missing");
+  REQUIRE(examined({directory}).front().needs_salvage);
+  const auto recover = [&](files::FileSystem& files) {
+    return member::recover(surroundings_of(files), examined({directory}), 0).has_value();
+  };
+  cut_power_at_every_call(disk, recover, [&](bool done) {
+    if (member::choose_survivor(examined({directory}))) {
+      CHECK_FALSE(done);
+      check_refused(disk, directory, "flotilla recover");
+      REQUIRE(recover(disk));
+    }
+    CHECK(started_alone(disk, directory).second == expected);
   });
 }
 

@@ -1,0 +1,69 @@
+#include "member/salvage.hpp"
+
+#include <fmt/format.h>
+
+#include "base/assert.hpp"
+#include "log/recovery.hpp"
+#include "member/start.hpp"
+
+namespace flotilla::member {
+namespace {
+
+constexpr std::size_t salvage_bytes = 16u << 20;
+
+Result<void> copy_later_entries(log::Log& from, log::Log& to) {
+  while (to.last_index() < from.last_index()) {
+    const auto entries = from.read(to.last_index().next(), salvage_bytes);
+    if (!entries) return fail(entries.error());
+    FLOTILLA_ASSERT(!entries->empty());
+    const log::Log::Write write{std::nullopt, *entries, Index{}};
+    if (auto written = to.append({&write, 1}); !written) return written;
+  }
+  return {};
+}
+
+Result<void> write_salvaged_log(files::FileSystem& files, const Examination& found, const std::string& directory) {
+  const auto usable = usable_log(files, found);
+  if (!usable) return fail(usable.error());
+  if (auto removed = files::remove_if_exists(files, directory); !removed) return removed;
+  const auto made = log::Log::open(files, {.directory = directory, .prepare_ahead = false});
+  if (!made) return fail(made.error());
+  const state::Applied base = found.checkpointed();
+  const Term term = *usable ? (*usable)->recovered().hard_state.term : base.term;
+  const log::Log::Write write{raft::HardState{term, NodeId{}}, {}, Index{}};
+  if (auto written = (*made)->append({&write, 1}); !written) return written;
+  if (auto begun = (*made)->reset(base.index, base.term); !begun) return begun;
+  return *usable ? copy_later_entries(**usable, **made) : Result<void>();
+}
+
+}  // namespace
+
+std::string damaged_log_path(const Examination& found) {
+  return fmt::format("{}.damaged.{:016x}", log_path(found.directory), found.identity->cluster_id.high);
+}
+
+Result<std::unique_ptr<log::Log>> usable_log(files::FileSystem& files, const Examination& found) {
+  const auto in_place = files.exists(log_path(found.directory));  // an interrupted replace_log() may have moved it
+  if (!in_place) return fail(in_place.error());
+  const log::LogOptions options{.directory = *in_place ? log_path(found.directory) : damaged_log_path(found)};
+  const auto parts = log::readable_parts(files, options);
+  if (!parts) return fail(parts.error());
+  for (auto part = parts->rbegin(); part != parts->rend(); ++part) {
+    auto log = log::Log::read_only(files, options, *part);
+    const TermAt term_at = [&](Index index) { return log->term_at(index); };
+    if (check_against_log(found.checkpointed(), log->recovered(), term_at)) return log;
+  }
+  return std::unique_ptr<log::Log>();
+}
+
+Result<void> replace_log(files::FileSystem& files, const Examination& found) {
+  const std::string path = log_path(found.directory);
+  const std::string made = path + ".salvaged";
+  if (auto written = write_salvaged_log(files, found, made); !written) return written;
+  if (auto kept = files.rename(path, damaged_log_path(found)); !kept && kept.error() != Errc::not_found) return kept;
+  if (auto synced = files.sync_directory(found.directory); !synced) return synced;
+  if (auto renamed = files.rename(made, path); !renamed) return renamed;
+  return files.sync_directory(found.directory);
+}
+
+}  // namespace flotilla::member

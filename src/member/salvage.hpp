@@ -1,0 +1,27 @@
+// Saves what is left of a damaged log: the entries that follow the checkpoint without a gap. The vote and later entries
+// are lost, so only `flotilla recover` may do this, which makes a new cluster.
+#pragma once
+
+#include <memory>
+#include <string>
+
+#include "files/file.hpp"
+#include "flotilla/error.hpp"
+#include "log/log.hpp"
+#include "member/doctor.hpp"
+
+namespace flotilla::member {
+
+// All functions require an examination that has found the identity.
+
+/// Returns where replace_log() keeps the damaged log. Each recovery uses another name.
+std::string damaged_log_path(const Examination& found);
+
+/// Returns the newest undamaged part of the log that continues from the checkpoint, for reading; nullptr if no part does.
+[[nodiscard]] Result<std::unique_ptr<log::Log>> usable_log(files::FileSystem& files, const Examination& found);
+
+/// Replaces the log with one that has the entries of usable_log() after the checkpoint. It can be repeated after an
+/// interruption. Requires: no member can start in the directory.
+[[nodiscard]] Result<void> replace_log(files::FileSystem& files, const Examination& found);
+
+}  // namespace flotilla::member
