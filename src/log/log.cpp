@@ -12,6 +12,7 @@
 
 #include "base/assert.hpp"
 #include "base/histogram.hpp"
+#include "files/inode.hpp"
 #include "log/block_image.hpp"
 #include "log/format.hpp"
 #include "log/log_map.hpp"
@@ -88,6 +89,7 @@ struct Log::Impl {
   Result<void> sync_active();
   Result<void> sync();
   Result<void> note_durable();
+  Result<void> check_files();
   Result<void> trim(Index first);
 
   /// Runs one call. After an error, or an exception in the middle of the call, memory and disk may differ. The log
@@ -327,6 +329,18 @@ Result<void> Log::Impl::note_durable() {
   return done;
 }
 
+Result<void> Log::Impl::check_files() {
+  if (synced_position->descriptor() < 0) return {};  // no other program can reach files in memory
+  if (const auto lost = segments.find_lost()) {
+    if (Result<void> done = sync(); !done) return done;  // the file may only have been moved, and may come back
+    return fail(Errc::not_found, *lost + " was removed, replaced or emptied");
+  }
+  if (!files::is_lost(synced_position_path(options.directory), synced_position_bytes, synced_position.get())) return {};
+  if (Result<void> done = open_synced_position(true); !done) return done;
+  noted = 0;
+  return note_durable();
+}
+
 // If no descriptor is free, a removal cannot be made durable. The next trim then begins with that.
 Result<void> Log::Impl::trim(Index first) {
   for (;;) {
@@ -409,6 +423,10 @@ Result<void> Log::sync() {
 
 Result<void> Log::note_durable() {
   return impl_->run([&] { return impl_->note_durable(); });
+}
+
+Result<void> Log::check_files() {
+  return impl_->run([&] { return impl_->check_files(); });
 }
 
 Result<void> Log::reset(Index last, Term last_term) {

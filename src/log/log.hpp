@@ -81,6 +81,9 @@ class Log {
   /// Call it after append() and sync(). It lets the next start tell damage to the newest blocks from a torn tail. No
   /// command has to wait for it.
   [[nodiscard]] Result<void> note_durable();
+  /// Checks that the next start would find the files of this log. If only `synced` is lost, it is created again, but
+  /// note_applied() has no effect from then on. not_found: a segment is lost, and the log refuses all later calls.
+  [[nodiscard]] Result<void> check_files();
 
   /// Returns the entries from `first` on: as many as fit into `bytes_max` of records, but at least one. Returns none if
   /// `first` is above last_index(). not_found: `first` is below first_index().

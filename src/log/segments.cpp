@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "files/inode.hpp"
 #include "log/format.hpp"
 
 namespace flotilla::log {
@@ -80,6 +81,7 @@ Result<void> Segments::prepare(const Chain& chain) {
   Result<std::unique_ptr<files::File>> file = files_.open(path_of(active_id()), files::FileSystem::Mode::open);
   if (!file) return fail(std::move(file.error()));
   active_ = std::move(*file);
+  opened_bytes_ = files::real_bytes(*active_);
   offset_ = chain.end_offset;
   return {};
 }
@@ -120,6 +122,7 @@ Result<void> Segments::begin_next() {
   FLOTILLA_ASSERT(segments_.empty() || segment->id == active_id() + 1);
   segments_.push_back(SegmentFile{segment->id, segment->bytes});
   active_ = std::move(segment->file);
+  opened_bytes_ = files::real_bytes(*active_);
   offset_ = 0;
   next_wanted_ = false;
   return {};
@@ -161,6 +164,16 @@ Result<void> Segments::sync_removal() {
   if (Result<void> done = files_.sync_directory(options_.directory); !done) return done;
   removal_unsynced_ = false;
   return {};
+}
+
+std::optional<std::string> Segments::find_lost() const {
+  for (const SegmentFile& segment : segments_) {
+    const std::string path = path_of(segment.id);
+    const bool is_active = segment.id == active_id();
+    if (is_active ? files::is_lost(path, opened_bytes_, active_.get()) : files::is_lost(path, sector_bytes))
+      return path;
+  }
+  return std::nullopt;
 }
 
 Result<files::File*> Segments::file_of(std::uint64_t segment) {

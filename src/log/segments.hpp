@@ -63,6 +63,9 @@ class Segments {
   /// segments is damage.
   [[nodiscard]] Result<void> sync_removal();
 
+  /// Returns the path of a segment that another program has removed, replaced or emptied. Requires: real files.
+  std::optional<std::string> find_lost() const;
+
   /// Valid until the next call.
   Result<files::File*> file_of(std::uint64_t segment);
   Error damage(std::uint64_t segment, std::uint64_t at, std::string_view found) const;
@@ -77,6 +80,7 @@ class Segments {
 
   std::deque<SegmentFile> segments_;              ///< oldest first; the last is the active one
   std::unique_ptr<files::File> active_;           ///< file of the active segment
+  std::uint64_t opened_bytes_ = 0;                ///< size of that file when it became active
   std::uint64_t offset_ = 0;                      ///< where the next block goes
   std::uint64_t blocks_ = 0, written_bytes_ = 0;  ///< that this run has written to the active segment
   std::optional<SegmentMaker> maker_;

@@ -10,6 +10,7 @@
 
 #include "base/log_sink.hpp"
 #include "member/core_options.hpp"
+#include "member/lost_log.hpp"
 #include "services/administration.hpp"
 #include "services/farewell.hpp"
 
@@ -141,22 +142,16 @@ Assembly::~Assembly() {
 }
 
 Driver::Events Assembly::driver_events() {
-  return {
-      .begin = [this] { return begin_turn(); },
-      .send =
-          [this](const raft::Message& message) {
-            if (consensus_) consensus_->send(message);
-          },
-      .ready = [this](raft::Ready ready) { take(std::move(ready)); },
-      .end = [this] { end_turn(); },
-      .log = {.durable = {},
-              .full = [this](const auto& why) { full(Space::Writer::log, why); },
-              .failed =
-                  [this](const Error& error) {
-                    fail_stop(Error(error.code(), fmt::format("the log cannot be written: {}. Nothing acknowledged is "
-                                                              "lost: fix the disk, then restart this member",
-                                                              error.message())));
-                  }}};
+  return {.begin = [this] { return begin_turn(); },
+          .send =
+              [this](const raft::Message& message) {
+                if (consensus_) consensus_->send(message);
+              },
+          .ready = [this](raft::Ready ready) { take(std::move(ready)); },
+          .end = [this] { end_turn(); },
+          .log = {.durable = {},
+                  .full = [this](const auto& why) { full(Space::Writer::log, why); },
+                  .failed = [this](const Error& error) { log_failed(error); }}};
 }
 
 void Assembly::start() {
@@ -526,6 +521,13 @@ void Assembly::check_runs() {
   if (!runs_.has_news() || !consensus_) return;
   consensus_->check_runs();
   if (const auto older = runs_.refuse(context_.hello())) rolled_back(*older);
+}
+
+void Assembly::log_failed(const Error& error) {
+  const bool saves = !stopped_ && error == Errc::not_found && !space_.directory_gone();
+  fail_stop(space_.directory_gone().value_or(log_fault(error)));
+  storage_.started.lost_log = saves;
+  if (saves) save_database_soon(platform_, *storage_.started.store, options_);
 }
 
 void Assembly::removed(const Error& why) {

@@ -107,6 +107,7 @@ class Assembly {
   Result<void> admitted(const ClusterId& cluster_id);
   services::JoinAnswer join(const MemberInfo& member, const net::Hello& from);
   void check_runs();
+  void log_failed(const Error& error);
   void removed(const Error& why);
   void rolled_back(const Error& why);
   void publish();

@@ -195,6 +195,14 @@ void LogWriter::protect(Index commit_index) {
   });
 }
 
+void LogWriter::check_files() {
+  FLOTILLA_ASSERT_ON(loop_);
+  executor_.post([this] {
+    const auto checked = guarded([&] { return log_.check_files(); });
+    if (!checked && checked.error() != Errc::disk_full) end(checked.error());
+  });
+}
+
 void LogWriter::read(Index first, std::optional<Term> prev_term, std::size_t bytes_max,
                      std::function<void(Slice)> done) {
   FLOTILLA_ASSERT_ON(loop_);

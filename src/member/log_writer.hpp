@@ -49,6 +49,8 @@ class LogWriter {
   void sync(std::function<void()> done);
   /// Writes an empty block after the last group, so that recovery can tell damage to that group from a torn tail.
   void protect(Index commit_index);
+  /// Runs log::Log::check_files(). If a segment is lost, Events::failed gets not_found.
+  void check_files();
   /// Reads entries from `first` on, and the term of the entry before them unless `prev_term` gives it. `done` runs on
   /// the loop. Its slice is empty if the log no longer has the entries. A failed read stops the log like a failed
   /// write.

@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "member/lost_log.hpp"
 #include "net/address.hpp"
 
 namespace flotilla::member {
@@ -97,6 +98,7 @@ void Member::protect_log() {
 }
 
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
+  if (started_.lost_log) return save_database(*started_.store, options_);
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
   if (!started_.log->sync()) return;  // the checkpoint would be ahead of the log
   const state::Checkpoint last = started_.store->last_checkpoint();

@@ -129,9 +129,9 @@ std::optional<Error> Space::refuse(std::size_t bytes, const raft::Core& core) co
   return Error(Errc::proposal_dropped, "the database is nearly full: the command waits until others are applied");
 }
 
-void Space::tick() {
+bool Space::tick() {
   FLOTILLA_ASSERT_ON(loop_);
-  if (asking_ || loop_.now() - asked_at_ < interval) return;
+  if (asking_ || loop_.now() - asked_at_ < interval) return false;
   asking_ = true;
   asked_at_ = loop_.now();
   const bool is_short = unwritable() && *unwritable() == Errc::disk_full;
@@ -149,6 +149,7 @@ void Space::tick() {
       forecast_.add(loop_.now(), found_.free_bytes);
     });
   });
+  return true;
 }
 
 }  // namespace flotilla::member

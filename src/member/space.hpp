@@ -31,7 +31,8 @@ class Space {
   /// Measures the free space on `executor`, because that may take a while.
   Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store, const Options& options);
 
-  void tick();
+  /// Returns whether it has begun a measurement.
+  bool tick();
   enum class Writer : std::uint8_t { log, state };
   /// Records that `writer` waits for space because of `why` (disk_full or map_full), or, with nullopt, that it no
   /// longer waits.

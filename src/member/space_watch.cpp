@@ -69,7 +69,7 @@ void SpaceWatch::heard(NodeId member, std::optional<Errc> why) {
 
 void SpaceWatch::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  parts_.space.tick();
+  if (parts_.space.tick()) parts_.driver.log_writer().check_files();
   const bool retries = parts_.space.retry_due();
   if (retries) parts_.driver.log_writer().retry();
   if (retries || parts_.applier.held_back()) parts_.applier.retry();

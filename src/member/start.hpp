@@ -60,6 +60,7 @@ struct Started {
   /// Set if this program cannot apply the log: a command no longer has the same effect as when it first ran, or is
   /// missing. The member then has to get its database from another member, and must not read this one.
   std::optional<Error> needs_copy;
+  bool lost_log = false;  ///< the member has stopped because a file of `log` has disappeared (lost_log.hpp)
 };
 
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.

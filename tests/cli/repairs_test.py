@@ -3,6 +3,8 @@
 
 usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
 """
+import contextlib
+import http.client
 import pathlib
 import subprocess
 import sys
@@ -94,6 +96,32 @@ class Repairs(unittest.TestCase):
         self.assertEqual(member.run('get', 't', 'key'), 'first\n')
         self.assertTrue(min(member.directory.glob('log.damaged.*/*.seg')).read_bytes() == rotten)
         self.assertEqual(self.member('joined', '--join', member.address).run('get', 't', 'key'), 'first\n')
+
+    def test_a_member_that_loses_its_log_stops_and_saves_every_acknowledged_command(self):
+        member = self.member('robbed')
+        for theft in ('rm log/*.seg', 'truncate -s0 log/*.seg', 'sed -i "" log/*.seg', 'mv log gone'):
+            member.run('put', 't', 'key', theft)
+            subprocess.run(theft, shell=True, cwd=member.directory, check=True)
+            keys = ['key']
+            with contextlib.suppress(OSError, http.client.HTTPException):  # the member may already have stopped
+                if member.http('PUT', '/tables/t/late', theft)[0] < 300:
+                    keys.append('late')
+            wait_until('the member stops', lambda: member.process.poll() is not None)
+            self.assertIn(b'the log has lost a file', member.log.read_bytes()[member.log_begin:])
+            for segment in member.directory.glob('log/*.seg'):  # a copy may happen to be complete
+                segment.unlink()
+            self.salvage(member)
+            for key in keys:
+                self.assertEqual(member.run('get', 't', key), theft + '\n')
+
+    def test_a_running_member_creates_synced_again(self):
+        member = self.member('tidied')
+        synced = member.directory / 'log/synced'
+        synced.unlink()
+        wait_until('the file is back', synced.exists)
+        member.run('put', 't', 'key', 'value')
+        member.kill()
+        self.program.run('doctor', member.directory)
 
     def test_status_gives_up_waiting(self):
         ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')

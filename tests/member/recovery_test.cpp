@@ -374,6 +374,16 @@ TEST_CASE("a recovery takes a damaged log only if more of it is left than the ot
   CHECK(member::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
 }
 
+TEST_CASE("a member that loses its log takes a checkpoint without being closed") {
+  const TempDir dir;
+  DB db = opened(test_options(dir / "data"));
+  put(db, 5);
+  REQUIRE(std::filesystem::remove(dir / "data" / "log" / log::segment_name(1)));
+  eventually([&] { return db.status().fault.has_value(); });
+  CHECK(db.status().fault.value() == Errc::damaged);
+  eventually([&] { return state::read_checkpoint(dir / "data" / "state").value().index == db.status().applied_index; });
+}
+
 TEST_CASE("a backup is refused inside the data directory, where a member may remove it") {
   const TempDir dir;
   DB db = DB::open(test_options(dir / "data"), test_commands()).value();

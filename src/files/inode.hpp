@@ -1,0 +1,30 @@
+// Tells whether a name still leads to a file that is open. This needs no descriptor and changes nothing.
+#pragma once
+
+#include <sys/stat.h>
+
+#include <cerrno>
+#include <cstdint>
+#include <string>
+
+#include "files/file.hpp"
+
+namespace flotilla::files {
+
+/// Returns the size of a real file; 0 if the system does not tell.
+inline std::uint64_t real_bytes(const File& file) {
+  struct stat opened {};
+  return ::fstat(file.descriptor(), &opened) == 0 ? static_cast<std::uint64_t>(opened.st_size) : 0;
+}
+
+/// Whether the real file system has no file at `path`, or one of fewer than `bytes_min` bytes. With `file`, any other file
+/// than that one counts as none. Returns false if the system does not tell.
+inline bool is_lost(const std::string& path, std::uint64_t bytes_min, const File* file = nullptr) {
+  struct stat named {};
+  if (::stat(path.c_str(), &named) != 0) return errno == ENOENT;
+  if (static_cast<std::uint64_t>(named.st_size) < bytes_min) return true;
+  struct stat opened {};
+  return file != nullptr && ::fstat(file->descriptor(), &opened) == 0 && opened.st_ino != named.st_ino;
+}
+
+}  // namespace flotilla::files
