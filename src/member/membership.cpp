@@ -146,11 +146,18 @@ std::optional<std::string> refuse(const Change& change, const std::vector<Member
   return refuse_goal(goal_of(change, members));
 }
 
-std::string how_far_behind(const raft::Core& core, NodeId id) {
+std::string how_far_behind(const LeaderView& view, NodeId id) {
+  const raft::Core& core = view.core;
   const raft::Progress* progress = core.progress(id);
   const std::uint64_t behind = core.commit_index() - std::min(core.commit_index(), core.match_index(id));
+  const bool rolled_back = progress != nullptr && progress->rolled_back;
+  const bool is_silent = progress != nullptr && progress->silent_ticks >= view.patience_ticks;
+  if (!rolled_back && (is_silent || behind == 0)) {
+    return fmt::format("{} does not answer the leader{}. Start it, or check the network", name_of(id),
+                       behind == 0 ? "" : fmt::format(", and is {} entries behind", behind));
+  }
   return fmt::format("{} has not caught up: {} entries behind{}", name_of(id), behind,
-                     progress != nullptr && progress->rolled_back ? ", and it lacks entries that it acknowledged" : "");
+                     rolled_back ? ", and it lacks entries that it acknowledged" : "");
 }
 
 /// Returns the members with all new voters added as learners. A voter without data would cost the cluster its fault
@@ -160,13 +167,14 @@ struct Preparation {
   std::vector<MemberInfo> members;
   std::string waits_for;
 };
-Preparation prepare(const std::vector<MemberInfo>& goal, const raft::Core& core, const state::Nodes& nodes) {
+Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view, const state::Nodes& nodes) {
+  const raft::Core& core = view.core;
   Preparation preparation{core.configuration().members, {}};
   for (const MemberInfo& line : goal) {
     const MemberInfo* now = find(preparation.members, line.id);
     if (!line.voter || (now != nullptr && now->voter)) continue;
     if (!core.caught_up(line.id)) {
-      preparation.waits_for = how_far_behind(core, line.id);
+      preparation.waits_for = how_far_behind(view, line.id);
     } else if (auto lacks = lacks_commands(line.id, core.configuration(), nodes)) {
       preparation.waits_for = std::move(*lacks);
     }
@@ -260,7 +268,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   if (is_done(change, now.members)) return {Verdict::done, {}, Error(Errc::overloaded)};
   if (auto reason = refuse(change, now.members, view.store)) return refused(std::move(*reason));
   std::vector<MemberInfo> goal = goal_of(change, now.members);
-  Preparation preparation = prepare(goal, core, *view.store.nodes());
+  Preparation preparation = prepare(goal, view, *view.store.nodes());
   if (preparation.waits_for.empty()) return propose(view, std::move(goal));
   if (preparation.members == now.members) return later(std::move(preparation.waits_for));
   ChangeAnswer answer = propose(view, std::move(preparation.members));

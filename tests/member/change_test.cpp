@@ -124,6 +124,17 @@ TEST_CASE("a joining learner becomes a voter only once it has caught up (D11)") 
   CHECK(wanted()->members == std::vector{one, promoted});
 }
 
+TEST_CASE("a dead learner that has all entries is reported as silent, not as behind") {
+  Leader leader(learner);
+  leader.hear_from(learner.id);
+  for (int ticks = 0; ticks < 100; ++ticks) leader.core.tick();
+  const ChangeAnswer answer = member::carry_out(
+      Change::promote(learner.id),
+      {.core = leader.core, .store = *leader.store, .applied_index = Index{1}, .own_address = one.address, .time = 1});
+  CHECK(answer.reason.message() ==
+        "member 0000000000000003 does not answer the leader. Start it, or check the network");
+}
+
 TEST_CASE("a change waits until the leader has applied the previous one and knows which members were removed (D8)") {
   Leader leader(learner);
   REQUIRE(leader.ask(Change::remove(learner.id), Index{1}) == Verdict::appended);

@@ -182,6 +182,14 @@ TEST_CASE("a change that the leader reports as done succeeds only if this member
   }
 }
 
+TEST_CASE("a change that fails says only once that nothing was changed") {
+  World world;
+  world.answers.assign(50, answer_of(Verdict::later, "voters are silent. Nothing was changed. Start them"));
+  world.ask(Change::promote(NodeId{3}), 1s);
+  for (int i = 0; i < 20; ++i) world.pass(100ms);
+  CHECK(world.result.value().error().message() == "nothing was changed: voters are silent. Start them");
+}
+
 TEST_CASE("at its deadline a change fails with outcome_unknown if it was begun, and with timeout otherwise") {
   World world;
   SUBCASE("it was not begun") {
