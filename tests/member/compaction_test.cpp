@@ -246,14 +246,15 @@ struct Rig {
   const std::unique_ptr<state::Store> store;
   testing::SimScheduler scheduler;
   testing::SimLoop loop{scheduler};
+  testing::SimLoop worker{scheduler};
   const Options options = test::batch_limits(16, 1u << 20);
   member::Calls calls{1, options};
   member::LogWriter log_writer{loop, loop, *log, {.durable = [](std::uint64_t) {}, .full = {}, .failed = {}}};
-  member::Applier applier{loop,  loop,    *store,
-                          calls, options, {.applied = [](const auto&) {}, .full = {}, .failed = {}}};
+  member::Applier applier{worker, worker,  *store,
+                          calls,  options, {.applied = [](const auto&) {}, .full = {}, .failed = {}}};
   const Options compaction_options = small_slices();
   member::Compaction compaction{{.loop = loop,
-                                 .apply = loop,
+                                 .apply = worker,
                                  .bulk = loop,
                                  .checkpoint = loop,
                                  .log_writer = log_writer,
@@ -277,6 +278,25 @@ TEST_CASE("a compacted copy is used only after the log is synced up to it (E9)")
   rig.files.crash([] { return false; });
   rig.log = log::Log::open(rig.files, rig.log_options).value();
   CHECK(rig.log->last_index() == Index{40});
+}
+
+TEST_CASE("a compaction ends although more and more commands are applied whenever it waits for the loop") {
+  Rig rig;
+  std::uint64_t last = 40;
+  for (std::size_t turns = 0; !rig.done;) {
+    REQUIRE(rig.scheduler.step());
+    if (rig.scheduler.last_actor() != &rig.loop) continue;
+    REQUIRE(++turns < 50);
+    std::vector<raft::Entry> entries;
+    while (entries.size() < 10 + turns) entries.push_back(put_entry(++last));
+    const log::Log::Write write{std::nullopt, entries, Index{last}};
+    REQUIRE(rig.log->append({&write, 1}));
+    rig.applier.submit(std::move(entries));
+    rig.scheduler.pause(&rig.loop, rig.scheduler.now() + 1ms);  // until the apply thread is idle
+  }
+  CHECK(*rig.done);
+  rig.scheduler.run_for(1s);
+  CHECK(rig.store->read()->table("t").get("k") == std::to_string(last));
 }
 
 TEST_CASE("a snapshot that is installed during a compaction is kept, and later entries are applied") {
