@@ -362,11 +362,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
 
 namespace {
 
+Error not_understood() {
+  return Error(Errc::version_unsupported, "the member sent an answer that this client does not understand");
+}
+
 template <class T>
 Result<T> decode(const Result<Bytes>& bytes) {
   if (!bytes) return fail(bytes.error());
   auto value = client::decode_record<T>(*bytes);
-  if (!value) return fail(Errc::version_unsupported, "the member sent an answer that this client does not understand");
+  if (!value) return fail(not_understood());
   return std::move(*value);
 }
 
@@ -484,6 +488,7 @@ Result<Page> Client::read(std::string_view table, Rows rows, CallOptions call) {
   if (!bytes) return fail(bytes.error());
   Decoder in(*bytes);
   Page page = client::decode_page(in);
+  if (!in.ok()) return fail(not_understood());
   if (page.more && !page.rows.empty()) {
     page.next = std::move(rows);
     page.next.after = page.rows.back();

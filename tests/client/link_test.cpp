@@ -21,7 +21,8 @@ using flotilla::test::eventually;
 
 namespace {
 
-/// Greets clients. It answers commands with its address, but only while it knows a leader.
+/// Greets clients. It answers commands with its address, but only while it knows a leader. It answers a read
+/// with the bytes of Rows::low.
 class FakeMember {
  public:
   FakeMember() : mux_(StreamMux::open({.listen = "127.0.0.1:0"}).value()) {
@@ -49,6 +50,9 @@ class FakeMember {
       const client::Greeting greeting{.has_leader = has_leader_};
       return frames.send(client::answer_frame, head, client::encode_record(greeting));
     }
+    if (static_cast<client::Ask>(frame.type) == client::Ask::read) {
+      return frames.send(client::answer_frame, head, std::string(client::decode_rows(in).rows.low));
+    }
     ++commands_;
     if (has_leader_) frames.send(client::answer_frame, head, address());
   }
@@ -72,4 +76,16 @@ TEST_CASE("a client leaves a member that stays without a leader") {
   const auto result = called.get();
   REQUIRE_MESSAGE(result.has_value(), (result ? "" : result.error().message()));
   CHECK(*result == other.address());
+}
+
+TEST_CASE("a client refuses a page that is cut short") {
+  FakeMember member;
+  member.find_leader();
+  Client client = Client::open({.addresses = {member.address()}, .timeout = 10s}).value();
+  const Page page{.rows = {{"a", "1"}, {"b", "2"}}, .index = Index{7}};
+  const std::string bytes = client::encode(page);
+  CHECK(client.read("t", {.low = bytes}).value().rows == page.rows);
+  for (std::size_t size = 0; size < bytes.size(); ++size) {
+    CHECK_FALSE(client.read("t", {.low = bytes.substr(0, size)}).has_value());
+  }
 }
