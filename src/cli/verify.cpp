@@ -7,8 +7,9 @@ namespace {
 
 constexpr auto verify_details = R"(It changes nothing.
 
-JSON has the names file, sound, problem (null or a text), cluster_id, time (microseconds since the epoch), bytes, and
-content as `flotilla doctor` has it. If the backup is not sound, only the first three are there.
+JSON has the names file, sound, problem (null or a text), cluster_id, time (microseconds since the epoch), bytes (of the
+database, which is one page smaller than the file), and content as `flotilla doctor` has it.
+If the backup is not sound, only the first three are there.
 
 Exit status: 0 sound; 1 do not use this backup; 64 wrong usage.)";
 
@@ -44,7 +45,8 @@ int run_verify(const VerifyWords& words) {
     return Exit::done;
   }
   Lines lines;
-  lines.add("backup", "{}, {}", path.string(), size_of(backup->bytes));
+  lines.add("backup", "{}, {}", path.string(),
+            size_of(backup->bytes + content->pages.value().bytes));  // with the last page
   lines.add("cluster id", "{}", hex(backup->cluster_id));
   lines.add("time", "{}", time_text(backup->time));
   add_content(lines, *content);

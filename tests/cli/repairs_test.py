@@ -123,6 +123,13 @@ class Repairs(unittest.TestCase):
         member.kill()
         self.program.run('doctor', member.directory)
 
+    def test_backup_and_verify_print_the_size_of_the_file(self):
+        file = self.files / 'backup'
+        said = self.member('saved').run('backup', file)
+        size = f' {file.stat().st_size // 1024} KiB'
+        self.assertIn(size, said)
+        self.assertIn(size, self.program.run('verify', file))
+
     def test_status_gives_up_waiting(self):
         ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')
         self.assertEqual(ran.returncode, 3)
