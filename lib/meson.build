@@ -11,7 +11,7 @@ http_page = configure_file(input: 'http/page_text.hpp.in', output: 'page_text.hp
 http_api = configure_file(input: 'http/openapi_text.hpp.in', output: 'openapi_text.hpp',
   configuration: {'openapi': import('fs').read('http/openapi.json')})
 # The HTTP server, also on the public headers alone.
-http_lib = static_library('http', 'http/backup.cpp', 'http/batch.cpp', 'http/call_json.cpp', 'http/commands.cpp',
+http_lib = static_library('http', 'http/admission.cpp', 'http/backup.cpp', 'http/batch.cpp', 'http/call_json.cpp', 'http/commands.cpp',
   'http/exchange.cpp', 'http/input.cpp', 'http/members.cpp', 'http/operations.cpp', 'http/page.cpp', 'http/server.cpp', 'http/tables.cpp',
   'http/text.cpp', 'http/value.cpp', 'http/watch.cpp', http_api, http_page, include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
   # GCC 12 warns wrongly about Asio's coroutines, and clang 14 cannot compile them with sanitizers.

@@ -1,6 +1,4 @@
-#include <algorithm>
 #include <array>
-#include <cctype>
 #include <memory>
 #include <new>
 #include <utility>
@@ -9,6 +7,7 @@
 
 #include "access.hpp"
 #include "flotilla/http.hpp"
+#include "http/admission.hpp"
 #include "http/exchange.hpp"
 #include "http/page.hpp"
 
@@ -21,15 +20,10 @@ constexpr std::chrono::seconds idle_max{120};    ///< between two requests
 constexpr std::chrono::seconds request_max{30};  ///< for the rest of a request that has begun
 constexpr std::chrono::seconds linger_max{5};    ///< for the rest of a request that was refused
 
-/// Compares without regard to case.
-bool is_same_word(std::string_view left, std::string_view right) {
-  return left.size() == right.size() && std::equal(left.begin(), left.end(), right.begin(), [](char one, char other) {
-           return std::tolower(static_cast<unsigned char>(one)) == std::tolower(static_cast<unsigned char>(other));
-         });
-}
-
 Reply refusal(beast::status status, std::string_view why) {
-  return make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
+  Reply reply = make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
+  if (status == beast::status::unauthorized) reply.set(beast::field::www_authenticate, "Basic realm=\"flotilla\"");
+  return reply;
 }
 
 /// The answer to a request that could not be read.
@@ -41,80 +35,6 @@ Reply refusal_of(const boost::system::error_code& error) {
   const bool too_large = error == beast::error::body_limit || error == beast::error::header_limit;
   return refusal(too_large ? beast::status::payload_too_large : beast::status::bad_request, error.message());
 }
-
-class Access {
- public:
-  explicit Access(HttpOptions options) : options_(std::move(options)) {}
-  const HttpOptions& options() const { return options_; }
-
-  /// Returns why the request is refused. Its body need not have arrived.
-  std::optional<Reply> refuse(const Request& request, const Address& remote) const {
-    const auto header = [&](beast::field name) {
-      const auto value = request[name];
-      return std::string_view(value.data(), value.size());
-    };
-    const std::string_view encoding = header(beast::field::transfer_encoding);
-    if (!encoding.empty() &&
-        (request.count(beast::field::transfer_encoding) > 1 || !is_same_word(encoding, "chunked"))) {
-      return refusal(beast::status::not_implemented, "the only transfer encoding is `chunked`");
-    }
-    const std::string_view host = header(beast::field::host);
-    const bool one_host = request.count(beast::field::host) == 1 || (request.version() < 11 && host.empty());
-    if (!one_host || request.count(beast::field::origin) > 1) {
-      return refusal(beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`");
-    }
-    if (!is_known(host)) {
-      return refusal(beast::status::misdirected_request,
-                     "this member is not known under the name in `Host`; add it to HttpOptions::hosts or --http-hosts");
-    }
-    const std::string_view origin = header(beast::field::origin);
-    const std::size_t scheme = origin.find("://");
-    if (!origin.empty() && (scheme == std::string_view::npos || !is_same_word(origin.substr(scheme + 3), host))) {
-      return refusal(beast::status::forbidden, "web pages of other hosts must not use this member");
-    }
-    // A page can also make a browser load an address as an image or frame, which sends no Origin. To follow a link is
-    // allowed.
-    const auto site = request["Sec-Fetch-Site"];
-    if ((site == "cross-site" || site == "same-site") && request["Sec-Fetch-Dest"] != "document") {
-      return refusal(beast::status::forbidden, "web pages of other hosts must not use this member");
-    }
-    const std::string_view path(request.target().data(), request.target().size());
-    if (path == "/healthz" || path == "/readyz") return std::nullopt;
-    if (options_.token.empty()) {
-      if (is_this_machine(remote)) return std::nullopt;
-      return refusal(beast::status::forbidden,
-                     "other machines need a token, and this member has none: set HttpOptions::token");
-    }
-    if (has_token(header(beast::field::authorization))) return std::nullopt;
-    Reply reply = refusal(beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`");
-    reply.set(beast::field::www_authenticate, "Basic realm=\"flotilla\"");
-    return reply;
-  }
-
- private:
-  /// An IP address cannot be given another meaning by a name server, but a name can.
-  bool is_known(std::string_view host) const {
-    if (host.empty()) return true;  // HTTP/1.0; browsers always send it
-    if (host.starts_with('[')) return true;
-    const std::string_view name = host.substr(0, host.find(':'));
-    const bool is_number = name.find_first_not_of("0123456789.") == std::string_view::npos;
-    return is_number || is_same_word(name, "localhost") ||
-           std::any_of(options_.hosts.begin(), options_.hosts.end(),
-                       [&](const std::string& known) { return is_same_word(known, name); });
-  }
-  bool has_token(std::string_view authorization) const {
-    constexpr std::string_view bearer = "Bearer ";
-    constexpr std::string_view basic = "Basic ";
-    if (is_same_word(authorization.substr(0, bearer.size()), bearer))
-      return is_equal_secret(authorization.substr(bearer.size()), options_.token);
-    if (!is_same_word(authorization.substr(0, basic.size()), basic)) return false;
-    const auto user = base64_decode(authorization.substr(basic.size()));
-    const std::size_t colon = user ? user->find(':') : std::string::npos;
-    return colon != std::string::npos && is_equal_secret(std::string_view(*user).substr(colon + 1), options_.token);
-  }
-
-  const HttpOptions options_;
-};
 
 asio::awaitable<void> answer(Exchange& exchange, Page& page) {
   const std::string& path = exchange.target.first;
@@ -178,7 +98,7 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
 }
 
 /// Reads a request. Returns false if the connection has ended, or cannot be understood any more.
-asio::awaitable<bool> read_request(AsioStream& client, const Access& access, Watchdog& watchdog,
+asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& options, Watchdog& watchdog,
                                    boost::beast::flat_buffer& buffer,
                                    beast::request_parser<beast::string_body>& parser) {
   boost::system::error_code error;
@@ -192,8 +112,9 @@ asio::awaitable<bool> read_request(AsioStream& client, const Access& access, Wat
   if (!error) co_await beast::async_read_header(client, buffer, parser, token);
   if (!error) {
     // Strangers cannot make this member keep their bodies.
-    if (auto refused = access.refuse(parser.get(), client.stream().remote())) {
-      co_await send_last(client, watchdog, std::move(*refused));
+    if (const auto objection = objection_to(parser.get(), client.stream().remote(), options)) {
+      Reply reply = refusal(objection->status, objection->why);
+      co_await send_last(client, watchdog, std::move(reply));
       co_return false;
     }
     watchdog.expect(request_max);
@@ -218,20 +139,20 @@ asio::awaitable<bool> read_request(AsioStream& client, const Access& access, Wat
   co_return false;
 }
 
-asio::awaitable<void> serve(DB& db, std::shared_ptr<const Access> access, std::shared_ptr<Page> page,
+asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, std::shared_ptr<Page> page,
                             AsioStream client) {
   boost::beast::flat_buffer buffer;
   Watchdog watchdog(client);
   for (bool more = true; more;) {
     beast::request_parser<beast::string_body> parser;
     parser.header_limit(header_bytes_max);
-    parser.body_limit(access->options().body_bytes_max);
-    if (!co_await read_request(client, *access, watchdog, buffer, parser)) break;
+    parser.body_limit(options->body_bytes_max);
+    if (!co_await read_request(client, *options, watchdog, buffer, parser)) break;
     const Request request = parser.release();
     more = request.keep_alive();
     const auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
     const Target parsed = target.value_or(Target());
-    Exchange exchange{db, access->options(), client, watchdog, request, parsed, more};
+    Exchange exchange{db, *options, client, watchdog, request, parsed, more};
     if (target) {
       co_await try_to_answer(exchange, *page);
       more = more && exchange.keep_alive;
@@ -249,7 +170,7 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (db.status().listen.empty()) {
     return tl::unexpected(Error(Errc::invalid_argument, "the database has no port: set Options::listen"));
   }
-  const auto access = std::make_shared<const http::Access>(std::move(options));
+  const auto shared = std::make_shared<const HttpOptions>(std::move(options));
   const auto page = std::make_shared<http::Page>();
   // As long as somebody listens, this member keeps the newest changes. Without them, a watcher that comes from another
   // member would have to begin again.
@@ -259,10 +180,10 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
   // All methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  return db.streams().peeked_service("CDGHOPT", [&db, access, page, keeps_changes](Stream stream) {
+  return db.streams().peeked_service("CDGHOPT", [&db, shared, page, keeps_changes](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();
-    boost::asio::co_spawn(thread, http::serve(db, access, page, std::move(client)), boost::asio::detached);
+    boost::asio::co_spawn(thread, http::serve(db, shared, page, std::move(client)), boost::asio::detached);
   });
 }
 

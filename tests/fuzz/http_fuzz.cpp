@@ -1,13 +1,18 @@
-// What the HTTP server reads itself, after Beast has split a request: targets, values of headers, and bodies in JSON.
+// What the HTTP server reads itself, after Beast has split a request: targets, headers, and bodies in JSON.
 //
 // The first byte of the input says what the rest is.
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
+
+#include <boost/beast/http/empty_body.hpp>
+#include <boost/beast/http/parser.hpp>
 
 #include "flotilla/call_json.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
+#include "http/admission.hpp"
 #include "http/input.hpp"
 #include "http/text.hpp"
 #include "http/value.hpp"
@@ -47,6 +52,33 @@ void value(std::string_view text) {
   check(json_arguments('[' + http::json(text) + ']', false).value().at(0) == text);
 }
 
+/// A request is admitted only with the token, under a known name, and from no web page of another host.
+void header(std::string_view text) {
+  http::beast::request_parser<http::beast::empty_body> parser;
+  boost::system::error_code error;
+  parser.put(boost::asio::const_buffer(text.data(), text.size()), error);
+  if (error || !parser.is_header_done()) return;
+  const auto& request = parser.get();
+  const auto field = [&](const char* name) { return std::string(request[name]); };
+  const bool needs_token = request.target() != "/healthz" && request.target() != "/readyz";
+  HttpOptions options{.token = "", .hosts = {"db.example"}};
+  if (needs_token) check(http::objection_to(request, "192.0.2.1:1", options).has_value());
+  options.token = "token";
+  if (http::objection_to(request, "192.0.2.1:1", options)) return;
+
+  using boost::beast::iequals;
+  const std::string host = field("Host");
+  const std::string name = host.substr(0, host.find(':'));
+  const bool is_address = name.starts_with('[') || name.find_first_not_of("0123456789.") == std::string::npos;
+  check(is_address || iequals(name, "localhost") || iequals(name, "db.example"));
+  const std::string origin = field("Origin");
+  check(origin.empty() || iequals(origin.substr(origin.find("://")), "://" + host));
+  check(field("Sec-Fetch-Site") != "cross-site" || field("Sec-Fetch-Dest") == "document");
+  const std::string authorization = field("Authorization");
+  const std::string proof = authorization.substr(authorization.find(' ') + 1);
+  check(!needs_token || proof == "token" || http::base64_decode(proof).value().ends_with(":token"));
+}
+
 void call(std::string_view body) {
   if (auto document = http::Document::from_json(body)) check(document->root() == http::Json::parse(body));
   const auto typed = json_arguments(body, true);
@@ -74,6 +106,9 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
   return test::write_seeds(
       *count, *words,
       {"t/tables/t/a%20key/b?limit=3&prefix=a+%ff&watch", "v18446744073709551615",
+       "hGET / HTTP/1.1\r\nHost: db.example:1\r\nOrigin: http://DB.example:1\r\nAuthorization: Bearer token\r\n\r\n",
+       "hPUT / HTTP/1.1\r\nHost: [::1]\r\nTransfer-Encoding: chunked\r\nAuthorization: Basic dTp0b2tlbg==\r\n\r\n",
+       "hGET /healthz HTTP/1.0\r\nSec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n\r\n",
        "vdXNlcjp0b2tlbg==", R"(vW/"a", "a")", "v0123456789abcdef0123456789abcdef-42-ff",
        "v\xf0\x9f\x98\x80\xe2\x82\xac", 'c' + nested, 'w' + nested, 'c' + std::string(16, '[') + std::string(16, ']'),
        'm' + member, "m[" + member + ']', 'r' + typed_argument(nested),
@@ -86,6 +121,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
   const std::string_view in(reinterpret_cast<const char*>(data) + 1, size - 1);
   switch (data[0]) {
     case 't': target(in); break;
+    case 'h': header(in); break;
     case 'v': value(in); break;
     case 'b': batch(in); break;
     case 'm': members(in); break;
