@@ -1,5 +1,6 @@
 #include "http/exchange.hpp"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -53,6 +54,18 @@ asio::awaitable<void> Exchange::refuse_method(std::string_view allowed) {
   co_await send(std::move(reply));
 }
 
+void Exchange::begin_write(std::size_t held_bytes) {
+  constexpr std::size_t copied_bytes_max = 256u << 10;  // by AsioStream
+  unsent.set(held_bytes + std::min(held_bytes, copied_bytes_max));
+  if (unsent.is_expelled()) throw boost::system::system_error(asio::error::no_buffer_space);
+  watchdog.expect(write_max);
+}
+
+void Exchange::end_write() {
+  unsent.set(0);
+  watchdog.relax();
+}
+
 asio::awaitable<void> Exchange::send(Reply reply) {
   reply.keep_alive(keep_alive);
   reply.prepare_payload();
@@ -69,9 +82,9 @@ asio::awaitable<void> Exchange::send(Reply reply) {
   std::array<asio::const_buffer, 2> parts = {asio::buffer(head), asio::buffer(reply.body())};
   if (request.method() == beast::verb::head) parts[1] = asio::const_buffer();
   answer_begun = true;
-  watchdog.expect(write_max);
+  begin_write(reply.body().capacity());
   co_await asio::async_write(client, parts, use_awaitable);
-  watchdog.relax();
+  end_write();
 }
 
 asio::awaitable<void> Exchange::send(beast::status status, std::string_view type, std::string body) {
@@ -101,24 +114,25 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
   head.chunked(true);
   beast::response_serializer<beast::empty_body> serializer(head);
   answer_begun = true;
-  watchdog.expect(write_max);
+  begin_write(0);
   co_await beast::async_write_header(client, serializer, use_awaitable);
-  watchdog.relax();
+  end_write();
 }
 
 asio::awaitable<void> Exchange::write(std::string text) {
   if (text.empty()) co_return;  // an empty chunk would end the answer
   const std::string chunk = fmt::format("{:x}\r\n{}\r\n", text.size(), text);
-  watchdog.expect(write_max);
+  std::string().swap(text);
+  begin_write(chunk.size());
   co_await asio::async_write(client, asio::buffer(chunk), use_awaitable);
-  watchdog.relax();
+  end_write();
 }
 
 asio::awaitable<void> Exchange::end_stream() {
   const std::string_view last = "0\r\n\r\n";
-  watchdog.expect(write_max);
+  begin_write(0);
   co_await asio::async_write(client, asio::buffer(last), use_awaitable);
-  watchdog.relax();
+  end_write();
 }
 
 asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters) {

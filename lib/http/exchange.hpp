@@ -13,6 +13,7 @@
 #include <boost/beast/http.hpp>
 
 #include "flotilla/http.hpp"
+#include "flotilla/stream_limits.hpp"
 #include "http/text.hpp"
 
 namespace flotilla::http {
@@ -47,6 +48,7 @@ struct Exchange {
   const HttpOptions& options;
   AsioStream& client;
   Watchdog& watchdog;
+  detail::HeldMemory& unsent;
   const Request& request;
   const Target& target;
   bool keep_alive;
@@ -72,6 +74,11 @@ struct Exchange {
   asio::awaitable<void> begin_stream(std::string_view type);
   asio::awaitable<void> write(std::string text);
   asio::awaitable<void> end_stream();
+
+ private:
+  /// These two surround each write. The first one throws, as a failed write does, if the port has expelled the client.
+  void begin_write(std::size_t held_bytes);
+  void end_write();
 };
 
 /// The time that a client may take to read a part of an answer.

@@ -81,13 +81,16 @@ asio::awaitable<void> send_last(AsioStream& client, Watchdog& watchdog, Reply re
 /// Beast's async_read() would allocate the body at its start, where std::bad_alloc ends the process. It also has no limit
 /// for the lines between chunks.
 asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::beast::flat_buffer& buffer,
-                                                     beast::request_parser<beast::string_body>& parser) {
+                                                     beast::request_parser<beast::string_body>& parser,
+                                                     detail::HeldMemory& memory) {
   constexpr std::size_t read_bytes = 16u << 10;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
   while (!error && !parser.is_done()) {
     if (buffer.size() > 0) {
       buffer.consume(parser.put(buffer.data(), error));
+      memory.set(parser.get().body().capacity());
+      if (memory.is_expelled()) co_return asio::error::make_error_code(asio::error::no_buffer_space);
       if (error != beast::error::need_more) continue;
     }
     if (buffer.size() > header_bytes_max) co_return beast::make_error_code(beast::error::header_limit);
@@ -99,8 +102,8 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
 
 /// Reads a request. Returns false if the connection has ended, or cannot be understood any more.
 asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& options, Watchdog& watchdog,
-                                   boost::beast::flat_buffer& buffer,
-                                   beast::request_parser<beast::string_body>& parser) {
+                                   boost::beast::flat_buffer& buffer, beast::request_parser<beast::string_body>& parser,
+                                   detail::HeldMemory& memory, bool& stranger) {
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
   if (buffer.size() == 0) {  // a client may be silent between its requests, but not within one
@@ -117,14 +120,19 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
       co_await send_last(client, watchdog, std::move(reply));
       co_return false;
     }
+    if (stranger && !is_probe(parser.get())) {
+      stranger = false;
+      detail::set_stranger(client.stream(), false);
+    }
+    if (stranger && !parser.is_done()) error = beast::error::body_limit;
     watchdog.expect(request_max);
-    if (parser.get()[beast::field::expect] == "100-continue") {
+    if (!error && parser.get()[beast::field::expect] == "100-continue") {
       const std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
       co_await asio::async_write(client, asio::buffer(go_on), token);
     }
   }
   try {
-    if (!error && !parser.is_done()) error = co_await read_body(client, buffer, parser);
+    if (!error && !parser.is_done()) error = co_await read_body(client, buffer, parser, memory);
   } catch (const std::bad_alloc&) {
     error = beast::error::bad_alloc;
   }
@@ -143,16 +151,21 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, 
                             AsioStream client) {
   boost::beast::flat_buffer buffer;
   Watchdog watchdog(client);
+  detail::HeldMemory body(client.stream());
+  detail::HeldMemory unsent(client.stream());
+  bool stranger = !options->token.empty() || !is_this_machine(client.stream().remote());
+  if (stranger) detail::set_stranger(client.stream(), true);
   for (bool more = true; more;) {
+    body.set(0);
     beast::request_parser<beast::string_body> parser;
     parser.header_limit(header_bytes_max);
     parser.body_limit(options->body_bytes_max);
-    if (!co_await read_request(client, *options, watchdog, buffer, parser)) break;
+    if (!co_await read_request(client, *options, watchdog, buffer, parser, body, stranger)) break;
     const Request request = parser.release();
     more = request.keep_alive();
     const auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
     const Target parsed = target.value_or(Target());
-    Exchange exchange{db, *options, client, watchdog, request, parsed, more};
+    Exchange exchange{db, *options, client, watchdog, unsent, request, parsed, more};
     if (target) {
       co_await try_to_answer(exchange, *page);
       more = more && exchange.keep_alive;

@@ -36,8 +36,8 @@ std::string text_of(const Event& event, const std::string& id) {
 class News : public std::enable_shared_from_this<News> {
  public:
   /// `from`: what the client knows already.
-  News(const asio::any_io_executor& thread, const std::optional<FeedPosition>& from)
-      : wake_(thread), position_(from.value_or(FeedPosition())) {}
+  News(AsioStream& client, const std::optional<FeedPosition>& from)
+      : wake_(client.get_executor()), memory_(client.stream()), position_(from.value_or(FeedPosition())) {}
 
   /// Runs on the feed's thread.
   void hear(DB& db, const flotilla::News& news) {
@@ -55,7 +55,7 @@ class News : public std::enable_shared_from_this<News> {
       bytes_ = 0;
     }
     position_.index = std::max(position_.index, shown_);
-    for (std::size_t i = 0; i < news.events.size(); ++i) {
+    for (std::size_t i = 0; i < news.events.size() && bytes_ <= waiting_bytes_max; ++i) {
       const Event& event = news.events[i];
       if (event.index <= shown_) continue;  // the content has it already
       // A client that was cut off within an entry hears all of the entry again.
@@ -65,7 +65,9 @@ class News : public std::enable_shared_from_this<News> {
       texts_.push_back(text_of(event, last ? id_of(reached) : std::string()));
       bytes_ += texts_.back().size();
     }
-    lost_ = lost_ || bytes_ > waiting_bytes_max;
+    memory_.set(bytes_);
+    if (memory_.is_expelled()) texts_.clear();
+    lost_ = lost_ || bytes_ > waiting_bytes_max || memory_.is_expelled();
     asio::post(wake_.get_executor(), [self = shared_from_this()] { self->wake_.cancel(); });
   }
 
@@ -92,6 +94,7 @@ class News : public std::enable_shared_from_this<News> {
       bytes_ -= texts_.front().size();
       texts_.pop_front();
     }
+    memory_.set(bytes_);
     return all;
   }
   FeedPosition position() {
@@ -121,6 +124,7 @@ class News : public std::enable_shared_from_this<News> {
  private:
   asio::steady_timer wake_;  ///< thread: that of the connection
   std::mutex mutex_;
+  detail::HeldMemory memory_;  ///< of texts_
   FeedPosition position_;
   std::unique_ptr<ReadTxn> content_;
   Index shown_;  ///< of the last content
@@ -151,7 +155,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
   if (from.empty()) from = exchange.target.value("from").value_or("");
   wanted.from = parse_id(from);
   if (const auto wrong = exchange.check_parameters("watch, prefix, from")) co_return co_await exchange.send(*wrong);
-  const auto news = std::make_shared<News>(exchange.client.get_executor(), wanted.from);
+  const auto news = std::make_shared<News>(exchange.client, wanted.from);
   const auto subscription =
       exchange.db.subscribe(wanted, [&db = exchange.db, news](const flotilla::News& heard) { news->hear(db, heard); });
   if (!subscription) co_return co_await exchange.send(subscription.error());

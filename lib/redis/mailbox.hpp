@@ -11,6 +11,8 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/stream_limits.hpp"
+
 namespace flotilla::redis {
 
 struct Letter {
@@ -22,8 +24,6 @@ struct Letter {
   Kind kind = message;
   std::string reply;  ///< as Writer::take() returns it
 };
-
-class Mailbox;
 
 /// Why a member holds memory for a client.
 enum class Held {
@@ -45,26 +45,11 @@ inline std::size_t indexed_bytes(std::string_view name) {
   return 256 + 2 * name.size();
 }
 
-/// The memory that this member holds for all of its clients together. Thread: any.
-class ClientMemory {
- public:
-  std::atomic<std::size_t> bytes_max = 0;
-
- private:
-  friend class Mailbox;
-  /// Disconnects the clients that hold most, until the rest fits. Requires: no mailbox is locked.
-  void trim();
-
-  std::atomic<std::size_t> bytes_ = 0;
-  std::mutex mutex_;
-  std::set<Mailbox*> mailboxes_;  ///< guarded by mutex_
-};
-
 /// Thread: any.
 class Mailbox {
  public:
-  /// `bell` must only post something to the client's thread. close() must be called while `memory` exists.
-  Mailbox(ClientMemory& memory, std::function<void()> bell);
+  /// `bell` must only post something to the client's thread.
+  Mailbox(const Stream& stream, std::function<void()> bell);
 
   /// Returns false if the mailbox is closed. A client that reads too slowly is disconnected, as Redis does it.
   bool post(Letter letter);
@@ -73,7 +58,7 @@ class Mailbox {
   void hold(Held kind, std::size_t bytes);
   void hold_more(Held kind, std::size_t bytes);
   void hold_less(Held kind, std::size_t bytes);
-  /// This client's part of the ClientMemory.
+  /// The sum of all kinds.
   std::size_t held() const { return held_; }
   /// Refuses further letters. The client can still be expelled.
   void seal();
@@ -89,12 +74,11 @@ class Mailbox {
   void expel_locked();
   void count_locked();
   std::size_t& part(Held kind) { return parts_[static_cast<std::size_t>(kind)]; }
-  void count_and_trim(std::unique_lock<std::mutex>& lock);
 
-  ClientMemory& memory_;
   std::atomic<std::size_t> held_ = 0;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
+  detail::HeldMemory memory_;
   std::function<void()> bell_;
   std::vector<Letter> letters_;
   std::array<std::size_t, static_cast<std::size_t>(Held::kinds)> parts_ = {};

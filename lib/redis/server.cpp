@@ -21,7 +21,8 @@ constexpr NumberSetting number_settings[] = {
     {"slowlog-max-len", 0, 128, [](Server& s, std::int64_t n) { s.slow_log.length_max = n; }},
     {"latency-monitor-threshold", 0, 0, [](Server& s, std::int64_t n) { s.latencies.threshold_ms = n; }},
     {"tracking-table-max-keys", 0, 1'000'000, [](Server& s, std::int64_t n) { s.tracking.set_keys_max(n); }},
-    {"client-memory-max-bytes", 1 << 20, 1 << 30, [](Server& s, std::int64_t n) { s.memory.bytes_max = n; }},
+    {"client-memory-max-bytes", 1 << 20, detail::client_memory_bytes_default,
+     [](Server& s, std::int64_t n) { s.client_memory_bytes_max = n; }},
 };
 
 /// Returns why a setting cannot have this value, or nothing.

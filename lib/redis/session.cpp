@@ -24,7 +24,7 @@ constexpr std::size_t group_bytes_max = 256 * 1024;
 constexpr std::size_t out_bytes_max = 1 << 20;
 /// After reads that have spent so much, other clients of the thread get their turn.
 constexpr std::uint64_t turn_bytes_max = 16 << 20;
-/// A command with more words counts towards the ClientMemory while it runs, because it may wait for each of them as a key.
+/// A command with more words counts as held memory while it runs, because it may wait for each of them as a key.
 constexpr std::size_t uncounted_words_max = 64;
 /// How long a client without the password is tolerated.
 constexpr std::chrono::seconds sign_in_time{10};
@@ -121,10 +121,13 @@ asio::awaitable<void> Session::run() {
     refuse("DENIED other machines need a password, and this member has none: set redis::Options::password");
     open_ = false;
   }
-  known.mailbox = mailbox_ = std::make_shared<Mailbox>(server_->memory, [weak, executor] {
+  known.mailbox = mailbox_ = std::make_shared<Mailbox>(client_.stream(), [weak, executor] {
     asio::post(executor, [weak] {
       if (const auto self = weak.lock()) self->hear_bell();
     });
+  });
+  detail::on_expulsion(client_.stream(), [weak] {
+    if (const auto self = weak.lock()) self->mailbox_->expel();
   });
   known.unblock = [weak, executor](bool fails) {
     const auto self = weak.lock();
@@ -136,10 +139,11 @@ asio::awaitable<void> Session::run() {
   shared_ = &server_->shared_calls(executor);
   asio::steady_timer patience(executor);
   if (!authenticated_) {  // strangers must not keep the places of others
+    detail::set_stranger(client_.stream(), true);
     patience.expires_after(sign_in_time);
     patience.async_wait([weak](const boost::system::error_code& error) {
       const auto self = weak.lock();
-      if (self && !error && !self->authenticated_) self->client_.close();
+      if (self && !error && !self->authenticated_) self->mailbox_->expel();
     });
   }
   while (open_) {

@@ -91,6 +91,7 @@ asio::awaitable<void> Session::sign_in(std::string_view name, std::string_view p
   if (!accepted) throw Refusal{"WRONGPASS invalid username-password pair or user is disabled."};
   user_ = std::move(user);
   authenticated_ = true;
+  detail::set_stranger(client_.stream(), false);
   if (tracking_) server_->tracking.set_user(id_, name);
   server_->change(id_, [name](Server::Client& client) { client.user = name; });
 }

@@ -18,8 +18,14 @@ void append_frame(std::string& to, std::uint8_t type, std::string_view head, std
 
 }  // namespace
 
-std::shared_ptr<FrameStream> FrameStream::start(Stream stream, std::size_t frame_bytes_max, Events events) {
-  const std::shared_ptr<FrameStream> frames(new FrameStream(std::move(stream), frame_bytes_max, std::move(events)));
+std::shared_ptr<FrameStream> FrameStream::start(Stream stream, std::size_t frame_bytes_max, Events events, Side side) {
+  const std::shared_ptr<FrameStream> frames(
+      new FrameStream(std::move(stream), frame_bytes_max, std::move(events), side));
+  if (side == Side::member) {  // a stream that is held may have no read or write that would fail
+    detail::on_expulsion(frames->stream_, [weak = std::weak_ptr(frames)] {
+      if (const auto self = weak.lock()) self->end(Error(Errc::overloaded, "the clients hold too much memory"));
+    });
+  }
   frames->read();
   return frames;
 }
@@ -29,6 +35,8 @@ void FrameStream::send(std::uint8_t type, std::string_view head, std::string_vie
   {
     const std::lock_guard lock(mutex_);
     append_frame(unsent_, type, head, payload);
+    unsent_memory_.set(unsent_.size() + writing_);
+    if (unsent_memory_.is_expelled()) return std::string().swap(unsent_);
     if (writing_ > 0) return;  // written() sends it, together with all that follows until then
     bytes = std::exchange(unsent_, {});
     writing_ = bytes.size();
@@ -47,6 +55,7 @@ void FrameStream::written(const Result<void>& done) {
     const std::lock_guard lock(mutex_);
     bytes = std::exchange(unsent_, {});
     writing_ = bytes.size();
+    unsent_memory_.set(writing_);
   }
   if (!bytes.empty()) return write(std::move(bytes));
   if (!ended_) events_.drained();
@@ -106,6 +115,7 @@ void FrameStream::take() {
       events_.frame(std::move(*frame));
     }
     waiting_.erase(0, waiting_.size() - rest.size());
+    reader_memory_.set(reader_.held_bytes());
   } catch (...) {
     end(Error(Errc::overloaded, "a request could not be handled"));
     throw;

@@ -29,7 +29,11 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
     std::function<void(const Error&)> closed;
   };
 
-  static std::shared_ptr<FrameStream> start(Stream stream, std::size_t frame_bytes_max, Events events);
+  /// A member counts unfinished and unsent frames as memory that it holds for the client.
+  enum class Side { client, member };
+
+  static std::shared_ptr<FrameStream> start(Stream stream, std::size_t frame_bytes_max, Events events,
+                                            Side side = Side::client);
 
   void send(std::uint8_t type, std::string_view head, std::string_view payload = {});
   /// Bytes that the operating system has not accepted yet.
@@ -37,7 +41,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   /// Stops reading, until release() is called. No frame comes until then, except the present one.
   void hold();
   void release();
-  bool is_open() const { return open_; }
+  bool is_open() const { return open_ && !unsent_memory_.is_expelled(); }
   /// Ends the connection. `closed` is called later.
   void close() { stream_.close(); }
   /// Runs `task` on the thread that serves the stream, unless that thread has ended.
@@ -45,10 +49,18 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   /// When bytes last arrived.
   std::chrono::steady_clock::time_point heard() const { return heard_; }
   Address remote() const { return stream_.remote(); }
+  const Stream& stream() const { return stream_; }
 
  private:
-  FrameStream(Stream stream, std::size_t frame_bytes_max, Events events)
-      : stream_(std::move(stream)), reader_(frame_bytes_max), events_(std::move(events)) {}
+  FrameStream(Stream stream, std::size_t frame_bytes_max, Events events, Side side)
+      : stream_(std::move(stream)),
+        reader_(frame_bytes_max),
+        events_(std::move(events)),
+        reader_memory_(memory_of(side)),
+        unsent_memory_(memory_of(side)) {}
+  detail::HeldMemory memory_of(Side side) const {
+    return side == Side::member ? detail::HeldMemory(stream_) : detail::HeldMemory();
+  }
   void read();
   void received(const Result<Bytes>& bytes);
   void take();
@@ -61,16 +73,18 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void end(const Error& error);
 
   Stream stream_;
-  net::FrameReader reader_;   ///< only events use it
-  std::string waiting_;       ///< only events use it: bytes that have arrived
-  Events events_;             ///< only events use it
-  bool ended_ = false;        ///< only events use it
-  net::HelloReader refusal_;  ///< only events use it
-  bool begun_ = false;        ///< only events use it: the other side has sent something
+  net::FrameReader reader_;           ///< only events use it
+  std::string waiting_;               ///< only events use it: bytes that have arrived
+  Events events_;                     ///< only events use it
+  bool ended_ = false;                ///< only events use it
+  net::HelloReader refusal_;          ///< only events use it
+  bool begun_ = false;                ///< only events use it: the other side has sent something
+  detail::HeldMemory reader_memory_;  ///< only events use it
   std::atomic<bool> open_ = true;
   std::atomic<std::chrono::steady_clock::time_point> heard_ = std::chrono::steady_clock::now();
 
   mutable std::mutex mutex_;
+  detail::HeldMemory unsent_memory_;
   std::string unsent_;
   std::size_t writing_ = 0;  ///< bytes of the outstanding write
   bool held_ = false;

@@ -105,6 +105,9 @@ class ClientFeed::Content {
 
 /// What a subscription has found: the whole content, or changes.
 struct ClientFeed::Found {
+  explicit Found(const Stream& stream) : memory(stream) {}
+
+  detail::HeldMemory memory;  ///< of the frames
   FeedPosition position;
   std::unique_ptr<Content> content;
   std::vector<std::string> frames;
@@ -152,7 +155,7 @@ void ClientFeed::wait() {
   // Runs on the feed thread, which all subscriptions share.
   const auto tell = [self = shared_from_this(), wait, wanted = wanted_](const News& news) {
     if (!wait->end()) return;
-    auto found = std::make_shared<Found>();
+    auto found = std::make_shared<Found>(self->frames_->stream());
     found->position = news.position;
     if (news.view != nullptr) {
       auto txn = self->db_.read_local();
@@ -160,15 +163,19 @@ void ClientFeed::wait() {
       found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position);
     } else {
       found->frames = encode_changes(news);
+      std::size_t bytes = 0;
+      for (const std::string& frame : found->frames) bytes += frame.size();
+      found->memory.set(bytes);
+      if (found->memory.is_expelled()) return;
     }
-    self->frames_->post([self, found] { self->take(std::move(*found)); });
+    self->frames_->post([self, found] { self->take(*found); });
   };
   auto subscription = db_.subscribe(wanted_, tell);
   if (!subscription) return frames_->close();
   wait->hold(std::move(*subscription));
 }
 
-void ClientFeed::take(Found found) {
+void ClientFeed::take(Found& found) {
   if (ended_) return;
   wait_ = nullptr;
   if (found.content) {

@@ -34,7 +34,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   struct Found;
 
   void wait();
-  void take(Found found);
+  void take(Found& found);
   void send_content();
   void watch(std::uint64_t steps);
 

@@ -29,6 +29,8 @@ using client::Ask;
 // A session with more than this is not read any more until it has less.
 constexpr std::size_t outstanding_max = 1024;
 constexpr std::size_t unsent_bytes_max = 4u << 20;
+/// A larger request counts as held memory until it is answered.
+constexpr std::size_t uncounted_bytes_max = 4096;
 /// A connection is closed if its first request takes longer.
 constexpr std::chrono::seconds first_request_max{5};
 constexpr std::size_t page_bytes_max = 1u << 20;  ///< of an answer with several pairs
@@ -94,7 +96,9 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
          .closed =
              [self = shared_from_this()](const Error&) {
                if (self->flow_) self->flow_->end();
-             }});
+               self->reads_.clear();  // they own this session
+             }},
+        client::FrameStream::Side::member);
     db_.later(first_request_max, [weak = weak_from_this()] {
       const auto self = weak.lock();
       if (self && !self->known_) self->frames_->close();
@@ -105,6 +109,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   struct Request {
     std::uint64_t id = 0;
     CallOptions call;
+    std::shared_ptr<detail::HeldMemory> memory = {};
   };
 
   void receive(const net::ReceivedFrame& frame);
@@ -143,6 +148,11 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
   known_ = true;
   Request request{.id = head.id, .call = {}};
   if (head.timeout != client::RequestHead::no_timeout) request.call.timeout = std::chrono::milliseconds(head.timeout);
+  // The database has a limit of its own for commands that wait.
+  if (frame.body.size() > uncounted_bytes_max && static_cast<Ask>(frame.type) != Ask::command) {
+    request.memory = std::make_shared<detail::HeldMemory>(frames_->stream());
+    request.memory->set(frame.body.size());
+  }
   ++outstanding_;
   const auto done = [self = shared_from_this(), request](const Result<void>& result) {
     self->answer_done(request, result);
@@ -241,7 +251,7 @@ void ClientSession::read(const Request& request, Consistency consistency,
 /// Answers the next reads, as far as the client takes the answers.
 void ClientSession::read_on() {
   if (!frames_->is_open()) reads_.clear();
-  while (!reads_.empty() && frames_->unsent_bytes() < unsent_bytes_max) {
+  while (!reads_.empty() && frames_->is_open() && frames_->unsent_bytes() < unsent_bytes_max) {
     const auto read = std::move(reads_.front());
     reads_.pop_front();
     read();

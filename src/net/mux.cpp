@@ -2,9 +2,7 @@
 
 #include <algorithm>
 #include <list>
-#include <mutex>
 #include <optional>
-#include <unordered_map>
 
 #include <fmt/format.h>
 
@@ -12,88 +10,11 @@
 #include "base/log_sink.hpp"
 #include "base/rare_line.hpp"
 #include "net/address.hpp"
+#include "net/census.hpp"
 #include "net/hello.hpp"
 
 namespace flotilla::net {
 namespace {
-
-/// Who uses a connection, as its first byte tells.
-enum class Use : std::uint8_t { unknown, application, member };
-
-/// Counts open connections. Connections share it, because they may outlive the mux, and end on any thread.
-class Census {
- public:
-  unsigned open() const {
-    const std::lock_guard lock(mutex_);
-    return open_;
-  }
-  unsigned of(Use use) const {
-    const std::lock_guard lock(mutex_);
-    return uses_[static_cast<std::size_t>(use)];
-  }
-  unsigned of(const std::string& host) const {
-    const std::lock_guard lock(mutex_);
-    const auto at = per_address_.find(host);
-    return at == per_address_.end() ? 0 : at->second;
-  }
-  void begin(const std::string& host) {
-    const std::lock_guard lock(mutex_);
-    ++open_;
-    ++uses_[static_cast<std::size_t>(Use::unknown)];
-    ++per_address_[host];
-  }
-  void classify(Use use) {
-    const std::lock_guard lock(mutex_);
-    --uses_[static_cast<std::size_t>(Use::unknown)];
-    ++uses_[static_cast<std::size_t>(use)];
-  }
-  void end(const std::string& host, Use use) {
-    const std::lock_guard lock(mutex_);
-    --open_;
-    --uses_[static_cast<std::size_t>(use)];
-    const auto at = per_address_.find(host);
-    if (--at->second == 0) per_address_.erase(at);
-  }
-
- private:
-  mutable std::mutex mutex_;
-  unsigned open_ = 0;
-  std::array<unsigned, 3> uses_{};
-  std::unordered_map<std::string, unsigned> per_address_;
-};
-
-/// A connection that the census counts until it is destroyed.
-class Counted final : public Connection {
- public:
-  Counted(std::shared_ptr<Census> census, std::unique_ptr<Connection> connection, std::string host)
-      : census_(std::move(census)), connection_(std::move(connection)), host_(std::move(host)) {
-    census_->begin(host_);
-  }
-  ~Counted() override { census_->end(host_, use_); }
-  void classify(Use use) {
-    use_ = use;
-    census_->classify(use);
-  }
-  const std::string& host() const { return host_; }
-
-  using Connection::send;
-  void start(ConnectionHandler& handler) override { connection_->start(handler); }
-  void pause() override { connection_->pause(); }
-  void resume() override { connection_->resume(); }
-  void send(std::vector<SharedBytes> parts) override { connection_->send(std::move(parts)); }
-  std::size_t unsent_bytes() const override { return connection_->unsent_bytes(); }
-  void finish() override { connection_->finish(); }
-  Address remote() const override { return connection_->remote(); }
-  bool trusted() const override { return connection_->trusted(); }
-  bool unfinished() const override { return connection_->unfinished(); }
-  void move_to(Loop& loop) override { connection_->move_to(loop); }
-
- private:
-  const std::shared_ptr<Census> census_;
-  const std::unique_ptr<Connection> connection_;
-  const std::string host_;
-  Use use_ = Use::unknown;
-};
 
 struct Service {
   ServiceHandler handler;
@@ -154,6 +75,7 @@ class Mux::Impl {
   };
 
   bool make_room(const std::string& host);
+  bool make_room_for_client(const std::string& host, bool has_secret);
   void classify(Waiting::iterator which, std::string_view bytes);
   void serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes);
   bool serve_silent();
@@ -220,6 +142,17 @@ bool Mux::Impl::make_room(const std::string& host) {
   return true;
 }
 
+/// If clients have taken all their places, a stranger gives up its own. Returns false if that is not possible.
+bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
+  const bool crowded = census->of(host) > options.connections_per_address_max;
+  if (!crowded && census->of(Use::application) < options.connections_max - reserved) return true;
+  // Until its thread has closed it, an expelled connection takes one of the places that are reserved for members.
+  if (census->strangers.leaving() >= (has_secret ? reserved * 3 / 4 : reserved / 2)) return false;
+  if (!census->strangers.expel_oldest(crowded ? std::optional(host) : std::nullopt)) return false;
+  ++stats.refused;
+  return true;
+}
+
 void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   const auto first = static_cast<Tag>(bytes[0]);
   if (first < application_tags_begin && !which->connection->trusted()) return refuse(*which);
@@ -241,8 +174,8 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
 void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes) {
   const auto is_for_members = [](Tag tag) { return tag < application_tags_begin && tag != clients_tag; };
   const bool application = service.peeked || !is_for_members(static_cast<Tag>(bytes[0]));
-  const bool crowded = census->of(connection->host()) > options.connections_per_address_max;
-  if (application && (crowded || census->of(Use::application) >= options.connections_max - reserved)) {
+  const bool has_secret = !service.peeked && static_cast<Tag>(bytes[0]) == clients_tag;  // classify() has checked it
+  if (application && !make_room_for_client(connection->host(), has_secret)) {
     ++stats.refused;
     return;
   }

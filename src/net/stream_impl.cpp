@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "net/census.hpp"
+
 namespace flotilla::detail {
 namespace {
 
@@ -28,6 +30,7 @@ Bytes ReadAhead::take(std::size_t max) {
   if (offset_ == buffer_.size() || offset_ >= read_ahead_bytes / 2) {
     buffer_.erase(0, offset_);
     offset_ = 0;
+    if (buffer_.empty()) buffer_.shrink_to_fit();
   }
   return bytes;
 }
@@ -37,9 +40,10 @@ void ReadAhead::put_back(const Bytes& bytes) {
   offset_ = 0;
 }
 
-StreamImpl::StreamImpl(std::shared_ptr<net::StreamGate> gate, std::unique_ptr<net::Connection> connection,
-                       std::string initial)
+StreamImpl::StreamImpl(std::shared_ptr<net::StreamGate> gate, std::shared_ptr<ClientMemory> client_memory,
+                       std::unique_ptr<net::Connection> connection, std::string initial)
     : gate_(std::move(gate)),
+      client_memory_(std::move(client_memory)),
       remote_(connection->remote()),
       connection_(std::move(connection)),
       read_ahead_(std::move(initial)) {}
@@ -157,6 +161,31 @@ void StreamImpl::drop() {
   gate_->post_or_drop([self = shared_from_this()] { self->connection_.reset(); });
 }
 
+std::shared_ptr<MemoryAccount> StreamImpl::account() {
+  const Lock lock(mutex_);
+  std::shared_ptr<MemoryAccount>& account = read_ahead_memory_.account_;
+  if (!account) account = std::make_shared<MemoryAccount>(client_memory_, expulsion());
+  return account;
+}
+
+void StreamImpl::set_stranger(bool stranger) {
+  account()->set_stranger(stranger);
+  if (auto* const accepted = dynamic_cast<net::Counted*>(connection_.get()))
+    accepted->set_stranger(stranger ? expulsion() : nullptr);
+}
+
+std::function<void()> StreamImpl::expulsion() {
+  return [gate = gate_, weak = weak_from_this()] {
+    gate->post_or_drop([weak] {
+      const auto self = weak.lock();
+      if (!self) return;
+      self->end();
+      self->connection_.reset();
+      if (self->on_expulsion_) self->on_expulsion_();
+    });
+  };
+}
+
 void StreamImpl::on_data(std::string_view bytes) {
   Lock lock(mutex_);
   if (ended_badly()) return;
@@ -168,6 +197,7 @@ void StreamImpl::on_data(std::string_view bytes) {
     return end_operations(lock);
   }
   if (read_.done) return complete_read(lock);
+  read_ahead_memory_.set(read_ahead_.held_bytes());
   if (read_ahead_.size() >= read_ahead_bytes) {
     paused_ = true;
     connection_->pause();
@@ -226,6 +256,7 @@ Result<Bytes> StreamImpl::take(std::size_t max) {
   } catch (const std::bad_alloc&) {
     return fail(lack_of_memory());
   }
+  read_ahead_memory_.set(read_ahead_.held_bytes());
   if (paused_ && read_ahead_.size() < read_ahead_bytes / 2) resume();
   return bytes;
 }

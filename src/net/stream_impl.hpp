@@ -13,6 +13,7 @@
 
 #include "base/log_sink.hpp"
 #include "flotilla/stream.hpp"
+#include "net/client_memory.hpp"
 #include "net/stream_gate.hpp"
 #include "net/transport.hpp"
 
@@ -23,6 +24,7 @@ class ReadAhead {
  public:
   explicit ReadAhead(std::string initial) : buffer_(std::move(initial)) {}
   std::size_t size() const { return buffer_.size() - offset_; }
+  std::size_t held_bytes() const { return buffer_.capacity(); }
   void append(std::string_view bytes) { buffer_.append(bytes); }
   Bytes take(std::size_t max);
   /// Requires: `bytes` were taken last. The next take() begins with them.
@@ -36,7 +38,8 @@ class ReadAhead {
 /// Thread: any, where a function does not say otherwise.
 class StreamImpl final : public net::ConnectionHandler, public std::enable_shared_from_this<StreamImpl> {
  public:
-  StreamImpl(std::shared_ptr<net::StreamGate> gate, std::unique_ptr<net::Connection> connection, std::string initial);
+  StreamImpl(std::shared_ptr<net::StreamGate> gate, std::shared_ptr<ClientMemory> client_memory,
+             std::unique_ptr<net::Connection> connection, std::string initial);
 
   /// Thread: loop.
   void begin();
@@ -67,8 +70,13 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   /// Runs `task` on the thread that serves this stream, unless that thread has ended.
   void post(Task task) { gate_->post_or_drop(std::move(task)); }
   net::AsioLoop* loop() const { return gate_->loop(); }
+  ClientMemory& client_memory() const { return *client_memory_; }
+  /// The first call opens the account. The streams of applications have none, so they are never expelled.
+  std::shared_ptr<MemoryAccount> account();
 
   // Thread: loop.
+  void set_stranger(bool stranger);
+  void on_expulsion(std::function<void()> handler) { on_expulsion_ = std::move(handler); }
   void on_data(std::string_view bytes) override;
   void on_end() override;
   void on_closed(const Error& error) override;
@@ -95,6 +103,9 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
     });
   }
 
+  /// Returns a function that expels the client. Any thread may call it, also after the end of the stream.
+  std::function<void()> expulsion();
+
   // Requires: mutex_ is held.
   bool ended_badly() const { return closed_ || error_.has_value(); }
   bool can_read() const { return read_ahead_.size() > 0 || end_of_stream_ || ended_badly(); }
@@ -108,12 +119,15 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   void end_operations(Lock& lock);
 
   const std::shared_ptr<net::StreamGate> gate_;
+  const std::shared_ptr<ClientMemory> client_memory_;
   const Address remote_;
   std::unique_ptr<net::Connection> connection_;  ///< thread: loop
+  std::function<void()> on_expulsion_;           ///< thread: loop
 
   std::mutex mutex_;
   std::condition_variable changed_;
   ReadAhead read_ahead_;
+  HeldMemory read_ahead_memory_;
   Read read_;
   Write write_;
   bool paused_ = false;

@@ -240,7 +240,7 @@ void StreamMuxImpl::hand_over(std::unique_ptr<net::Connection> connection, std::
 std::shared_ptr<StreamImpl> StreamMuxImpl::make_stream(const std::shared_ptr<net::StreamGate>& gate,
                                                        std::unique_ptr<net::Connection> connection,
                                                        std::string initial) {
-  auto impl = std::make_shared<StreamImpl>(gate, std::move(connection), std::move(initial));
+  auto impl = std::make_shared<StreamImpl>(gate, client_memory_, std::move(connection), std::move(initial));
   {
     const std::lock_guard lock(mutex_);
     if (closed_) return nullptr;

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "flotilla/stream.hpp"
+#include "net/client_memory.hpp"
 #include "net/port.hpp"
 #include "net/stream_gate.hpp"
 
@@ -79,6 +80,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   const std::shared_ptr<net::Port> port_;
   const bool owns_port_;
   const bool database_tags_reserved_;
+  const std::shared_ptr<ClientMemory> client_memory_ = std::make_shared<ClientMemory>();
 
   // Thread: loop.
   std::vector<Tag> claimed_;

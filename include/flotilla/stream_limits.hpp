@@ -1,0 +1,52 @@
+// Internal: the limits that the built-in servers on a port share. Applications must not use this header.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <memory>
+
+#include "flotilla/stream.hpp"
+
+namespace flotilla::detail {
+
+class MemoryAccount;
+
+inline constexpr std::size_t client_memory_bytes_default = std::size_t{1} << 30;
+
+/// Counts memory that a server holds for a client, until this object is destroyed. If all clients of the port together
+/// hold too much, the port expels some of them, which closes their streams. Thread: any, one at a time.
+class HeldMemory {
+ public:
+  /// Counts nothing.
+  HeldMemory() = default;
+  explicit HeldMemory(const Stream& stream);
+  HeldMemory(const HeldMemory&) = delete;
+  HeldMemory& operator=(const HeldMemory&) = delete;
+  ~HeldMemory() { set(0); }
+
+  void set(std::size_t bytes) {
+    constexpr std::size_t unit = 4096;  // small requests do not touch the sum that all threads share
+    if (const std::size_t rounded = bytes / unit * unit; account_ && rounded != bytes_) change(rounded);
+  }
+  /// If this is true after set(), free the memory at once. The stream is closed only when its thread has time.
+  bool is_expelled() const;
+
+ private:
+  friend class StreamImpl;
+  void change(std::size_t bytes);
+
+  std::shared_ptr<MemoryAccount> account_;
+  std::size_t bytes_ = 0;
+};
+
+// Call these functions on the thread that serves the stream.
+
+/// Sets the limit on the HeldMemory of all clients of the stream's port.
+void limit_client_memory(const Stream& stream, std::size_t bytes_max);
+/// A stranger is a client that has yet to show its credentials. The port expels strangers when it runs out of connections
+/// or memory.
+void set_stranger(const Stream& stream, bool stranger);
+/// `handler` runs on the same thread when the port has expelled the client.
+void on_expulsion(const Stream& stream, std::function<void()> handler);
+
+}  // namespace flotilla::detail

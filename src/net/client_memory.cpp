@@ -1,0 +1,53 @@
+#include "net/client_memory.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace flotilla::detail {
+
+MemoryAccount::MemoryAccount(std::shared_ptr<ClientMemory> all, std::function<void()> expel)
+    : all_(std::move(all)), expel_(std::move(expel)) {
+  const std::lock_guard lock(all_->mutex_);
+  all_->accounts_.insert(this);
+}
+
+MemoryAccount::~MemoryAccount() {
+  const std::lock_guard lock(all_->mutex_);
+  all_->accounts_.erase(this);
+}
+
+void MemoryAccount::add(std::size_t bytes) {
+  std::unique_lock lock(all_->mutex_);
+  bytes_ += bytes;
+  sum() += bytes;
+  while (!expelled_ && all_->bytes_ > all_->bytes_max) {
+    MemoryAccount& account = next_to_expel();
+    all_->accounts_.erase(&account);
+    all_->bytes_ -= account.bytes_;
+    all_->leaving_bytes_ += account.bytes_;
+    account.expelled_ = true;
+    const auto expel = std::move(account.expel_);
+    lock.unlock();
+    expel();
+    lock.lock();
+  }
+}
+
+void MemoryAccount::remove(std::size_t bytes) {
+  const std::lock_guard lock(all_->mutex_);
+  bytes_ -= bytes;
+  sum() -= bytes;
+}
+
+/// Strangers go first, and then the clients that hold the most.
+MemoryAccount& MemoryAccount::next_to_expel() {
+  // Another client frees its memory only when its thread gets to it, and hundreds of large requests may come before that.
+  // This client can free its memory at once.
+  constexpr std::size_t small_bytes = 64u << 10;
+  if (all_->leaving_bytes_ > all_->bytes_max / 8 && bytes_ > small_bytes) return *this;
+  const auto rank = [](const MemoryAccount* one) { return std::pair(one->stranger_ && one->bytes_ > 0, one->bytes_); };
+  return **std::max_element(all_->accounts_.begin(), all_->accounts_.end(),
+                            [&](const auto* one, const auto* other) { return rank(one) < rank(other); });
+}
+
+}  // namespace flotilla::detail

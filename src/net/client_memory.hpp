@@ -1,0 +1,55 @@
+// The memory that the built-in servers of a port hold for all their clients together (flotilla/stream_limits.hpp).
+#pragma once
+
+#include <atomic>
+#include <cstddef>
+#include <functional>
+#include <memory>
+#include <mutex>
+#include <unordered_set>
+
+#include "flotilla/stream_limits.hpp"
+
+namespace flotilla::detail {
+
+/// Thread: any.
+class ClientMemory {
+ public:
+  std::atomic<std::size_t> bytes_max = client_memory_bytes_default;
+
+ private:
+  friend class MemoryAccount;
+  std::mutex mutex_;
+  // Guarded by mutex_:
+  std::unordered_set<MemoryAccount*> accounts_;  ///< of the clients that are not expelled
+  std::size_t bytes_ = 0;                        ///< of these accounts
+  std::size_t leaving_bytes_ = 0;                ///< that expelled clients have not freed yet
+};
+
+/// One client's part of the ClientMemory. Thread: any.
+class MemoryAccount {
+ public:
+  /// `expel` must only post something to the client's thread.
+  MemoryAccount(std::shared_ptr<ClientMemory> all, std::function<void()> expel);
+  ~MemoryAccount();
+
+  /// Expels this client or others until the rest fits.
+  void add(std::size_t bytes);
+  void remove(std::size_t bytes);
+  bool is_expelled() const { return expelled_; }
+  void set_stranger(bool stranger) { stranger_ = stranger; }
+
+ private:
+  // These require the mutex of all_.
+  std::size_t& sum() { return expelled_ ? all_->leaving_bytes_ : all_->bytes_; }
+  MemoryAccount& next_to_expel();
+
+  const std::shared_ptr<ClientMemory> all_;
+  std::atomic<bool> stranger_ = false;
+  // These change only under the mutex of all_.
+  std::atomic<bool> expelled_ = false;
+  std::function<void()> expel_;
+  std::size_t bytes_ = 0;
+};
+
+}  // namespace flotilla::detail

@@ -1,0 +1,168 @@
+#!/usr/bin/env python3
+"""Clients cannot use up the connections or the memory of a member, whichever protocol they speak.
+
+usage: limits.py FLOTILLA [TEST...]
+"""
+import contextlib
+import os
+import pathlib
+import re
+import select
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+
+sys.path.append(str(pathlib.Path(__file__).parent.parent / 'redis'))
+from member import Client, Member, free_ports
+
+PROGRAM = sys.argv.pop(1)
+PASSWORD = 'a password for tests'
+MIB = 1 << 20
+
+
+def request(line, body=b'', token=PASSWORD):
+    return f'{line} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {token}\r\nContent-Length: {len(body)}\r\n\r\n'.encode() + body
+
+
+def frame(kind, fields):
+    """A request in the protocol of flotilla::Client."""
+    body = struct.pack('<BQI', kind, 1, 60_000) + fields
+    crc = 0xffffffff
+    for byte in body:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ (0x82f63b78 if crc & 1 else 0)
+    return struct.pack('<II', len(body) - 1, crc ^ 0xffffffff) + body
+
+
+def texts(*words):
+    return b''.join(struct.pack('<I', len(word)) + word for word in words)
+
+
+class WithMember(unittest.TestCase):
+    def start(self, *arguments, secret=False):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        password, self.secret = pathlib.Path(directory, 'password'), pathlib.Path(directory, 'secret')
+        password.touch(0o600)
+        password.write_text(PASSWORD)
+        if secret:
+            subprocess.run([PROGRAM, 'secret', self.secret], check=True, capture_output=True)
+            arguments += '--secret', self.secret
+        self.member = Member(PROGRAM, directory + '/data', *free_ports(1),
+                             ['--redis-password', password, '--http-token', password, *arguments])
+        self.addCleanup(self.member.kill)
+        self.wait_until(lambda: 'use it as Redis' in self.log())
+        self.redis = self.sign_in()
+
+    def log(self):
+        return pathlib.Path(self.member.log).read_text()
+
+    def wait_until(self, condition):
+        deadline = time.monotonic() + 20  # after 30 s, a member closes slow connections in any case
+        while not condition():
+            self.assertLess(time.monotonic(), deadline)
+            time.sleep(0.02)
+
+    def sign_in(self):
+        client = self.enterContext(contextlib.closing(Client(self.member.port)))
+        self.assertEqual(client.ask('AUTH', PASSWORD), b'+OK')
+        return client
+
+    def send(self, data, source='127.0.0.1'):
+        connection = self.enterContext(socket.socket())
+        connection.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+        connection.settimeout(30)
+        connection.bind((source, 0))
+        connection.connect(('127.0.0.1', self.member.port))
+        with contextlib.suppress(ConnectionError):
+            connection.sendall(data)
+        return connection
+
+    def status_of(self, data):
+        return int(self.send(data).recv(4096)[9:12])
+
+    def can_write_with(self, secret):
+        command = [PROGRAM, 'put', 't', 'k', 'v', '-c', f'127.0.0.1:{self.member.port}', '--secret', secret]
+        return subprocess.run(command, capture_output=True, timeout=60).returncode == 0
+
+    def peak_bytes(self):
+        return int(re.search(r'VmHWM:\s*(\d+)', pathlib.Path(f'/proc/{self.member.process.pid}/status').read_text())[1]) << 10
+
+
+class Strangers(WithMember):
+    def test_strangers_give_way_to_clients_with_credentials(self):
+        for data in request('GET /healthz', token=''), request('GET /', token=''), b'*1\r\n$4\r\nPING\r\n':
+            for source in '127.0.0.1', '127.0.0.2':
+                with self.subTest(data=data, source=source):
+                    self.start('--connections', '64', secret=True)
+                    known = self.send(request('PUT /tables/t/k'))
+                    self.assertIn(b' 204 ', known.recv(4096))
+                    for _ in range(140):
+                        with contextlib.suppress(ConnectionError):
+                            self.send(data, source).recv(1)
+                    self.sign_in()
+                    self.assertEqual(self.status_of(request('GET /tables')), 200)
+                    self.assertTrue(self.can_write_with(self.secret))
+                    self.assertEqual(self.redis.ask('PING'), b'+PONG')
+                    known.sendall(request('PUT /tables/t/k'))
+                    self.assertIn(b' 204 ', known.recv(4096))
+                self.doCleanups()
+
+    def test_a_stranger_cannot_send_a_body_with_a_probe(self):
+        self.start()
+        self.assertEqual(self.status_of(request('GET /healthz', b'body', token='')), 413)
+
+
+class Memory(WithMember):
+    VALUE = b'x' * (7 * MIB)
+
+    def setUp(self):
+        self.start()
+        self.assertEqual(self.status_of(request('PUT /tables/t/k', self.VALUE)), 204)
+        self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 32 * MIB)
+        self.before = self.peak_bytes()
+
+    def check_crowd(self, data):
+        """Forty such clients would hold 280 MiB."""
+        for connection in [self.send(data) for _ in range(40)]:
+            if len(data) < MIB:
+                self.assertTrue(select.select([connection], [], [], 30)[0])
+        self.wait_until(lambda: self.sockets() < 10)
+        self.assertLess(self.peak_bytes() - self.before, 150 * MIB)
+        self.assertEqual(self.redis.ask('SET', 'k', 'v'), b'+OK')
+
+    def sockets(self):
+        return sum(one.is_socket() for one in pathlib.Path(f'/proc/{self.member.process.pid}/fd').iterdir())
+
+    def test_unread_http_answers_have_a_common_limit(self):
+        self.check_crowd(request('GET /tables/t/k'))
+
+    def test_unread_watches_have_a_common_limit(self):
+        self.check_crowd(request('GET /tables/t?watch'))
+
+    def test_unfinished_bodies_have_a_common_limit(self):
+        self.check_crowd(request('PUT /tables/t/k', self.VALUE)[:-1])
+
+    def test_unread_frames_have_a_common_limit(self):
+        self.check_crowd(b'\4' + frame(3, b'\1' + texts(b't', b'k')) * 3)
+
+    def test_unread_subscriptions_have_a_common_limit(self):
+        self.check_crowd(b'\4' + frame(11, texts(b't', b'', b'') + b'\0'))
+
+    def test_unfinished_frames_have_a_common_limit(self):
+        self.check_crowd(b'\4' + frame(1, b'') + struct.pack('<II', len(self.VALUE), 0) + self.VALUE)
+
+    def test_a_finished_request_no_longer_counts(self):
+        connections = []
+        for _ in range(8):
+            connections.append(self.send(request('HEAD /tables/t/k', self.VALUE)))
+            self.assertIn(b' 200 ', connections[-1].recv(4096))
+        self.assertEqual(select.select(connections, [], [], 0)[0], [])
+
+
+os.environ['MALLOC_MMAP_THRESHOLD_'] = str(MIB)  # large blocks go back to the system
+unittest.main()
