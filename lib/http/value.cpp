@@ -9,6 +9,10 @@
 namespace flotilla::http {
 namespace {
 
+// These estimate the memory for the structure of a document, which can be thirty times as large as its text.
+constexpr std::size_t slot_bytes = 2 * sizeof(Json);  ///< for each value, in a list that grows by doubling
+constexpr std::size_t node_bytes = 64;                ///< in addition, for each key, string, list and object
+
 /// Empties a value from the inside, because an empty one is destroyed without an allocation.
 void dismantle(Json& value) noexcept {
   if (!value.is_structured()) return;
@@ -19,7 +23,8 @@ void dismantle(Json& value) noexcept {
 /// The parser's own builder has no limit for the depth, and destroys large values after an error or a repeated key.
 class Builder final : public Json::json_sax_t {
  public:
-  Builder(Json& root, std::size_t depth_max) : next_(&root), depth_max_(depth_max) {}
+  Builder(Json& root, std::size_t depth_max, std::size_t bytes_max)
+      : next_(&root), depth_max_(depth_max), bytes_max_(bytes_max) {}
 
   bool null() override { return add(nullptr); }
   bool boolean(bool value) override { return add(value); }
@@ -36,17 +41,20 @@ class Builder final : public Json::json_sax_t {
   bool key(std::string& name) override {
     next_ = &(*open_.back())[name];
     dismantle(*next_);
+    bytes_ += node_bytes;
     return true;
   }
 
  private:
   bool add(Json value) {
+    bytes_ += slot_bytes + (value.is_structured() || value.is_string() ? node_bytes : 0);
+    if (bytes_ > bytes_max_) return false;
     if (!open_.empty() && open_.back()->is_array()) next_ = &open_.back()->emplace_back();
     *next_ = std::move(value);
     return true;
   }
   bool enter(Json::value_t type) {
-    add(type);
+    if (!add(type)) return false;
     open_.push_back(next_);
     return open_.size() <= depth_max_;
   }
@@ -57,26 +65,30 @@ class Builder final : public Json::json_sax_t {
 
   Json* next_;
   std::vector<Json*> open_;
+  std::size_t bytes_ = 0;
   const std::size_t depth_max_;
+  const std::size_t bytes_max_;
 };
 
 }  // namespace
 
-std::optional<Document> Document::parse(std::string_view input, Json::input_format_t format, std::size_t depth_max) {
+std::optional<Document> Document::parse(std::string_view input, Json::input_format_t format, std::size_t depth_max,
+                                        std::size_t bytes_max) {
   Document document;
-  Builder builder(document.root_, depth_max);
+  Builder builder(document.root_, depth_max, bytes_max);
   if (!Json::sax_parse(input, &builder, format)) return std::nullopt;
   return document;
 }
 
 std::optional<Document> Document::from_json(std::string_view text) {
   constexpr std::size_t depth_max = 16;  // as deep as typed commands accept (typed.hpp)
-  return parse(text, Json::input_format_t::json, depth_max);
+  constexpr std::size_t bytes_max = 64u << 20;
+  return parse(text, Json::input_format_t::json, depth_max, bytes_max);
 }
 
 std::optional<Document> Document::from_msgpack(std::string_view bytes) {
   constexpr std::size_t depth_max = 256;  // a much deeper result would overflow the stack
-  return parse(bytes, Json::input_format_t::msgpack, depth_max);
+  return parse(bytes, Json::input_format_t::msgpack, depth_max, SIZE_MAX);
 }
 
 Document::~Document() {

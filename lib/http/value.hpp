@@ -15,7 +15,7 @@ using Json = nlohmann::json;
 /// process if that fails. Refer to the lists and objects in a document instead of copying them.
 class Document {
  public:
-  /// Both return nullopt if the input is malformed, or nested too deeply.
+  /// Both return nullopt if the input is malformed, or nested too deeply. The values of a text may take about 64 MiB.
   static std::optional<Document> from_json(std::string_view text);
   static std::optional<Document> from_msgpack(std::string_view bytes);
   Document(Document&&) = default;
@@ -25,7 +25,8 @@ class Document {
 
  private:
   Document() = default;
-  static std::optional<Document> parse(std::string_view input, Json::input_format_t format, std::size_t depth_max);
+  static std::optional<Document> parse(std::string_view input, Json::input_format_t format, std::size_t depth_max,
+                                       std::size_t bytes_max);
 
   Json root_;
 };

@@ -163,6 +163,15 @@ class Memory(WithMember):
             self.assertIn(b' 200 ', connections[-1].recv(4096))
         self.assertEqual(select.select(connections, [], [], 0)[0], [])
 
+    def test_json_with_millions_of_values_is_refused_early(self):
+        for path in '/batch', '/commands/put':
+            self.assertEqual(self.status_of(request('POST ' + path, b'[' + b'{},' * 2_500_000 + b'{}]')), 400)
+            self.assertLess(self.peak_bytes() - self.before, 100 * MIB)
+
+    def test_a_batch_may_have_as_many_arguments_as_any_command(self):
+        steps = b','.join([b'{"op":"absent","table":"t","key":"x"}'] * (65_536 // 3))
+        self.assertEqual(self.status_of(request('POST /batch', b'[' + steps + b']')), 204)
+
 
 os.environ['MALLOC_MMAP_THRESHOLD_'] = str(MIB)  # large blocks go back to the system
 unittest.main()
