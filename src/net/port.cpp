@@ -66,6 +66,7 @@ std::shared_ptr<Port> Port::start(StreamMuxOptions options, std::function<void(c
   }
   options.connections_max = possible;
   options.service_threads = std::max(options.service_threads, 1u);
+  if (secrets) secrets->watch();
   std::shared_ptr<Port> port(new Port);
   port->impl_ = std::make_unique<Impl>(std::move(options), std::move(failed), std::move(secrets), reserved);
   port->impl_->loop->start_thread();

@@ -1,9 +1,13 @@
 #include "net/secrets.hpp"
 
 #include <array>
+#include <condition_variable>
 #include <fstream>
 #include <iterator>
+#include <mutex>
 #include <optional>
+#include <thread>
+#include <tuple>
 
 #include <fmt/format.h>
 #include <openssl/evp.h>
@@ -51,8 +55,20 @@ std::string name_of(const std::string& key) {
   return to_hex({reinterpret_cast<const char*>(hash.data()), name_bytes});
 }
 
+/// Reading a pipe or a device might never end.
+Result<void> check_small_file(const std::filesystem::path& path) {
+  constexpr std::uintmax_t bytes_max = 1u << 20;
+  std::error_code error;
+  const bool small =
+      std::filesystem::is_regular_file(path, error) && std::filesystem::file_size(path, error) <= bytes_max;
+  if (error) return fail(Errc::invalid_argument, error.message());
+  if (!small) return fail(Errc::invalid_argument, "it must be a regular file of at most 1 MiB");
+  return {};
+}
+
 /// Reads a file that nobody but its owner may read.
 Result<std::string> read_private(const std::filesystem::path& path) {
+  if (const auto small = check_small_file(path); !small) return fail(small.error());
   std::error_code error;
   const auto permissions = std::filesystem::status(path, error).permissions();
   if (error) return fail(Errc::invalid_argument, error.message());
@@ -64,6 +80,51 @@ Result<std::string> read_private(const std::filesystem::path& path) {
   std::string text{std::istreambuf_iterator<char>(in), {}};
   if (!in) return fail(Errc::invalid_argument, "it cannot be read");
   return text;
+}
+
+Result<Credentials> read_credentials(const CredentialFiles& files) {
+  Credentials now;
+  if (!files.secrets.empty()) {
+    auto secrets = read_private(files.secrets).and_then(parse_secrets);
+    if (!secrets) {
+      return fail(
+          Errc::invalid_argument,
+          fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
+                      "members need the same one",
+                      files.secrets.string(), secrets.error().message()));
+    }
+    now.secrets = std::move(*secrets);
+  }
+  if (!files.certificate.empty()) {
+    if (const auto key = read_private(files.key); !key) {
+      return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
+                                                      files.key.string(), key.error().message()));
+    }
+    for (const auto* path : {&files.certificate, &files.authority}) {
+      if (path->empty()) continue;
+      if (const auto small = check_small_file(*path); !small)
+        return fail(Errc::invalid_argument,
+                    fmt::format("{} cannot be used: {}", path->string(), small.error().message()));
+    }
+    auto context = make_tls_context(files);
+    if (!context) return fail(context.error());
+    now.context = std::move(*context);
+    now.authority = !files.authority.empty();
+  }
+  return now;
+}
+
+using FileVersions = std::vector<std::tuple<std::filesystem::file_time_type, std::uintmax_t, std::filesystem::perms>>;
+
+FileVersions versions_of(const CredentialFiles& files) {
+  FileVersions versions;
+  std::error_code ignored;
+  for (const auto* path : {&files.secrets, &files.certificate, &files.key, &files.authority}) {
+    if (path->empty()) continue;
+    versions.emplace_back(std::filesystem::last_write_time(*path, ignored), std::filesystem::file_size(*path, ignored),
+                          std::filesystem::status(*path, ignored).permissions());
+  }
+  return versions;
 }
 
 }  // namespace
@@ -92,23 +153,104 @@ std::string new_secret() {
   return to_hex(key) + "\n";
 }
 
+/// Reads the files whenever they have changed.
+class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
+ public:
+  struct Changes {
+    std::optional<Credentials> credentials;
+    std::optional<Error> error;  ///< of a change after these credentials
+  };
+
+  explicit Reader(CredentialFiles paths) : files(std::move(paths)) {}
+
+  Changes take() {
+    std::unique_lock lock(mutex_);
+    if (!thread_.joinable()) look(lock);
+    return std::exchange(changes_, {});
+  }
+  void start() {
+    const std::lock_guard lock(mutex_);
+    if (!thread_.joinable()) thread_ = std::thread([self = shared_from_this()] { self->run(); });
+  }
+  /// Leaves the thread behind if the file system does not let it go.
+  void stop() {
+    std::unique_lock lock(mutex_);
+    if (!thread_.joinable()) return;
+    stopping_ = true;
+    wake_.notify_all();
+    const bool stopped = wake_.wait_for(lock, std::chrono::seconds(1), [this] { return stopped_; });
+    stopped ? thread_.join() : thread_.detach();
+  }
+
+  const CredentialFiles files;
+
+ private:
+  void run() {
+    std::unique_lock lock(mutex_);
+    while (!wake_.wait_for(lock, std::chrono::milliseconds(250), [this] { return stopping_; })) {
+      try {
+        look(lock);
+      } catch (const std::exception&) {  // a lack of memory or a failed read, so the next round tries again
+        if (!lock) lock.lock();
+      }
+    }
+    stopped_ = true;
+    wake_.notify_all();
+  }
+  void look(std::unique_lock<std::mutex>& lock) {
+    lock.unlock();
+    FileVersions now = versions_of(files);
+    if (now == versions_) return lock.lock();
+    Result<Credentials> read = read_credentials(files);
+    lock.lock();
+    if (read) {
+      changes_ = {std::move(*read), std::nullopt};
+    } else {
+      changes_.error = read.error();
+    }
+    versions_ = std::move(now);  // also after an error, so that there is one warning for each change
+  }
+
+  FileVersions versions_;  ///< belongs to the thread that looks
+  std::mutex mutex_;
+  std::condition_variable wake_;
+  // Guarded by mutex_:
+  std::thread thread_;
+  Changes changes_;
+  bool stopping_ = false;
+  bool stopped_ = false;
+};
+
+SecretFile::SecretFile(const CredentialFiles& files, LogSink log_sink)
+    : reader_(std::make_shared<Reader>(files)), log_sink_(std::move(log_sink)) {}
+
+SecretFile::~SecretFile() {
+  reader_->stop();
+}
+
 Result<std::shared_ptr<SecretFile>> SecretFile::open(const CredentialFiles& files, LogSink log_sink) {
   std::shared_ptr<SecretFile> file(new SecretFile(files, std::move(log_sink)));
-  if (auto read = file->read(); !read) return fail(read.error());
+  const Reader::Changes first = file->reader_->take();
+  if (first.error) return fail(*first.error);
+  file->credentials_ = first.credentials.value_or(Credentials());
   file->warn_of_expiry();
   return file;
 }
 
+void SecretFile::watch() {
+  reader_->start();
+}
+
 const Credentials& SecretFile::current() {
-  if (Version now = version(); now != version_) {
-    if (const auto done = read(); done) {
-      log_line(log_sink_, LogLevel::info, "port: the files with secrets and certificates were read again");
-      next_warning_ = {};
-    } else {
-      version_ = std::move(now);  // so that there is one warning for each change
-      log_line(log_sink_, LogLevel::warning,
-               "port: {}. This member goes on with what it had before, until its next start", done.error().message());
-    }
+  const Reader::Changes changes = reader_->take();
+  if (changes.credentials) {
+    credentials_ = *changes.credentials;
+    log_line(log_sink_, LogLevel::info, "port: the files with secrets and certificates were read again");
+    next_warning_ = {};
+  }
+  if (changes.error) {
+    log_line(log_sink_, LogLevel::warning,
+             "port: {}. This member goes on with what it had before, until its next start", changes.error->message());
   }
   warn_of_expiry();
   return credentials_;
@@ -123,47 +265,8 @@ void SecretFile::warn_of_expiry() {
     log_line(
         log_sink_, LogLevel::warning,
         "port: the certificate {} {}. Replace the file before that, without a restart. Members refuse an expired one",
-        files_.certificate.string(), days < 0 ? "has expired" : fmt::format("expires in {} days", days));
+        reader_->files.certificate.string(), days < 0 ? "has expired" : fmt::format("expires in {} days", days));
   }
-}
-
-Result<void> SecretFile::read() {
-  Version version = this->version();
-  Credentials now;
-  if (!files_.secrets.empty()) {
-    auto secrets = read_private(files_.secrets).and_then(parse_secrets);
-    if (!secrets) {
-      return fail(
-          Errc::invalid_argument,
-          fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
-                      "members need the same one",
-                      files_.secrets.string(), secrets.error().message()));
-    }
-    now.secrets = std::move(*secrets);
-  }
-  if (!files_.certificate.empty()) {
-    if (const auto key = read_private(files_.key); !key) {
-      return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
-                                                      files_.key.string(), key.error().message()));
-    }
-    auto context = make_tls_context(files_);
-    if (!context) return fail(context.error());
-    now.context = std::move(*context);
-    now.authority = !files_.authority.empty();
-  }
-  credentials_ = std::move(now);
-  version_ = std::move(version);
-  return {};
-}
-
-SecretFile::Version SecretFile::version() const {
-  Version version;
-  std::error_code ignored;
-  for (const auto* path : {&files_.secrets, &files_.certificate, &files_.key, &files_.authority}) {
-    if (path->empty()) continue;
-    version.emplace_back(std::filesystem::last_write_time(*path, ignored), std::filesystem::file_size(*path, ignored));
-  }
-  return version;
 }
 
 }  // namespace flotilla::net

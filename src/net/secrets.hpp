@@ -57,22 +57,22 @@ class SecretFile {
   static Result<std::shared_ptr<SecretFile>> open(const std::filesystem::path& secrets) {
     return open(CredentialFiles{secrets, {}, {}, {}});
   }
+  ~SecretFile();
+  /// From now on, a thread of its own looks for changes four times a second, and current() no longer touches the files.
+  /// So a file system that stalls cannot stop the loop. Thread: any.
+  void watch();
   /// Reads the files again if they have changed. If that fails, logs a warning, and what they said before still counts.
   /// Also warns of a certificate that expires soon.
   const Credentials& current();
 
  private:
-  /// When each file was written, and its size.
-  using Version = std::vector<std::pair<std::filesystem::file_time_type, std::uintmax_t>>;
-  SecretFile(CredentialFiles files, LogSink log_sink) : files_(std::move(files)), log_sink_(std::move(log_sink)) {}
+  class Reader;
+  SecretFile(const CredentialFiles& files, LogSink log_sink);
   void warn_of_expiry();
-  Result<void> read();
-  Version version() const;
 
-  const CredentialFiles files_;
+  const std::shared_ptr<Reader> reader_;  ///< shared, because a thread that is stuck outlives this object
   const LogSink log_sink_;
   std::chrono::steady_clock::time_point next_warning_{};
-  Version version_;
   Credentials credentials_;
 };
 

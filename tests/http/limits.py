@@ -4,10 +4,12 @@
 usage: limits.py FLOTILLA [TEST...]
 """
 import contextlib
+import fcntl
 import os
 import pathlib
 import re
 import select
+import signal
 import socket
 import struct
 import subprocess
@@ -171,6 +173,36 @@ class Memory(WithMember):
     def test_a_batch_may_have_as_many_arguments_as_any_command(self):
         steps = b','.join([b'{"op":"absent","table":"t","key":"x"}'] * (65_536 // 3))
         self.assertEqual(self.status_of(request('POST /batch', b'[' + steps + b']')), 204)
+
+
+class Credentials(WithMember):
+    def wait_for_log(self, text, count):
+        self.wait_until(lambda: self.sign_in() and self.log().count(text) == count)
+
+    def test_a_pipe_or_a_huge_file_does_not_replace_the_secret(self):
+        self.start(secret=True)
+        old = self.secret.rename(self.secret.with_name('old'))
+        os.mkfifo(self.secret, 0o600)
+        self.wait_for_log('regular file of at most', 1)
+        huge = self.secret.with_name('huge')
+        huge.touch(0o600)
+        os.truncate(huge, 2 * MIB)
+        huge.rename(self.secret)
+        self.wait_for_log('regular file of at most', 2)
+        self.assertTrue(self.can_write_with(old))
+
+    def test_a_member_goes_on_while_reading_its_secret_stalls(self):
+        self.start(secret=True)
+        new = self.secret.with_name('new')
+        subprocess.run([PROGRAM, 'secret', new], check=True, capture_output=True)
+        signal.signal(signal.SIGIO, signal.SIG_IGN)
+        with open(new) as file:
+            fcntl.fcntl(file, fcntl.F_SETLEASE, fcntl.F_WRLCK)  # other processes now block when they open the file
+            new.rename(self.secret)
+            self.wait_until(lambda: self.sign_in() and fcntl.fcntl(file, fcntl.F_GETLEASE) != fcntl.F_WRLCK)
+            self.assertEqual(self.sign_in().ask('SET', 'k', 'v'), b'+OK')
+        self.wait_for_log('were read again', 1)
+        self.assertTrue(self.can_write_with(self.secret))
 
 
 os.environ['MALLOC_MMAP_THRESHOLD_'] = str(MIB)  # large blocks go back to the system
