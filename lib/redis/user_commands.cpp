@@ -88,7 +88,12 @@ asio::awaitable<void> Session::sign_in(std::string_view name, std::string_view p
     user = SignedIn{std::string(name), rules, User(rules)};
     accepted = user->rights.accepts(password);
   }
-  if (!accepted) throw Refusal{"WRONGPASS invalid username-password pair or user is disabled."};
+  if (!accepted) {
+    constexpr std::chrono::milliseconds guess_time{250};
+    const Clock::time_point end = Clock::now() + guess_time;
+    while (open_ && Clock::now() < end) co_await sleep_until(end);  // a message for the client ends a sleep early
+    throw Refusal{"WRONGPASS invalid username-password pair or user is disabled."};
+  }
   user_ = std::move(user);
   authenticated_ = true;
   detail::set_stranger(client_.stream(), false);

@@ -204,6 +204,19 @@ class Credentials(WithMember):
         self.wait_for_log('were read again', 1)
         self.assertTrue(self.can_write_with(self.secret))
 
+    def test_a_redis_connection_can_guess_four_passwords_a_second(self):
+        self.start()
+        begin = time.monotonic()
+        self.redis.socket.sendall(b'AUTH no\r\nAUTH ann no\r\nHELLO 2 AUTH default no\r\n')
+        for _ in range(3):
+            self.assertRegex(self.redis.read(), b'^-WRONGPASS')
+        self.assertGreaterEqual(time.monotonic() - begin, 0.75)
+
+    def test_an_http_connection_can_guess_one_token(self):
+        self.start()
+        with self.send(request('GET /tables', token='no') + request('GET /tables')).makefile('rb') as answers:
+            self.assertEqual(re.findall(rb'HTTP/1.1 (\d+)', answers.read()), [b'401'])
+
 
 os.environ['MALLOC_MMAP_THRESHOLD_'] = str(MIB)  # large blocks go back to the system
 unittest.main()
