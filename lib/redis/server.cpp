@@ -50,7 +50,7 @@ Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Optio
                {"databases", std::to_string(databases_max)},
                {"maxmemory", "0"},
                {"maxmemory-policy", "noeviction"},
-               {"proto-max-bulk-len", "536870912"},
+               {"proto-max-bulk-len", std::to_string(string_bytes_max)},
                {"save", ""},
                {"slave-read-only", "no"},
                {"replica-read-only", "no"},

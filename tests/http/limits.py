@@ -174,6 +174,11 @@ class Memory(WithMember):
         steps = b','.join([b'{"op":"absent","table":"t","key":"x"}'] * (65_536 // 3))
         self.assertEqual(self.status_of(request('POST /batch', b'[' + steps + b']')), 204)
 
+    def test_redis_reports_the_real_limit_of_a_string(self):
+        most = int(self.redis.ask('CONFIG', 'GET', 'proto-max-bulk-len')[1])
+        self.assertIn(b'proto-max-bulk-len', self.redis.ask('SETRANGE', 'long', most, 'x'))
+        self.assertEqual(self.redis.ask('SETRANGE', 'long', most - 1, 'x'), b':%d' % most)
+
 
 class Credentials(WithMember):
     def wait_for_log(self, text, count):
