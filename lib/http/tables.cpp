@@ -84,10 +84,13 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
       more = true;
       break;
     }
-    text += fmt::format("{}{{\"key\":{},\"value\":{}}}{}", !lines && count > 0 ? "," : "", json(key), json(value),
-                        lines ? "\n" : "");
+    text += fmt::format("{}{{\"key\":{},\"value\":", !lines && count > 0 ? "," : "", json(key));
+    for (JsonPieces pieces(value); !pieces.done();) {
+      pieces.append_to(text, piece_bytes);
+      if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
+    }
+    text += lines ? "}\n" : "}";
     ++count;
-    if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
   }
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing
   if (!lines) text += fmt::format("],\"more\":{}}}\n", more);

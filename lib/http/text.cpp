@@ -4,8 +4,6 @@
 #include <charconv>
 #include <cstdint>
 
-#include <fmt/format.h>
-
 namespace flotilla::http {
 namespace {
 
@@ -32,6 +30,27 @@ std::size_t character_bytes(std::string_view text) {
   const bool overlong = (byte(0) == 0xe0 && byte(1) < 0xa0) || (byte(0) == 0xf0 && byte(1) < 0x90);
   const bool no_character = (byte(0) == 0xed && byte(1) >= 0xa0) || (byte(0) == 0xf4 && byte(1) >= 0x90);
   return overlong || no_character ? 0 : size;
+}
+
+bool is_utf8(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const std::size_t size = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : character_bytes(bytes);
+    if (size == 0) return false;
+    bytes.remove_prefix(size);
+  }
+  return true;
+}
+
+void append_escaped(std::string& text, std::string_view bytes) {
+  for (const char byte : bytes) {
+    if (static_cast<unsigned char>(byte) < ' ') {
+      text += byte < 0x10 ? "\\u000" : "\\u001";
+      text += "0123456789abcdef"[byte & 0xf];
+    } else {
+      if (byte == '"' || byte == '\\') text += '\\';
+      text += byte;
+    }
+  }
 }
 
 constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -130,22 +149,25 @@ std::optional<std::string> base64_decode(std::string_view text) {
   return bytes;
 }
 
-std::string json(std::string_view bytes) {
-  std::string text = "\"";
-  for (std::string_view rest = bytes; !rest.empty();) {
-    const std::size_t size = character_bytes(rest);
-    if (size == 0) return fmt::format("{{\"base64\":\"{}\"}}", base64(bytes));
-    if (rest[0] == '"' || rest[0] == '\\') {
-      text += '\\';
-      text += rest[0];
-    } else if (static_cast<unsigned char>(rest[0]) < ' ') {
-      text += fmt::format("\\u{:04x}", static_cast<unsigned>(rest[0]));
-    } else {
-      text += rest.substr(0, size);
-    }
-    rest.remove_prefix(size);
+JsonPieces::JsonPieces(std::string_view bytes) : rest_(bytes), is_text_(is_utf8(bytes)) {}
+
+void JsonPieces::append_to(std::string& text, std::size_t count) {
+  if (!begun_) text += is_text_ ? "\"" : "{\"base64\":\"";
+  begun_ = true;
+  const std::string_view piece = rest_.substr(0, count / 3 * 3);  // base64 pads other lengths
+  rest_.remove_prefix(piece.size());
+  if (is_text_) {
+    append_escaped(text, piece);
+  } else {
+    text += base64(piece);
   }
-  return text += '"';
+  if (rest_.empty()) text += is_text_ ? "\"" : "\"}";
+}
+
+std::string json(std::string_view bytes) {
+  std::string text;
+  JsonPieces(bytes).append_to(text, SIZE_MAX);
+  return text;
 }
 
 }  // namespace flotilla::http

@@ -138,8 +138,12 @@ asio::awaitable<void> send_content(Exchange& exchange, const ReadTxn& txn, const
   std::string text = "event: reset\nid:\ndata: {}\n\n";  // without an id, the client would begin in the middle
   Range range = txn.table(exchange.target.second).prefix(prefix);
   for (const auto& [key, value] : range) {
-    text += fmt::format("event: put\ndata: {{\"key\":{},\"value\":{}}}\n\n", json(key), json(value));
-    if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
+    text += fmt::format("event: put\ndata: {{\"key\":{},\"value\":", json(key));
+    for (JsonPieces pieces(value); !pieces.done();) {
+      pieces.append_to(text, piece_bytes);
+      if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
+    }
+    text += "}\n\n";
   }
   text += fmt::format("event: complete\nid: {}\ndata: {{}}\n\n", id);  // only now can the client continue from here
   co_await exchange.write(std::move(text));

@@ -3,8 +3,11 @@
 
 usage: limits.py FLOTILLA [TEST...]
 """
+import base64
 import contextlib
 import fcntl
+import http.client
+import json
 import os
 import pathlib
 import re
@@ -133,6 +136,9 @@ class Memory(WithMember):
         for connection in [self.send(data) for _ in range(40)]:
             if len(data) < MIB:
                 self.assertTrue(select.select([connection], [], [], 30)[0])
+        self.check_most_are_expelled()
+
+    def check_most_are_expelled(self):
         self.wait_until(lambda: self.sockets() < 10)
         self.assertLess(self.peak_bytes() - self.before, 150 * MIB)
         self.assertEqual(self.redis.ask('SET', 'k', 'v'), b'+OK')
@@ -144,7 +150,23 @@ class Memory(WithMember):
         self.check_crowd(request('GET /tables/t/k'))
 
     def test_unread_watches_have_a_common_limit(self):
-        self.check_crowd(request('GET /tables/t?watch'))
+        for _ in range(40):
+            with self.send(request('GET /tables/new?watch')).makefile('rb') as lines:
+                self.assertIn(b'event: complete\n', lines)
+        self.send(request('PUT /tables/new/k', self.VALUE))
+        self.check_most_are_expelled()
+
+    def test_a_large_value_is_turned_into_json_piece_by_piece(self):
+        self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 2 * MIB)
+        with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
+            self.assertIn(b'event: complete\n', lines)
+        text, raw = '\0\x1f"\\\u20acx' * 30_000, b'x' * 200_000 + b'\xff\xff'
+        for key, value in enumerate([text.encode(), raw, b'']):
+            self.assertEqual(self.status_of(request(f'PUT /tables/t/{key}', value)), 204)
+        answer = http.client.HTTPResponse(self.send(request('GET /tables/t')))
+        answer.begin()
+        values = [row['value'] for row in json.load(answer)['rows']]
+        self.assertTrue(values == [text, {'base64': base64.b64encode(raw).decode()}, '', self.VALUE.decode()])
 
     def test_unfinished_bodies_have_a_common_limit(self):
         self.check_crowd(request('PUT /tables/t/k', self.VALUE)[:-1])
