@@ -436,3 +436,72 @@ TEST_CASE("a member answers no more than a client takes, and makes one copy at a
   CHECK(slow.get().has_value());
   CHECK(client.content().has_value());
 }
+
+TEST_CASE("a request that two clients send under the same id takes effect once") {
+  Cluster cluster(1);
+  for (int i = 0; i < 2; ++i) {
+    Client client = open(all_of(cluster));
+    CHECK(client.command("append", {"log", "x"}, {.request_id = "order 1"}).get().value() == "x");
+  }
+}
+
+TEST_CASE("without a majority, a client can only read locally") {
+  Cluster cluster(2);
+  Client client = open_for(cluster, 0);
+  REQUIRE(client.command("put", {"a", "b"}).get().has_value());
+  cluster.stop(1);
+  CHECK_FALSE(client.get("t", "a", Consistency::linearizable, {.timeout = 100ms}).has_value());
+  CHECK(client.get("t", "a", Consistency::local).value() == "b");
+}
+
+TEST_CASE("a client reads a value that is larger than a page") {
+  Cluster cluster(1);
+  Client client = open(all_of(cluster));
+  const std::string large((1u << 20) + 1, 'x');
+  REQUIRE(client.command("put", {"a", large}).get().has_value());
+  const Page page = client.read("t").value();
+  REQUIRE(page.rows.size() == 1);
+  CHECK(page.rows[0].second.size() == large.size());
+}
+
+TEST_CASE("the hash of a table depends on its values") {
+  Cluster cluster(1);
+  Client client = open(all_of(cluster));
+  const auto hash_with = [&](std::string_view value) {
+    REQUIRE(client.command("put", {"a", value}).get().has_value());
+    std::optional<Result<Content>> content;
+    // The member may still be ending the request before this one.
+    eventually([&] { return content.emplace(client.content()).has_value(); });
+    return content->value().tables.at(0).hash;
+  };
+  const std::uint64_t first = hash_with("1");
+  CHECK(hash_with("2") != first);
+  CHECK(hash_with("1") == first);
+}
+
+TEST_CASE("a client's copy has whole commands at each position that it is told, even if they fill several frames") {
+  Commands commands;
+  commands.add("put_four", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    for (const char last : {'1', '2', '3', '4'}) txn.table("t").put(Bytes(args[0]) + last, Bytes(200'000, 'x'));
+    return Bytes();
+  });
+  const test::TempDir directory;
+  Options options = test::test_options(directory / "data");
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = true;
+  DB db = DB::open(options, commands).value();
+  REQUIRE(db.command("put_four", {"a"}).get().has_value());
+  Copy copy;
+  std::atomic<int> torn = 0;
+  const auto take = [&](const ClientNews& news) {
+    copy.take(news);
+    if (news.position != FeedPosition() && copy.rows().size() % 4 != 0) ++torn;
+  };
+  Client client = open(db.client_options());
+  const auto subscription = client.subscribe({.table = "t"}, take).value();
+  eventually([&] { return copy.position() != FeedPosition(); });
+  REQUIRE(copy.rows().size() == 4);
+  REQUIRE(db.command("put_four", {"b"}).get().has_value());
+  eventually([&] { return copy.rows().size() == 8; });
+  CHECK(torn == 0);
+}

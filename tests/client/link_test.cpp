@@ -4,6 +4,8 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <thread>
+#include <utility>
 #include <vector>
 
 #include <doctest/doctest.h>
@@ -21,18 +23,26 @@ using flotilla::test::eventually;
 
 namespace {
 
+enum class Reaction { answer, refuse, disconnect, hang };
+
 /// Greets clients. It answers commands with its address, but only while it knows a leader. It answers a read
 /// with the bytes of Rows::low.
 class FakeMember {
  public:
-  FakeMember() : mux_(StreamMux::open({.listen = "127.0.0.1:0"}).value()) {
-    REQUIRE(mux_.service(net::clients_tag, [this](Stream stream) { serve(std::move(stream)); }).has_value());
+  FakeMember() { listen(); }
+  /// A member that knows a leader and the members at `others`. It treats its first requests as `script` says.
+  explicit FakeMember(std::vector<Reaction> script, std::vector<Address> others = {})
+      : script_(std::move(script)), others_(std::move(others)), has_leader_(true) {
+    listen();
   }
   Address address() { return mux_.address(); }
   int commands() const { return commands_; }
   void find_leader() { has_leader_ = true; }
 
  private:
+  void listen() {
+    REQUIRE(mux_.service(net::clients_tag, [this](Stream stream) { serve(std::move(stream)); }).has_value());
+  }
   void serve(Stream stream) {
     const auto frames = std::make_shared<std::weak_ptr<client::FrameStream>>();
     *frames = client::FrameStream::start(std::move(stream), 1u << 20,
@@ -43,23 +53,34 @@ class FakeMember {
                                           .closed = [](const Error&) {}});
   }
   void answer(client::FrameStream& frames, const net::ReceivedFrame& frame) {
+    if (hangs_) return;
     Decoder in(frame.body.view());
-    std::string head;
-    Encoder(head).u64(client::decode_head(in).id).u32(0);
+    const std::uint64_t id = client::decode_head(in).id;
+    const auto send = [&](Errc code, const std::string& body) {
+      std::string head;
+      Encoder(head).u64(id).u32(static_cast<std::uint32_t>(code));
+      frames.send(client::answer_frame, head, body);
+    };
     if (static_cast<client::Ask>(frame.type) == client::Ask::hello) {
-      const client::Greeting greeting{.has_leader = has_leader_};
-      return frames.send(client::answer_frame, head, client::encode_record(greeting));
+      const client::Greeting greeting{.has_leader = has_leader_, .addresses = others_};
+      return send(Errc{}, client::encode_record(greeting));
     }
-    if (static_cast<client::Ask>(frame.type) == client::Ask::read) {
-      return frames.send(client::answer_frame, head, std::string(client::decode_rows(in).rows.low));
-    }
-    ++commands_;
-    if (has_leader_) frames.send(client::answer_frame, head, address());
+    if (static_cast<client::Ask>(frame.type) == client::Ask::read)
+      return send(Errc{}, client::decode_rows(in).rows.low);
+    const auto number = static_cast<std::size_t>(commands_++);
+    const Reaction reaction = number < script_.size() ? script_[number] : Reaction::answer;
+    if (reaction == Reaction::answer && has_leader_) send(Errc{}, address());
+    if (reaction == Reaction::refuse) send(Errc::overloaded, "too many calls");
+    if (reaction == Reaction::disconnect) frames.close();
+    if (reaction == Reaction::hang) hangs_ = true;
   }
 
+  const std::vector<Reaction> script_;
+  const std::vector<Address> others_;
+  std::atomic<bool> hangs_ = false;
   std::atomic<bool> has_leader_ = false;
   std::atomic<int> commands_ = 0;
-  StreamMux mux_;
+  StreamMux mux_ = StreamMux::open({.listen = "127.0.0.1:0"}).value();
 };
 
 }  // namespace
@@ -88,4 +109,44 @@ TEST_CASE("a client refuses a page that is cut short") {
   for (std::size_t size = 0; size < bytes.size(); ++size) {
     CHECK_FALSE(client.read("t", {.low = bytes.substr(0, size)}).has_value());
   }
+}
+
+TEST_CASE("a client leaves a member that hangs, and goes to one that it has heard of") {
+  FakeMember other({Reaction::answer});
+  FakeMember hanging({Reaction::hang}, {other.address()});
+  Client client = Client::open({.addresses = {hanging.address()}}).value();
+  CHECK(client.command("put", {"a", "b"}).get().value_or("no answer") == other.address());
+}
+
+TEST_CASE("a client with only_these goes to no other member") {
+  FakeMember other({Reaction::answer});
+  FakeMember chosen({Reaction::disconnect}, {other.address()});
+  Client client = Client::open({.addresses = {chosen.address()}, .only_these = true}).value();
+  CHECK(client.command("put", {"a", "b"}).get().value() == chosen.address());
+}
+
+TEST_CASE("the outcome of a refused command is unknown if an earlier attempt had no answer") {
+  FakeMember fake({Reaction::disconnect, Reaction::refuse});
+  Client client = Client::open({.addresses = {fake.address()}}).value();
+  const auto result = client.command("put", {"a", "b"}).get();
+  REQUIRE_FALSE(result);
+  CHECK(result.error() == Errc::outcome_unknown);
+}
+
+TEST_CASE("a compaction ends with its connection, and is not sent to another member") {
+  FakeMember other({Reaction::answer});
+  FakeMember first({Reaction::disconnect}, {other.address()});
+  Client client = Client::open({.addresses = {first.address()}}).value();
+  const auto result = client.compact();
+  REQUIRE_FALSE(result);
+  CHECK(result.error() == Errc::io_error);
+  CHECK(other.commands() == 0);
+}
+
+TEST_CASE("a call ends at its deadline, even if the client was idle before") {
+  Client client = Client::open({.addresses = {"127.0.0.1:1"}, .timeout = 1ms}).value();
+  CHECK_FALSE(client.command("put", {"a", "b"}).get());
+  // An idle client stops its timer after 50 ms, which no event shows. If that takes longer, the test still passes.
+  std::this_thread::sleep_for(200ms);
+  CHECK(client.command("put", {"a", "b"}).wait_for(20s) == std::future_status::ready);
 }

@@ -479,4 +479,22 @@ TEST_CASE("a log on the real disk survives reopening, rolling and trimming, with
   check_same(*log, model);
 }
 
+TEST_CASE("a path that cannot be examined is an error, and does not count as missing") {
+  const TemporaryDirectory directory;
+  const std::string loop = directory.path() + "/loop";
+  REQUIRE(posix_file_system().make_link(loop, loop));
+  const Result<bool> exists = posix_file_system().exists(loop);
+  REQUIRE_FALSE(exists.has_value());
+  CHECK(exists.error() == Errc::io_error);
+}
+
+TEST_CASE("a disk has room for a file only if the reserve stays free") {
+  MemoryFileSystem files;
+  REQUIRE(files.make_directory("data"));
+  files.set_capacity(1000);
+  CHECK(check_room(files, "data", 600, 400));
+  CHECK_FALSE(check_room(files, "data", 601, 400));
+  CHECK_FALSE(check_room(files, "data", 0, 1001));
+}
+
 TEST_SUITE_END();

@@ -1,6 +1,7 @@
 // Golden bytes of the files. They were computed from FORMAT.md without this code.
 #include "log/format.hpp"
 
+#include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "log/log.hpp"
 #include "support.hpp"
@@ -175,6 +176,17 @@ TEST_CASE("all_zero() notices every byte that is not zero") {
       bytes[at] = 0;
     }
   }
+}
+
+TEST_CASE("a block with an unknown flag belongs to another version") {
+  std::string bytes(block_header_bytes, '\0');
+  BlockHeader header;
+  put_block_header(bytes.data(), header);
+  REQUIRE(parse_block_header(bytes, header) == HeaderState::valid);
+  bytes[12] = 2;
+  bytes.resize(block_header_bytes - 4);
+  Encoder(bytes).u32(crc32c(bytes));
+  CHECK(parse_block_header(bytes, header) == HeaderState::other_version);
 }
 
 TEST_SUITE_END();

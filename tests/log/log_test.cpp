@@ -501,4 +501,47 @@ TEST_CASE("a noted mark counts only if it is intact and the log has its entry") 
   CHECK(marked() == 0);
 }
 
+TEST_CASE("all 64 bits of the term and of the vote survive a restart") {
+  MemoryFileSystem files;
+  const raft::HardState state = vote(0x1122334455667788, 0xfedcba9876543210);
+  REQUIRE(append(*must_open(files, small_options()), {}, state));
+  CHECK(must_open(files, small_options())->recovered().hard_state == state);
+}
+
+TEST_CASE("a reset is durable at once, even if appends are not") {
+  MemoryFileSystem files;
+  LogOptions options = small_options();
+  options.sync_each_group = false;
+  const auto log = must_open(files, options);
+  REQUIRE(append(*log, entries(1, 2, 1), vote(1)));
+  REQUIRE(log->reset(Index{10}, Term{1}));
+  files.crash([] { return false; });
+  CHECK(must_open(files, options)->last_index() == Index{10});
+}
+
+TEST_CASE("the applied position of another log is ignored") {
+  MemoryFileSystem files;
+  const LogOptions options = small_options();
+  REQUIRE(append(*must_open(files, options), entries(1, 2, 1), vote(1)));
+  const auto marks_with = [&](std::uint64_t stream) {
+    const auto bytes = encode(AppliedPosition{stream, Term{1}, {Index{2}, 7}});
+    const std::string path = synced_position_path("log");
+    files.set_contents(path,
+                       files.contents(path).replace(synced_position_bytes, bytes.size(), bytes.data(), bytes.size()));
+    return must_open(files, options)->recovered().marks.size();
+  };
+  CHECK(marks_with(options.stream_id + 1) == 0);
+  CHECK(marks_with(options.stream_id) == 1);
+}
+
+TEST_CASE("a start removes all segments without a good block, so that the next start finds a whole log") {
+  MemoryFileSystem files;
+  REQUIRE(append(*must_open(files, small_options()), entries(1, 2, 1), vote(1)));
+  for (std::uint64_t id = 2; id <= 4; ++id) files.set_contents(segment_path(id), std::string(4096, 'x'));
+  CHECK(must_open(files, small_options())->recovered().torn_tail);
+  const auto log = must_open(files, small_options());
+  CHECK_FALSE(log->recovered().torn_tail);
+  CHECK(read_all(*log) == entries(1, 2, 1));
+}
+
 TEST_SUITE_END();

@@ -344,4 +344,32 @@ TEST_CASE("after the end of a subscription its handler does not run") {
   }
 }
 
+TEST_CASE("a subscriber to a prefix that continues hears that its table was cleared while it was away") {
+  testing::Cluster cluster(commands(), {.members = 1});
+  Listener before, after;
+  Subscription subscription = cluster.subscribe(0, {.table = "t", .prefix = "a"}, before.handler());
+  cluster.command(0, "put", {"t", "ann", "1"}).value();
+  cluster.run_for(1s);
+  subscription = {};
+  cluster.command(0, "clear", {"t"}).value();
+  subscription = cluster.subscribe(0, {.table = "t", .prefix = "a", .from = before.position}, after.handler());
+  cluster.run_for(1s);
+  CHECK(after.heard == "clear");
+}
+
+TEST_CASE("subscribers hear everything once, however many others subscribe after them") {
+  testing::Cluster cluster(commands(), {.members = 1});
+  Listener some, everything;
+  std::vector<Subscription> subscriptions;
+  subscriptions.push_back(cluster.subscribe(0, {.table = "t", .topic = "room"}, some.handler()));
+  subscriptions.push_back(cluster.subscribe(0, {}, everything.handler()));
+  for (int i = 0; i < 200; ++i) subscriptions.push_back(cluster.subscribe(0, {}, [](const News&) {}));
+  cluster.run_for(1s);
+  cluster.command(0, "put", {"t", "k", "1"}).value();
+  cluster.command(0, "say", {"room", "hello"}).value();
+  cluster.run_for(1s);
+  CHECK(some.heard == "view, k=1, room: hello");
+  CHECK(everything.heard == "view, k=1, room: hello");
+}
+
 TEST_SUITE_END();

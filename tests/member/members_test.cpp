@@ -480,4 +480,11 @@ TEST_CASE("a process that does not know the cluster id cannot change a member's 
   CHECK(cluster[cluster.leader()].status().members == before);
 }
 
+TEST_CASE("wait_ready() does not count learners") {
+  Cluster cluster(1);
+  cluster.add_learner();
+  CHECK(cluster[0].wait_ready(1));
+  CHECK_FALSE(cluster[0].wait_ready(2, {.timeout = std::chrono::milliseconds(200)}));
+}
+
 TEST_SUITE_END();

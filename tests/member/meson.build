@@ -1,7 +1,8 @@
 member_tests = executable('test_member', 'applier_test.cpp', 'calls_test.cpp', 'change_test.cpp', 'changes_test.cpp',
   'checkpoints_test.cpp', 'compaction_test.cpp', 'db_test.cpp', 'disk_forecast_test.cpp', 'identity_test.cpp', 'log_clock_test.cpp',
   'log_writer_test.cpp', 'membership_test.cpp', 'proposals_test.cpp', 'reads_test.cpp', 'recently_test.cpp', 'slow_command_test.cpp',
-  'snapshot_test.cpp', 'start_test.cpp', 'sync_order_test.cpp', 'thread_executor_test.cpp', 'transfer_test.cpp',
+  'runs_test.cpp', 'snapshot_test.cpp', 'start_test.cpp', 'status_board_test.cpp',
+  'sync_order_test.cpp', 'thread_executor_test.cpp', 'transfer_test.cpp',
   link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_txn_commit',  # applier_test.cpp
   '-Wl,--wrap=fsync', '-Wl,--wrap=fdatasync'],  # sync_order_test.cpp
   override_options: as_one,

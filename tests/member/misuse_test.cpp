@@ -442,4 +442,19 @@ TEST_CASE("a port without a database has the same defaults as that of a member")
   CHECK(port.service_threads == member.service_threads);
 }
 
+TEST_CASE("an address that other hosts may reach needs a secret or an authority") {
+  for (const char* address : {"192.0.2.1:7000", "127.example.org:7000"}) {
+    CAPTURE(address);
+    Options options = test_options("data");
+    options.listen = address;
+    CHECK_FALSE(db::check_options(options));
+    // A certificate alone does not check the other side.
+    options.certificate_file = "member.crt";
+    options.key_file = "member.key";
+    CHECK_FALSE(db::check_options(options));
+    options.authority_file = "authority.crt";
+    CHECK(db::check_options(options));
+  }
+}
+
 TEST_SUITE_END();

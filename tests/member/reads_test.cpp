@@ -109,4 +109,16 @@ TEST_CASE("a barrier does not use the answer to a request that was sent before i
   CHECK(late.results.empty());
 }
 
+TEST_CASE("end_all() ends a barrier that waits to be requested again") {
+  Reads reads(0);
+  raft::Core core = follower();
+  Ended ended;
+  reads.add({1s, ended.done()}, Index{5});
+  reads.request(core);
+  reads.answer({1, std::nullopt}, Index{5});
+  reads.end_all(Error(Errc::closed));
+  REQUIRE(ended.results.size() == 1);
+  CHECK(ended.results[0].error() == Errc::closed);
+}
+
 TEST_SUITE_END();

@@ -488,6 +488,16 @@ TEST_CASE("a receiver whose disk hangs keeps answering, so that the sender does 
   }
 }
 
+TEST_CASE("a snapshot that is much larger than the window arrives at the first attempt") {
+  World world;
+  Sender from(world);
+  Receiver to(world);
+  from.place.write(4 * snapshot_window_bytes / snapshot_chunk_bytes, snapshot_chunk_bytes);
+  from.sender->send(receiver_member, Term{2}, Index{1});
+  REQUIRE(world.scheduler.run_until([&] { return !from.sent.empty() || !from.failed.empty(); }, 60s));
+  CHECK(from.failed.empty());
+}
+
 TEST_SUITE_END();
 
 }  // namespace transfer_test

@@ -11,6 +11,7 @@
 #include "net/port.hpp"
 #include "net/secure_transport.hpp"
 #include "net/support.hpp"
+#include "net/tls_connection.hpp"
 #include "support/temp_dir.hpp"
 
 namespace tls_test {
@@ -292,7 +293,12 @@ TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it"
 TEST_CASE("a client needs no certificate for TLS, and is no member") {
   const TempDir directory;
   const Authority authority(directory.path(), "authority");
-  net::CredentialFiles files = authority.sign("server", false);
+  bool with_authority = false;
+  SUBCASE("members need the secret") {}
+  SUBCASE("members need the secret or a certificate") {
+    with_authority = true;
+  }
+  net::CredentialFiles files = authority.sign("server", with_authority);
   files.secrets = directory.path() / "secret";
   std::ofstream(files.secrets) << one_secret;
   std::filesystem::permissions(files.secrets, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
@@ -334,7 +340,7 @@ TEST_CASE("a cluster changes its secret one member at a time, without a restart"
   CHECK(world.connect(other_secret));
 }
 
-TEST_CASE("the end of a stream arrives, and a connection that was cut off is no end") {
+TEST_CASE("the end of a stream arrives, and the other side can still answer") {
   World world;
   const auto connection = world.connect(one_secret);
   REQUIRE(connection);
@@ -363,6 +369,37 @@ TEST_CASE("a file with secrets is refused with a reason if it is malformed, or i
   CHECK(SecretFile::open(path));
   std::filesystem::permissions(path, std::filesystem::perms::group_read, std::filesystem::perm_options::add);
   CHECK(why().find("chmod 600") != std::string::npos);
+}
+
+TEST_CASE("a connection that ends without the last message of TLS is reported as cut off") {
+  World world;
+  const auto plain = world.connect("").value();
+  net::Connection& inner = *plain->connection;
+  net::TlsConnection secure(world.client.loop, std::move(plain->connection), world.server_file->current(), true);
+  secure.shake_hands([](const Result<void>& shaken) { CHECK(shaken); });
+  world.scheduler.run_for(100ms);
+  secure.send({bytes_of(std::string(1, static_cast<char>(application_tag)) + "half a sent")});
+  world.scheduler.run_for(1s);
+  inner.finish();
+  world.scheduler.run_for(1s);
+  REQUIRE(world.taken.size() == 1);
+  CHECK(world.taken[0]->closed.has_value());
+  CHECK_FALSE(world.taken[0]->ended);
+}
+
+TEST_CASE("a secret stops working when another one of the same length replaces it") {
+  World world;
+  const auto path = world.directory.path() / "server.secret";
+  const auto written = std::filesystem::last_write_time(path);
+  world.write("server.secret", other_secret);
+  std::filesystem::last_write_time(path, written + 1s);  // the clock of a file system may be coarse
+  CHECK_FALSE(world.connect(one_secret));
+  CHECK(world.connect(other_secret));
+}
+
+TEST_CASE("each digit of a secret becomes four bits of its key") {
+  const net::Secrets secrets = net::parse_secrets("0123456789abCDEF" + std::string(48, '7')).value();
+  CHECK(secrets->front().key == "\x01\x23\x45\x67\x89\xab\xcd\xef" + std::string(24, '\x77'));
 }
 
 TEST_SUITE_END();

@@ -1,2 +1,3 @@
-test('services', executable('test_services', 'raft_message_test.cpp', 'service_test.cpp', dependencies: [services_dep, test_dep]),
+test('services', executable('test_services', 'forwarding_test.cpp', 'presence_test.cpp', 'raft_message_test.cpp', 'service_test.cpp',
+                            dependencies: [services_dep, test_dep]),
      suite: 'unit')

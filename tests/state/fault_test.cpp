@@ -488,4 +488,16 @@ TEST_CASE("a data file that lost pages gives no compacted copy, snapshot, backup
   page_sync_plan = {};
 }
 
+TEST_CASE("a failed read does not affect the next read transaction") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "1"}));
+  {
+    const ReadTxn txn = rig.read();
+    get_plan = {0, EIO, 1};
+    CHECK_FALSE(txn.table("t").get("k"));
+    get_plan = {};
+  }
+  CHECK(rig.table("t")->get("k") == "1");
+}
+
 TEST_SUITE_END();

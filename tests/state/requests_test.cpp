@@ -210,4 +210,13 @@ TEST_CASE("a request row can be decoded, and a damaged one is refused") {
   CHECK_FALSE(flotilla::state::decode_request(bytes + "x"));
 }
 
+TEST_CASE("an expired request is removed, even if the store had no requests before it") {
+  Named rig;
+  REQUIRE(rig.command("put", {"t", "other", "1"}));
+  REQUIRE(rig.count("order 1"));
+  rig.time += memory;
+  REQUIRE(rig.count("order 2"));
+  CHECK(rig.rows("request/") == 1);
+}
+
 TEST_SUITE_END();

@@ -150,4 +150,21 @@ TEST_CASE("timers that cannot run yet do not hold up those behind them") {
   CHECK(found.rest.empty());
 }
 
+TEST_CASE("a command that only cancels a timer and then fails leaves the timer") {
+  Rig rig;
+  const Bytes kept = start(rig, 100, "a");
+  const auto failed = rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    CHECK(txn.cancel(kept));
+    return flotilla::fail(Errc::not_found, "changed my mind");
+  });
+  CHECK_FALSE(failed);
+  CHECK(due(rig, 100).size() == 1);
+}
+
+TEST_CASE("a timer for a time before 1970 is due at once") {
+  Rig rig;
+  start(rig, -100, "a");
+  CHECK(due(rig, 0).size() == 1);
+}
+
 TEST_SUITE_END();

@@ -500,4 +500,15 @@ TEST_CASE("cursors can be moved, and destroying one does not affect the others")
   CHECK_FALSE(one.previous());
 }
 
+TEST_CASE("a command that only clears a table and then fails changes nothing") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "1"}));
+  const auto failed = rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    CHECK(txn.table("t").clear());
+    return flotilla::fail(Errc::not_found, "changed my mind");
+  });
+  CHECK_FALSE(failed);
+  CHECK(rig.table("t")->get("k") == "1");
+}
+
 TEST_SUITE_END();

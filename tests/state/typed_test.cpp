@@ -336,4 +336,10 @@ TEST_CASE("numbers at the limits of integers have the same bytes on every proces
   CHECK(encode_value(-0x1p63) == std::string("\xd3\x80\0\0\0\0\0\0\0", 9));
 }
 
+TEST_CASE("a ValueReader does not read a negative number as a natural one") {
+  std::uint64_t value = 0;
+  CHECK(flotilla::ValueReader(encode_value(1)).natural(value));
+  CHECK_FALSE(flotilla::ValueReader(encode_value(-1)).natural(value));
+}
+
 TEST_SUITE_END();
