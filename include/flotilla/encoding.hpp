@@ -3,7 +3,7 @@
 // These are values: bool, integers, enumerations, float and double, std::string, std::string_view, times and durations
 // of std::chrono, plain structures (fields.hpp), std::optional, std::pair, std::tuple, std::array, and the containers of the
 // standard library that keep an order. They may contain each other. An unordered container is not one, because its
-// order may differ between members.
+// order may differ between members. Only parameters may contain a std::string_view; results and rows may not.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty ones at the end are not written. So a structure can get new optional

@@ -31,6 +31,7 @@
 
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <future>
 #include <iterator>
 #include <optional>
@@ -71,6 +72,51 @@ class Arguments {
 };
 
 namespace detail {
+
+/// Whether T has a std::string_view at any level. `Outer` are the types around it, because a structure may contain itself.
+template <class T, class... Outer>
+constexpr bool has_view();
+
+template <class... Outer, class... T>
+constexpr bool any_has_view(std::type_identity<std::tuple<T...>>) {
+  return (has_view<std::remove_const_t<T>, Outer...>() || ...);
+}
+
+template <class T, class... Outer>
+constexpr bool has_view() {
+  if constexpr (IsText<T> || (std::is_same_v<T, Outer> || ...)) {
+    return std::is_same_v<T, std::string_view>;
+  } else if constexpr (IsOptional<T> || IsSequence<T> || IsMap<T>) {
+    return has_view<typename T::value_type, T, Outer...>();
+  } else if constexpr (IsTuple<T>) {
+    return any_has_view<T, Outer...>(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>());
+  } else if constexpr (IsStructure<T>) {
+    return any_has_view<T, Outer...>(std::type_identity<FieldTypes<T>>());
+  } else {
+    return false;
+  }
+}
+
+/// Whether a number may change when it becomes a `To`.
+template <class From, class To>
+concept Narrows = std::is_arithmetic_v<From> && std::is_arithmetic_v<To> && !requires(From from) {
+  To{from};
+};
+
+template <class... Given, class R, class Txn, class... Taken>
+constexpr bool any_narrows(std::type_identity<std::function<R(Txn, Taken...)>>) {
+  if constexpr (sizeof...(Given) == sizeof...(Taken)) return (Narrows<Given, std::remove_cvref_t<Taken>> || ...);
+  return false;
+}
+
+/// Whether a command function has a parameter that cannot hold every value of its argument. Templates are not examined.
+template <class F, class... Given>
+constexpr bool narrows_arguments() {
+  if constexpr (requires(F run) { std::function(run); }) {
+    return any_narrows<Given...>(std::type_identity<decltype(std::function(std::declval<F>()))>());
+  }
+  return false;
+}
 
 template <class R>
 Result<R> decode_result(const Result<Bytes>& called) {
@@ -157,7 +203,7 @@ class Command<R(P...)> {
                 "a parameter of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
   static_assert(std::is_void_v<R> || detail::is_value<std::conditional_t<std::is_void_v<R>, int, R>>(),
                 "the result of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
-  static_assert(!std::is_same_v<R, std::string_view>, "the result outlives the command: return a std::string");
+  static_assert(!detail::has_view<R>(), "the result outlives the command: use std::string instead of std::string_view");
 
  public:
   template <std::size_t Size>
@@ -182,6 +228,9 @@ class Command<R(P...)> {
     static_assert(std::is_copy_constructible_v<F>,
                   "the function of a Command must be copyable, because DB::open() copies it");
     if constexpr (fits<F>() && std::is_copy_constructible_v<F>) {
+      static_assert(
+          !detail::narrows_arguments<F, P...>(),
+          "a parameter of this function cannot hold every number that the Command declares: use the same type");
       return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable -> Result<Bytes> {
         std::tuple<P...> values{};
         if (auto decoded = decode_all(args, values, std::index_sequence_for<P...>()); !decoded)
@@ -282,7 +331,10 @@ class RowsOf {
  public:
   explicit RowsOf(Base table) : table_(table) {}
 
-  std::optional<V> get(const K& key) const {
+  /// Returns a copy. In a command it is const, because `get(key)->field += 1` would change nothing in the table.
+  using Copy = std::conditional_t<std::is_same_v<Base, WriteTable> && !detail::IsText<V>, const std::optional<V>,
+                                  std::optional<V>>;
+  Copy get(const K& key) const {
     const auto found = table_.get(encode_key(key));
     if (!found) return std::nullopt;
     return detail::decode_row_value<V>(*found);
@@ -335,7 +387,8 @@ class RowsOf {
 template <class K, class V>
 class TableOf {
   static_assert(detail::is_key<K>(), "this type cannot be the key of a TableOf; keys.hpp lists those that can");
-  static_assert(!std::is_same_v<V, std::string_view>, "a TableOf returns copies of its values: write std::string");
+  static_assert(!detail::has_view<V>(),
+                "a TableOf returns copies of its values: use std::string instead of std::string_view");
   static_assert(detail::is_value<V>(), "this type cannot be a value of a TableOf; encoding.hpp lists those that can");
 
  public:
