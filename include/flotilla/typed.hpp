@@ -174,7 +174,10 @@ Bytes write_parts(std::type_identity<std::tuple<K...>>, const Parts&... parts) {
 
 template <class K, class... Parts>
 Bytes key_prefix(const Parts&... parts) {
-  if constexpr (IsTuple<K>) {
+  if constexpr (IsText<K>) {
+    static_assert(sizeof...(Parts) == 1, "prefix() takes one string if the key is a string");
+    return Bytes(parts...);
+  } else if constexpr (IsTuple<K>) {
     return write_parts(std::type_identity<decltype(std::tuple_cat(std::declval<K>()))>(), parts...);
   } else {
     return write_parts(std::type_identity<FieldTypes<K>>(), parts...);
@@ -352,7 +355,7 @@ class RowsOf {
   RangeOf<K, V> range(const K& low, const K& high) const {
     return RangeOf<K, V>(table_.range(encode_key(low), encode_key(high)));
   }
-  /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure, and has more parts.
+  /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure with more parts, or a string.
   template <class... Parts>
   RangeOf<K, V> prefix(const Parts&... parts) const {
     return RangeOf<K, V>(table_.prefix(detail::key_prefix<K>(parts...)));

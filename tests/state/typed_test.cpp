@@ -251,6 +251,11 @@ TEST_CASE("a typed table is read in order, by key, and by the first part of a ke
     CHECK_FALSE(table.insert({"a", 7}, {}));
     CHECK(table.insert({"c", 1}, {}));
     CHECK(table.remove({"c", 1}));
+    auto named = TableOf<std::string, int>("named")(txn);
+    for (const char* name : {"user", "user/a", "user/b", "users"}) named.put(name, 1);
+    std::string names;
+    for (const auto& row : named.prefix("user/")) names += row.first;
+    CHECK(names == "user/auser/b");
     return Bytes();
   });
   const auto txn = rig.read();
