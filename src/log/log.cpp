@@ -90,7 +90,8 @@ struct Log::Impl {
   Result<void> sync();
   Result<void> note_durable();
   Result<void> check_files();
-  Result<void> trim(Index first);
+  bool trails(Index entry, Index first, Trailing trailing) const;
+  Result<void> trim(Index first, Trailing trailing);
 
   /// Runs one call. After an error, or an exception in the middle of the call, memory and disk may differ. The log
   /// therefore refuses all later calls. A full disk is no such error: it never comes from a sync, and a block of which
@@ -341,14 +342,21 @@ Result<void> Log::Impl::check_files() {
   return note_durable();
 }
 
+/// Whether `entry`, the last one of the oldest segment, is close enough before `first` to be kept.
+bool Log::Impl::trails(Index entry, Index first, Trailing trailing) const {
+  if (first - entry > trailing.entries) return false;
+  const std::uint64_t needed = map.mark_at(std::min(first, map.last_index())).segment;
+  return segments.bytes_between(segments.oldest_id(), needed) < trailing.bytes;
+}
+
 // If no descriptor is free, a removal cannot be made durable. The next trim then begins with that.
-Result<void> Log::Impl::trim(Index first) {
+Result<void> Log::Impl::trim(Index first, Trailing trailing) {
   for (;;) {
     if (Result<void> done = segments.sync_removal(); !done) return done;
     if (!segments.can_remove_oldest()) return {};
     const std::uint64_t oldest = segments.oldest_id();
     const std::optional<Index> newest = map.newest_in_front(oldest);
-    if (newest && *newest >= first) return {};
+    if (newest && (*newest >= first || trails(*newest, first, trailing))) return {};
     // What stays must begin with a durable block, because the term and vote are in it.
     if (Result<void> done = sync(); !done) return done;
     if (Result<void> done = segments.remove_oldest(); !done) return done;
@@ -438,8 +446,8 @@ Result<void> Log::reset(Index last, Term last_term) {
   });
 }
 
-Result<void> Log::trim(Index first) {
-  return impl_->run([&] { return impl_->trim(first); });
+Result<void> Log::trim(Index first, Trailing trailing) {
+  return impl_->run([&] { return impl_->trim(first, trailing); });
 }
 
 Result<std::vector<raft::Entry>> Log::read(Index first, std::size_t bytes_max) {

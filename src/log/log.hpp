@@ -102,7 +102,8 @@ class Log {
   Distribution sync_times() const;
 
   /// Removes the whole segments whose entries are all below `first`. Other entries below `first` may remain.
-  [[nodiscard]] Result<void> trim(Index first);
+  /// It keeps the `trailing` entries before `first`, too, but no more segments than are needed for `trailing.bytes`.
+  [[nodiscard]] Result<void> trim(Index first, Trailing trailing = {});
 
   /// Drops every entry, so that the next one has index last.next(). Term and vote stay. Called after a snapshot that
   /// ends at (last, last_term) was installed. Once this is durable, recovery finds an empty log that continues after

@@ -26,4 +26,10 @@ struct LogOptions {
   std::uint64_t stream_id = 0;
 };
 
+/// How much of the log a trim keeps although it is not needed. The lower limit applies.
+struct Trailing {
+  std::uint64_t entries = 0;
+  std::uint64_t bytes = 0;
+};
+
 }  // namespace flotilla::log

@@ -97,6 +97,12 @@ std::uint64_t Segments::bytes() const {
   return sum;
 }
 
+std::uint64_t Segments::bytes_between(std::uint64_t older, std::uint64_t newer) const {
+  std::uint64_t sum = 0;
+  for (const SegmentFile& segment : segments_) sum += segment.id > older && segment.id < newer ? segment.bytes : 0;
+  return sum;
+}
+
 bool Segments::has_room(std::uint64_t block_bytes) const {
   const std::uint64_t capacity = segments_.back().bytes;
   // A block that is too large for any segment gets one of its own, which grows to the size of the block.

@@ -43,6 +43,8 @@ class Segments {
   std::uint64_t block_bytes_max() const;
   /// Disk space of all segments.
   std::uint64_t bytes() const;
+  /// Size of the segments between these two.
+  std::uint64_t bytes_between(std::uint64_t older, std::uint64_t newer) const;
 
   /// Whether the next block may go into the active segment.
   bool has_room(std::uint64_t block_bytes) const;

@@ -110,8 +110,8 @@ void Driver::read_log(const raft::LogRead& wanted) {
                    });
 }
 
-void Driver::trim_log(Index first) {
-  log_writer_.trim(first, [this](Index left) {
+void Driver::trim_log(Index first, log::Trailing trailing) {
+  log_writer_.trim(first, trailing, [this](Index left) {
     if (!stopped_) core_.trimmed(left);
   });
 }

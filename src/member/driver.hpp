@@ -59,8 +59,8 @@ class Driver {
   void stop() { stopped_ = true; }
   /// Sequence of the newest durable write. Sequences increase with each write.
   std::uint64_t durable_sequence() const { return durable_sequence_; }
-  /// Allows the log to delete the entries before `first`.
-  void trim_log(Index first);
+  /// Allows the log to delete the entries before `first`, except for the `trailing` ones.
+  void trim_log(Index first, log::Trailing trailing);
   void report(Metrics& metrics) const;
 
  private:

@@ -152,11 +152,11 @@ Result<void> LogWriter::reset(const raft::SnapshotMeta& after) {
   });
 }
 
-void LogWriter::trim(Index first, std::function<void(Index)> done) {
+void LogWriter::trim(Index first, log::Trailing trailing, std::function<void(Index)> done) {
   FLOTILLA_ASSERT_ON(loop_);
-  executor_.post([this, first, done = std::move(done)]() mutable {
+  executor_.post([this, first, trailing, done = std::move(done)]() mutable {
     const auto before = log_.first_index();
-    const auto trimmed = guarded([&] { return log_.trim(first); });
+    const auto trimmed = guarded([&] { return log_.trim(first, trailing); });
     // Some file systems need free space to remove a file. Without it, the next trim removes the remaining files.
     if (!trimmed && trimmed.error() != Errc::disk_full) return end(trimmed.error());
     if (log_.first_index() == before) return;

@@ -60,9 +60,9 @@ class LogWriter {
   };
   void read(Index first, std::optional<Term> prev_term, std::size_t bytes_max, std::function<void(Slice)> done);
 
-  /// Removes the segments whose entries are all below `first`. If any were removed, `done` runs on the loop with the
+  /// Removes segments as log::Log::trim() does. If any were removed, `done` runs on the loop with the
   /// index of the first entry that is left.
-  void trim(Index first, std::function<void(Index)> done);
+  void trim(Index first, log::Trailing trailing, std::function<void(Index)> done);
 
   /// Thread: any, also for report().
   std::uint64_t log_bytes() const { return log_bytes_.load(std::memory_order_relaxed); }

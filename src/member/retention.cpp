@@ -3,6 +3,11 @@
 #include <algorithm>
 
 namespace flotilla::member {
+namespace {
+
+constexpr std::uint64_t bytes_per_trailing_entry = 16u << 10;  ///< see Options::trailing_entries
+
+}  // namespace
 
 void Retention::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
@@ -13,14 +18,14 @@ void Retention::tick() {
   }
   // After a snapshot is installed, its checkpoint may be valid before the core knows of it.
   const Index checkpoint = std::min(parts_.checkpoints.index(), parts_.driver.core().facts().applied_index);
-  if (checkpoint.value <= options_.trailing_entries) return;
-  Index first{checkpoint.value - options_.trailing_entries};  // keeps the checkpoint's own entry, whose term is needed
+  Index first = checkpoint;  // keeps the checkpoint's own entry, whose term is needed
   for (const auto& needed : {parts_.snapshots.first_needed(), parts_.compaction.first_needed()}) {
     if (needed) first = std::min(first, *needed);
   }
-  if (first <= trimmed_) return;
-  trimmed_ = first;
-  parts_.driver.trim_log(first);
+  if (const std::pair now(first, checkpoint); std::exchange(trimmed_, now) == now) return;
+  const std::uint64_t entries = options_.trailing_entries - std::min(options_.trailing_entries, checkpoint - first);
+  const std::uint64_t bytes = std::min(entries, UINT64_MAX / bytes_per_trailing_entry) * bytes_per_trailing_entry;
+  parts_.driver.trim_log(first, {.entries = entries, .bytes = bytes});
 }
 
 }  // namespace flotilla::member

@@ -2,6 +2,8 @@
 // running snapshot transfer or compaction has to catch up with.
 #pragma once
 
+#include <utility>
+
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
 #include "member/checkpoints.hpp"
@@ -30,7 +32,7 @@ class Retention {
  private:
   const Parts parts_;
   const Options& options_;
-  Index trimmed_;  ///< the first entry to keep, as last passed to the log
+  std::pair<Index, Index> trimmed_;  ///< the first entry that was needed at the last trim, and the checkpoint
 };
 
 }  // namespace flotilla::member

@@ -147,7 +147,9 @@ std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId 
   const bool asks = healing != healing_.end() && context_.platform.loop.now() - healing->second < healing_patience;
   return services::SnapshotSender::Receiver{
       .needs_snapshot = asks || progress->mode() == raft::ProgressMode::snapshot,
-      .lags = matched + context_.options.trailing_entries < parts_.store.applied_index(),
+      // If entries are large, the log may keep only a few of them before the checkpoint.
+      .lags = matched + context_.options.trailing_entries < parts_.store.applied_index() ||
+              matched < parts_.store.last_checkpoint().index,
       .matched = matched};
 }
 

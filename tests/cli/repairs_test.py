@@ -137,6 +137,12 @@ class Repairs(unittest.TestCase):
         self.assertIn('After 1 s', ran.stderr)
         self.assertIn('Default: 120', ' '.join(self.program.run('status', '--help').split()))
 
+    def test_large_entries_do_not_make_the_log_of_a_small_database_huge(self):
+        member = self.member('blobs', '--trailing-entries', '100')
+        for _ in range(40):
+            self.assertEqual(member.http('PUT', '/tables/blobs/one', 'x' * (1 << 20))[0], 204)
+        wait_until('the log is trimmed', lambda: member.status()['first_index'] > 20)
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:

@@ -257,7 +257,7 @@ Result<void> CrashMember::install() {
 }
 
 Result<void> CrashMember::trim(std::uint64_t first) {
-  log_writer_->trim(Index{first}, [](Index) {});
+  log_writer_->trim(Index{first}, {}, [](Index) {});
   return outcome();
 }
 

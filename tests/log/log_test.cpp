@@ -288,6 +288,19 @@ TEST_CASE("a log without entries still knows its last index") {
   CHECK(read_all(*log) == entries(4, 4, 5));
 }
 
+TEST_CASE("trim() keeps trailing entries until they reach one of their two limits") {
+  MemoryFileSystem files;
+  auto log = must_open(files, small_options());
+  const std::size_t bytes = 2 * small_options().segment_bytes;  // each entry has a segment of its own
+  for (std::uint64_t index = 1; index <= 30; ++index) REQUIRE(append(*log, entries(index, index, 1, bytes), vote(1)));
+  REQUIRE(log->trim(Index{25}, {.entries = 20, .bytes = 100 * bytes}));
+  CHECK(log->first_index() == Index{5});
+  REQUIRE(log->trim(Index{25}, {.entries = 20, .bytes = 3 * bytes}));
+  CHECK(log->first_index() == Index{22});
+  REQUIRE(log->trim(Index{25}, {.entries = 20, .bytes = 0}));
+  CHECK(log->first_index() == Index{25});
+}
+
 TEST_CASE("trim() keeps all entries of the log, also if a segment holds replaced ones") {
   MemoryFileSystem files;
   const LogOptions options = small_options();

@@ -92,7 +92,7 @@ TEST_CASE("after a write error, nothing more is written or reported as durable, 
   write(3);
   writer.protect(Index{});
   writer.sync([] { FAIL("synced"); });
-  writer.trim(Index{1}, [](Index) { FAIL("trimmed"); });
+  writer.trim(Index{1}, {}, [](Index) { FAIL("trimmed"); });
   writer.read(Index{1}, std::nullopt, 1, [](const LogWriter::Slice&) { FAIL("read"); });
   scheduler.run_for(std::chrono::seconds(1));
   CHECK(durable == std::vector<std::uint64_t>{1});
