@@ -30,6 +30,8 @@ using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
 constexpr milliseconds tick_interval{50};
+/// How often a client without calls asks for the addresses of the members.
+constexpr milliseconds idle_interval{3000};
 /// The member ends a call at its deadline. Its answer, which says more than ours, gets this time to arrive.
 constexpr milliseconds answer_time{100};
 /// A repeated command is recognised for this long after its deadline.
@@ -103,7 +105,11 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
             .up = [self = shared_from_this()] { self->send_all(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
             .down = [self = shared_from_this()](const Error& error) { self->interrupted(error); }});
-    link_->tick(Clock::now());
+    calls_port_.every(idle_interval, [weak = std::weak_ptr(link_)] {
+      const auto link = weak.lock();
+      if (link) link->tick(Clock::now());
+      return link != nullptr;
+    });
   }
 
   void close() {
@@ -170,6 +176,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   Result<void> start(const std::shared_ptr<Errand>& errand) {
+    ClientOptions known = options_;
+    known.addresses = link_->addresses();
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return fail(Error(Errc::shutting_down, "the client was closed"));
@@ -180,7 +188,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
           return self && self->tick_errands();
         });
       }
-      errand->start(errands_port_->mux(), options_);
+      errand->start(errands_port_->mux(), known);
       errands_.push_back(errand);
     }
     errand->tick();

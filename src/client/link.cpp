@@ -93,6 +93,11 @@ bool Link::is_up() const {
   return state_ == State::up;
 }
 
+std::vector<Address> Link::addresses() const {
+  const std::lock_guard lock(mutex_);
+  return addresses_;
+}
+
 std::string Link::reasons() const {
   const std::lock_guard lock(mutex_);
   std::string text;

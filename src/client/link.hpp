@@ -49,6 +49,8 @@ class Link : public std::enable_shared_from_this<Link> {
   /// No event runs afterwards, except one that is running.
   void close();
   bool is_up() const;
+  /// The addresses of Options, and those that members have named since.
+  std::vector<Address> addresses() const;
   /// A member disconnects those who send a longer request.
   std::uint64_t request_bytes_max() const;
   /// What became of each address: "A: connection refused; B: knows no leader".

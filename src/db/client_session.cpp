@@ -210,6 +210,7 @@ void ClientSession::greet(const Request& request) {
                             .has_leader = status.leader.has_value() && !status.fault,
                             .request_bytes_max = request_bytes_max(db_)};
   for (const MemberInfo& member : status.members) greeting.addresses.push_back(member.address);
+  if (status.members.empty()) greeting.addresses = db_.options().cluster;  // the cluster has not formed yet
   answer(request, client::encode_record(greeting));
 }
 

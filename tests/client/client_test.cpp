@@ -505,3 +505,26 @@ TEST_CASE("a client's copy has whole commands at each position that it is told, 
   eventually([&] { return copy.rows().size() == 8; });
   CHECK(torn == 0);
 }
+
+TEST_CASE("a subscription reaches the members that its client has learned of") {
+  Cluster cluster(3);
+  Client client = open({.addresses = {cluster.options(0).listen}});
+  REQUIRE(client.command("put", {"a", "1"}).get());
+  cluster.stop(0);
+  Copy copy;
+  const auto subscription = client.subscribe({.table = "t"}, [&](const ClientNews& news) { copy.take(news); });
+  eventually([&] { return copy.rows().contains("a"); });
+}
+
+TEST_CASE("a client learns the other addresses from a member whose cluster has not formed yet") {
+  const test::TempDir directory;
+  Options options = test::test_options(directory / "early");
+  options.listen = "127.0.0.1:0";
+  options.advertise = "127.0.0.1:1";
+  options.cluster = {"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"};
+  DB early = DB::open(options, test::test_commands()).value();
+  Client client = open({.addresses = {early.status().listen}});
+  REQUIRE(client.status());
+  REQUIRE(early.close());
+  CHECK(client.status({.timeout = 1ms}).error().message().find("127.0.0.1:3:") != std::string::npos);
+}

@@ -36,6 +36,7 @@ class FakeMember {
     listen();
   }
   Address address() { return mux_.address(); }
+  int greetings() const { return greetings_; }
   int commands() const { return commands_; }
   void find_leader() { has_leader_ = true; }
 
@@ -62,6 +63,7 @@ class FakeMember {
       frames.send(client::answer_frame, head, body);
     };
     if (static_cast<client::Ask>(frame.type) == client::Ask::hello) {
+      ++greetings_;
       const client::Greeting greeting{.has_leader = has_leader_, .addresses = others_};
       return send(Errc{}, client::encode_record(greeting));
     }
@@ -80,10 +82,18 @@ class FakeMember {
   std::atomic<bool> hangs_ = false;
   std::atomic<bool> has_leader_ = false;
   std::atomic<int> commands_ = 0;
+  std::atomic<int> greetings_ = 0;
   StreamMux mux_ = StreamMux::open({.listen = "127.0.0.1:0"}).value();
 };
 
 }  // namespace
+
+TEST_CASE("a client without calls keeps asking for the addresses of the members") {
+  FakeMember member;
+  const Client client = Client::open({.addresses = {member.address()}}).value();
+  const std::function<bool()> asked_again = [&] { return member.greetings() > 1; };
+  CHECK(eventually(asked_again));
+}
 
 TEST_CASE("a client leaves a member that stays without a leader") {
   FakeMember members[2];
