@@ -108,6 +108,10 @@ class [[nodiscard]] ClientSubscription {
   /// Waits until the handler is not running, unless the handler itself is the caller. It is not called again.
   ~ClientSubscription();
 
+  /// Whether a member answers this subscription now. If not, what the handler knows may be old, and the error says what
+  /// became of each address. The subscription keeps trying. Thread: any.
+  [[nodiscard]] Result<void> connected() const;
+
  private:
   std::shared_ptr<detail::RemoteFeed> feed_;
 };
@@ -156,7 +160,8 @@ class Client : public TypedCalls<Client> {
   /// Returns the names of all tables.
   [[nodiscard]] Result<std::vector<std::string>> tables(CallOptions call = CallOptions());
   /// Calls `handler` with what commands change, from any member. See DB::subscribe(). It continues on another member if
-  /// the present one is lost. The handler runs on a thread of the client.
+  /// the present one is lost. The handler runs on a thread of the client. If it throws, the subscription continues with a
+  /// reset. This call does not wait for a member; see ClientSubscription::connected().
   [[nodiscard]] Result<ClientSubscription> subscribe(Subscribe what, ClientFeedHandler handler);
 
   // ---- The member that the client talks to. With `only_these` and one address, this is always the same one.

@@ -421,6 +421,10 @@ ClientSubscription& ClientSubscription::operator=(ClientSubscription&& other) no
 ClientSubscription::~ClientSubscription() {
   if (feed_) feed_->end();
 }
+Result<void> ClientSubscription::connected() const {
+  if (!feed_) return fail(Errc::closed, "this subscription was moved from; use the one that it was moved to");
+  return feed_->connected();
+}
 
 Result<Client> Client::open(ClientOptions options) {
   if (options.addresses.empty()) return fail(Errc::invalid_argument, "ClientOptions::addresses is empty");

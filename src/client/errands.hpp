@@ -14,6 +14,7 @@
 
 #include <fmt/format.h>
 
+#include "base/log_sink.hpp"
 #include "client/link.hpp"
 #include "client/protocol.hpp"
 #include "files/file.hpp"
@@ -40,6 +41,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   RemoteFeed(Subscribe wanted, ClientFeedHandler handler) : wanted_(std::move(wanted)), handler_(std::move(handler)) {}
 
   void start(StreamMux& mux, const ClientOptions& options) override {
+    log_sink_ = options.log_sink;
     link_ = std::make_shared<client::Link>(
         mux, client::Link::Options{options.addresses, options.only_these, false},
         client::Link::Events{
@@ -49,7 +51,15 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   }
   /// While the handler runs, nothing is read, so the member may seem silent.
   void tick() override {
-    if (caller_.load() == std::thread::id()) Errand::tick();
+    if (caller_.load() != std::thread::id()) return;
+    if (Clock::now() >= restart_at_.load()) link_->leave(Error(Errc::closed, "the subscription begins again"));
+    Errand::tick();
+  }
+  Result<void> connected() const {
+    if (ended_) return fail(Errc::shutting_down, "the client was closed");
+    if (link_->is_up() && restart_at_.load() == never) return {};
+    return fail(Errc::no_leader,
+                fmt::format("the subscription gets no news now, and keeps trying ({})", link_->reasons()));
   }
   /// Waits until the handler is not running, unless the handler itself is the caller.
   void end() override {
@@ -60,9 +70,23 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   }
 
  private:
-  void ask() { link_->send(client::Ask::subscribe, {.id = 1}, client::encode(wanted_)); }
+  using Clock = std::chrono::steady_clock;
+  static constexpr Clock::time_point never = Clock::time_point::max();
+  static constexpr std::chrono::milliseconds restart_pause{500};
+
+  void ask() {
+    restart_at_ = never;
+    link_->send(client::Ask::subscribe, {.id = 1}, client::encode(wanted_));
+  }
+  /// The handler may have taken only a part of the news, so it gets the whole content again.
+  void restart(std::string_view why) {
+    wanted_.from.reset();
+    restart_at_ = Clock::now() + restart_pause;
+    log_line(log_sink_, LogLevel::error, "the handler of a subscription has thrown: {}. It continues with a reset",
+             why);
+  }
   void receive(const net::ReceivedFrame& frame) {
-    if (frame.type != client::news_frame) return;
+    if (frame.type != client::news_frame || restart_at_.load() != never) return;
     Decoder in(frame.body.view());
     const client::NewsFrame news = client::decode_news(in);
     if (!in.done()) return link_->leave(Error(Errc::damaged, "sent malformed news"));
@@ -71,7 +95,13 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     if (news.position.index) wanted_.from = news.position;
     if (news.reset && !news.position.index) wanted_.from.reset();  // until the whole content has arrived
     caller_ = std::this_thread::get_id();
-    handler_({.position = news.position, .reset = news.reset, .events = news.events});
+    try {
+      handler_({.position = news.position, .reset = news.reset, .events = news.events});
+    } catch (const std::exception& thrown) {
+      restart(thrown.what());
+    } catch (...) {
+      restart("something that is not a std::exception");
+    }
     caller_ = std::thread::id();
   }
 
@@ -79,6 +109,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   const ClientFeedHandler handler_;
   std::mutex running_;  ///< held while the handler runs
   std::atomic<std::thread::id> caller_;
+  std::atomic<Clock::time_point> restart_at_ = never;
+  LogSink log_sink_;
 };
 
 /// Receives a backup and writes it into a new file.

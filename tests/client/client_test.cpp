@@ -528,3 +528,21 @@ TEST_CASE("a client learns the other addresses from a member whose cluster has n
   REQUIRE(early.close());
   CHECK(client.status({.timeout = 1ms}).error().message().find("127.0.0.1:3:") != std::string::npos);
 }
+
+TEST_CASE("a subscription of a client continues after its handler has thrown, and says whether it is connected") {
+  Cluster cluster(1);
+  Client client = open(all_of(cluster));
+  Copy copy;
+  std::atomic<bool> throws = false;
+  const auto subscription = client.subscribe({.table = "t"}, [&](const ClientNews& news) {
+    if (!news.events.empty() && throws.exchange(false)) throw std::runtime_error("on purpose");
+    copy.take(news);
+  });
+  eventually([&] { return copy.resets() == 1; });
+  throws = true;
+  REQUIRE(client.command("put", {"a", "1"}).get());
+  eventually([&] { return copy.rows().contains("a") && subscription->connected(); });
+  CHECK(copy.resets() == 2);
+  cluster.stop(0);
+  eventually([&] { return !subscription->connected(); });
+}
