@@ -19,6 +19,7 @@
 #include "client/protocol.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
+#include "state/backup.hpp"
 
 namespace flotilla::detail {
 
@@ -169,6 +170,10 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     }
   }
   Result<void> complete() {
+    if (const auto backup = state::read_backup(files_, temporary_); !backup && backup.error() == Errc::damaged) {
+      return fail(Errc::damaged,
+                  "what the member sent is not a complete backup, so no file was kept. Try another member");
+    }
     if (auto synced = file_->sync(); !synced) return synced;
     if (auto renamed = files_.rename(temporary_, path_); !renamed) return renamed;
     return files_.sync_directory(files::directory_of(path_));

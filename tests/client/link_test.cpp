@@ -16,6 +16,7 @@
 #include "flotilla/client.hpp"
 #include "net/mux.hpp"
 #include "support/eventually.hpp"
+#include "support/temp_dir.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -67,6 +68,12 @@ class FakeMember {
       const client::Greeting greeting{.has_leader = has_leader_, .addresses = others_};
       return send(Errc{}, client::encode_record(greeting));
     }
+    if (static_cast<client::Ask>(frame.type) == client::Ask::backup) {
+      std::string size;
+      Encoder(size).u64(4);
+      send(Errc{}, size);
+      return frames.send(client::data_frame, "junk");
+    }
     if (static_cast<client::Ask>(frame.type) == client::Ask::read)
       return send(Errc{}, client::decode_rows(in).rows.low);
     const auto number = static_cast<std::size_t>(commands_++);
@@ -93,6 +100,15 @@ TEST_CASE("a client without calls keeps asking for the addresses of the members"
   const Client client = Client::open({.addresses = {member.address()}}).value();
   const std::function<bool()> asked_again = [&] { return member.greetings() > 1; };
   CHECK(eventually(asked_again));
+}
+
+TEST_CASE("a client keeps no file if what it receives is not a backup") {
+  FakeMember member;
+  const test::TempDir directory;
+  const auto done = Client::open({.addresses = {member.address()}}).value().backup(directory / "backup");
+  REQUIRE_FALSE(done);
+  CHECK(done.error() == Errc::damaged);
+  CHECK(std::filesystem::is_empty(directory.path()));
 }
 
 TEST_CASE("a client leaves a member that stays without a leader") {
