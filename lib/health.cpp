@@ -213,6 +213,14 @@ class Assessment {
           has_full_disk(status) ? "cannot store new commands" : "would refuse new commands if it led";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
+    if (!status.foreign_caller.empty() && status.members.size() == 1) {
+      report(
+          fmt::format("{} is alone in its cluster, but {} expects it in another one.", name, status.foreign_caller),
+          fmt::format("If it has lost its disk, it has formed a second cluster by mistake. Stop it, move its directory "
+                      "away, and start it with --join {} (Options::join). If it was recovered or restored on purpose, "
+                      "stop the old members instead.",
+                      status.foreign_caller));
+    }
     if (status.diverged) report(fmt::format("{} reports different data: {}", name, sentence(*status.diverged)));
     if (member.behind.value_or(0) > behind_max) {
       report(fmt::format("{} is {} entries behind.", name, *member.behind),
@@ -241,10 +249,12 @@ class Assessment {
   void judge_lost(const MemberInfo& info, bool available) {
     const Status& other = *answer_of(info)->status;
     if (is_in_another_cluster(other)) {
-      return report(fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
-                    "If that cluster was made by `flotilla recover` or `flotilla restore`, stop the members of this "
-                    "one: their data is old. The file `recovered` in a data directory shows where a recovery was made. "
-                    "Otherwise, move the data directory of that member away, and start it again with an empty one.");
+      return report(
+          fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
+          "If that cluster was made by `flotilla recover` or `flotilla restore`, stop the members of this "
+          "one: their data is old. The file `recovered` in a data directory shows where a recovery was made. "
+          "Otherwise, move the data directory of that member away, and start it again with an empty one and with "
+          "--join or --cluster (Options::join, Options::cluster).");
     }
     const bool is_joining = std::any_of(best_.members.begin(), best_.members.end(),
                                         [&](const MemberInfo& one) { return one.id == other.node_id && one.joining; });

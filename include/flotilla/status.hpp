@@ -100,6 +100,9 @@ struct Status {
   /// * On the leader: which voters have not answered for a minute or longer, how many more failures the cluster
   /// survives, and the call that removes a voter which is gone for good. Empty if all voters answer.
   std::string silent_voters;
+  /// * A member of another cluster that expects one of its own members at this address. Empty if there is none. This
+  /// member may have lost its disk and formed a second cluster.
+  Address foreign_caller;
 
   // Positions in the log. On each member, applied_index <= commit_index.
   Index commit_index;      ///< entries up to here are durable on a majority, as far as this member knows

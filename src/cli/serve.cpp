@@ -29,6 +29,7 @@ One more member for a running cluster. The address of any member is enough:
   flotilla serve DIR --listen 10.0.0.4:7481 --join 10.0.0.1:7481 --secret FILE
 
 If a disk is lost, start the member again with the same words and an empty directory. It takes its old place.
+That needs --cluster or --join: without them, it forms a second cluster.
 
 The member has the standard commands (put, cas, remove and others). A program of your own can have more: see
 flotilla/replay.hpp. SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.

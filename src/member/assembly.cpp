@@ -377,6 +377,7 @@ void Assembly::publish_slowly() {
     snapshots_.report(status);
     status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
     status.silent_voters = leadership_.silent_voters();
+    if (consensus_) status.foreign_caller = consensus_->foreign_caller();
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
     status.checkpoint_index = checkpoints_.index();
     status.free_disk_bytes = space_.free_bytes();

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
+#include "base/printable.hpp"
 #include "base/random.hpp"
 #include "base/rare_line.hpp"
 #include "net/channel.hpp"
@@ -231,6 +232,8 @@ class LinkServer::Impl final : public ChannelOwner {
     options_.local = local;
     if (another) drop_if([](const Session&) { return true; }, "this member belongs to another cluster now");
   }
+  Address foreign_caller() const { return loop_.now() < foreign_until_ ? foreign_caller_ : Address(); }
+
   std::size_t connections() const {
     FLOTILLA_ASSERT_ON(loop_);
     const auto up = [](const auto& entry) { return entry.second.up; };
@@ -257,6 +260,10 @@ class LinkServer::Impl final : public ChannelOwner {
   }
 
   void on_hello(Channel& channel, const Hello& remote) override {
+    if (remote.cluster_id && options_.local.cluster_id && remote.cluster_id != options_.local.cluster_id) {
+      foreign_caller_ = printable(remote.address);
+      foreign_until_ = loop_.now() + 3 * back_off_max;
+    }
     if (auto wrong = check(remote)) return refuse(channel, *wrong);
     const ConnectionId id = channel.id();
     const auto events = events_;
@@ -372,6 +379,8 @@ class LinkServer::Impl final : public ChannelOwner {
   Loop& loop_;
   Mux& mux_;
   RareLine refusals_;
+  Address foreign_caller_;
+  Duration foreign_until_{};
   Options options_;
   const std::shared_ptr<const Events> events_;  // a handler may destroy the server while it runs
   const std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
@@ -399,6 +408,9 @@ void LinkServer::set_local(const Hello& local) {
 
 std::size_t LinkServer::connections() const {
   return impl_->connections();
+}
+Address LinkServer::foreign_caller() const {
+  return impl_->foreign_caller();
 }
 
 }  // namespace flotilla::net

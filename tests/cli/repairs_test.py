@@ -143,6 +143,15 @@ class Repairs(unittest.TestCase):
             self.assertEqual(member.http('PUT', '/tables/blobs/one', 'x' * (1 << 20))[0], 204)
         wait_until('the log is trimmed', lambda: member.status()['first_index'] > 20)
 
+    def test_a_first_member_that_lost_its_disk_and_formed_a_second_cluster_is_not_healthy(self):
+        first = self.member('first')
+        second = self.member('second', '--join', first.address)
+        first.kill()
+        first.directory.rename(self.files / 'lost')
+        first.start(self.program)
+        wait_until('status reports it', lambda: f'{second.address} expects it in another one' in ' '.join(
+            self.program.attempt('status', '-c', first.address).stdout.split()))
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:
