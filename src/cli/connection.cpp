@@ -20,12 +20,21 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
                   "file with the secret of the cluster. Default: the variable FLOTILLA_SECRET")
       ->option_text("FILE")
       ->envname("FLOTILLA_SECRET");
+  const auto file = [&verb](const char* name, std::string& path, std::string_view what, const char* variable) {
+    verb.add_option(name, path, fmt::format("{}. Default: {}", what, variable))->option_text("FILE")->envname(variable);
+  };
+  file("--certificate", words.certificate, "instead of a secret", "FLOTILLA_CERTIFICATE");
+  file("--key", words.key, "the private key of the certificate", "FLOTILLA_KEY");
+  file("--authority", words.authority, "the authority of the cluster", "FLOTILLA_AUTHORITY");
 }
 
 ClientOptions client_options(const ConnectionWords& words) {
   ClientOptions options;
   options.addresses = words.addresses;
   options.secret_file = words.secret;
+  options.certificate_file = words.certificate;
+  options.key_file = words.key;
+  options.authority_file = words.authority;
   return options;
 }
 

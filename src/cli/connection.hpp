@@ -16,9 +16,12 @@ inline constexpr auto default_address = "127.0.0.1:7481";
 struct ConnectionWords {
   std::vector<std::string> addresses = {default_address};
   std::string secret;
+  std::string certificate = {};
+  std::string key = {};
+  std::string authority = {};
 };
 
-/// Adds -c and --secret.
+/// Adds -c, and the options for a secret or a certificate.
 void add_connection(CLI::App& verb, ConnectionWords& words);
 
 ClientOptions client_options(const ConnectionWords& words);

@@ -152,6 +152,15 @@ class Repairs(unittest.TestCase):
         wait_until('status reports it', lambda: f'{second.address} expects it in another one' in ' '.join(
             self.program.attempt('status', '-c', first.address).stdout.split()))
 
+    def test_the_program_reaches_a_cluster_that_has_only_certificates(self):
+        certificate, key = self.files / 'certificate', self.files / 'key'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=member', '-keyout', key,
+                        '-out', certificate], check=True, capture_output=True)
+        files = ('--certificate', certificate, '--key', key, '--authority', certificate)
+        member = self.member('certified', *files)
+        member.run('put', *files, 'accounts', 'alice', '90')
+        self.assertIn('alice', member.run('ls', *files, 'accounts'))
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:
