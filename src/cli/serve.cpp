@@ -157,6 +157,19 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
 }
 
+/// Each protocol has its own credentials. Whoever sets some of them may believe that they protect the others, too.
+void warn_of_open_protocols(const ServeWords& words) {
+  const bool has_secret = !words.secret.empty() || !words.authority.empty();
+  if (!has_secret && words.http_token.empty() && words.redis_password.empty()) return;
+  const auto warn = [](std::string_view option, std::string_view way) {
+    log_to_stderr(LogLevel::warning,
+                  fmt::format("without {}, every user of this machine can read and change the data {}", option, way));
+  };
+  if (!has_secret) warn("--secret", "with the program flotilla");
+  if (words.http && words.http_token.empty()) warn("--http-token", "over HTTP");
+  if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
+}
+
 int run_serve(const ServeWords& words, const Commands& commands) {
   // All threads of the member inherit this, so only sigwait() receives the signals.
   sigset_t end;
@@ -191,6 +204,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   const Status status = db->status();
   print(stdout, greeting(words, status, commands));
+  warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     print(stderr,
           fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "

@@ -161,6 +161,13 @@ class Repairs(unittest.TestCase):
         member.run('put', *files, 'accounts', 'alice', '90')
         self.assertIn('alice', member.run('ls', *files, 'accounts'))
 
+    def test_serve_warns_if_only_some_protocols_are_protected(self):
+        self.program.run('secret', self.files / 'secret')
+        member = self.member('open', '--secret', self.files / 'secret')
+        wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
+        self.assertIn('without --http-token', member.log.read_text())
+        self.assertNotIn('without --secret', member.log.read_text())
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:
