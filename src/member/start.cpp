@@ -411,6 +411,10 @@ Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir
 }
 
 Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {
+  if (std::error_code unknown; std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
+  }
   auto lock = open(files, data_dir, files::open_or_create(files, data_dir / "LOCK"));
   if (!lock) return lock;
   if (!lock->try_lock(LOCK_EX)) {

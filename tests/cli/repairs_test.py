@@ -13,7 +13,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
-from program import Member, Program, wait_until
+from program import Member, Program, free_ports, wait_until
 
 
 class Repairs(unittest.TestCase):
@@ -167,6 +167,13 @@ class Repairs(unittest.TestCase):
         wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
         self.assertIn('without --http-token', member.log.read_text())
         self.assertNotIn('without --secret', member.log.read_text())
+
+    def test_serve_does_not_write_through_a_linked_lock(self):
+        (self.files / 'other').write_text('precious')
+        (self.files / 'data').mkdir()
+        (self.files / 'data/LOCK').symlink_to(self.files / 'other')
+        self.assertIn('is a link', self.program.attempt('serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}').stderr)
+        self.assertEqual((self.files / 'other').read_text(), 'precious')
 
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
