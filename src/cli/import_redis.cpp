@@ -357,7 +357,10 @@ void add_import(Program& program) {
   auto [verb, words] =
       program.add<ImportWords>("import-redis", "copy the data of a Redis server", import_details, run_import);
   verb.add_option("SOURCE", words.source, "HOST:PORT of the Redis server")->required();
-  verb.add_option("-c", words.target, "HOST:PORT of any member. Default: 127.0.0.1:7481")->option_text("ADDRESS");
+  verb.add_option("-c", words.target, "HOST:PORT of any member. Default: the variable FLOTILLA, or 127.0.0.1:7481")
+      ->option_text("ADDRESS")
+      ->envname("FLOTILLA")
+      ->transform([](const std::string& list) { return list.substr(0, list.find(',')); });
   verb.add_option("--source-password", words.source_password, "the password of the Redis server")->option_text("FILE");
   verb.add_flag("--delete", words.removes, "then remove the keys that the Redis server does not have");
   verb.add_flag("--continue", words.goes_on,
