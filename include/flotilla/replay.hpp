@@ -137,7 +137,7 @@ struct Explanation {
 /// Errors: in_use if a member runs in `member_dir`; not_found if the log does not have the entry; damaged, io_error.
 [[nodiscard]] Result<Explanation> explain(const ReplayOptions& options, Index index, const Commands& commands);
 
-/// Runs the program `flotilla` with your commands. The installed program has only the standard commands, so it cannot
+/// Runs the program `flotilla` with your commands. The installed program has only the built-in commands, so it cannot
 /// run yours again. This is a program that can:
 ///
 ///   int main(int count, char** words) { return flotilla::run_command_line(count, words, my_commands()); }

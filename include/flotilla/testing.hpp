@@ -66,7 +66,8 @@ class Scratch {
   Scratch(Scratch&&) noexcept;
   Scratch& operator=(Scratch&&) noexcept;
 
-  /// Runs the newest version of a command. Returns what DB::command() would return.
+  /// Runs the newest version of a command. Returns what DB::command() would return, but does not check the limits in
+  /// Options, such as entry_bytes_max.
   [[nodiscard]] Result<Bytes> command(std::string_view name, std::initializer_list<std::string_view> args);
   [[nodiscard]] Result<Bytes> command(std::string_view name, std::span<const std::string_view> args);
   /// Runs a typed command (typed.hpp). Returns what DB::call() would return.

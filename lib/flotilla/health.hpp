@@ -68,7 +68,7 @@ struct Health {
 /// Judges what the members have said. Ask all members of the cluster at about the same time.
 Health assess(const std::vector<MemberAnswer>& answers);
 
-/// One sentence, such as "healthy: 3 of 3 voters work, and 1 of them may fail".
+/// One sentence, such as "healthy, 3 of 3 voters work, 1 may fail".
 std::string summary(const Health& health);
 std::string_view to_string(Condition condition) noexcept;
 /// What the member does, in a word or two: "leader", "learner", "no answer", "data lost" and so on.

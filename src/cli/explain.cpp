@@ -13,7 +13,7 @@ constexpr auto explain_details =
     R"(Prints the time of the entry, its command with the arguments, the result, and all writes. DIR is not changed.
 
 To find the writes, this runs the commands in the log again. It needs room for the whole database in the directory for
-temporary files (TMPDIR). The installed program has only the standard commands. For other commands, it prints what the
+temporary files (TMPDIR). The installed program has only the built-in commands. For other commands, it prints what the
 log says, but no writes. The header flotilla/replay.hpp shows how to build a program that has yours.
 
 Bytes that are not printable ASCII are printed as \xHH.

@@ -10,7 +10,7 @@ namespace {
 
 constexpr auto replay_details = R"(DIR is not changed.
 
-This runs the commands in the log again. The installed program has only the standard commands. The header
+This runs the commands in the log again. The installed program has only the built-in commands. The header
 flotilla/replay.hpp shows how to build a program that has yours.
 
 Start the new member with NEW as its data directory. Start the other members with empty directories; they join it.
