@@ -120,13 +120,15 @@ bool Range::start() {
   return found && inside();
 }
 
+// A step can cross only the bound that lies ahead.
 bool Range::step() {
-  return (backward_ ? cursor_.previous() : cursor_.next()) && inside();
+  if (backward_) return cursor_.previous() && cursor_.key() >= low_;
+  if (!cursor_.next()) return false;
+  return only_low_key_ ? cursor_.key() == low_ : !high_ || cursor_.key() < *high_;
 }
 
 bool Range::inside() const {
   const std::string_view key = cursor_.key();
-  if (only_low_key_) return key == low_;
   return key >= low_ && (!high_ || key < *high_);
 }
 

@@ -226,7 +226,8 @@ bool CursorState::find_place(bool& same) {
   return same = true;
 }
 
-bool CursorState::next() {
+// A scan calls this for each row, and the calls within it would take longer than LMDB does.
+[[gnu::flatten]] bool CursorState::next() {
   if (!on_pair()) return false;
   if (!displaced()) return arrive(move(MDB_NEXT));
   bool same = false;
