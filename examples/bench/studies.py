@@ -8,7 +8,7 @@ import time
 
 import plots
 from systems import MIB, CompactedEtcd, FlatLmdb, Flotilla, Lmdb, disk_bytes, memory_of, processor_seconds, started
-from systems import Worker
+from systems import Worker, pages_from_disk
 
 
 def save(options, figures):
@@ -197,6 +197,16 @@ class Scaling:
         self.figures.append(figures)
         return figures
 
+    def warm_up(self, system, keys):
+        """Reads until the data is in the page cache. Returns the first rate, and how many pages came from the disk."""
+        rates, pages = [], [pages_from_disk(system.servers[0])]
+        for seed in range(2, 22):
+            rates.append(system.on('leader').run('get_local', 64, self.options.seconds, 100, keys, seed)['rate'])
+            pages.append(pages_from_disk(system.servers[0]))
+            if pages[-1] - pages[-2] < 100:
+                break
+        return rates[0], pages[-1] - pages[0]
+
     def over_keys(self):
         print('\nkeys: one member, 64 callers')
         lines = []
@@ -204,10 +214,13 @@ class Scaling:
             self.progress(f'{keys} keys')
             with started(Flotilla, self.options, 1) as system:
                 filled = system.fill(keys)
-                put, get = (self.run(system, 'keys', keys, workload, 64, 100, keys) for workload in ('put', 'get_local'))
-            lines.append([f'{keys:,}', f'{filled["seconds"]:.1f}', put['rate'], put['p50'], put['p99'], get['rate'],
-                          f'{get["p50"]:.1f}', put['own_memory'], put['disk'] / MIB])
-        table(['keys', 'filled in s', 'puts/s', 'p50 us', 'p99', 'local gets/s', 'p50', 'own MiB', 'disk MiB'], lines)
+                put = self.run(system, 'keys', keys, 'put', 64, 100, keys)
+                cold, pages = self.warm_up(system, keys)
+                get = self.run(system, 'keys', keys, 'get_local', 64, 100, keys)
+            lines.append([f'{keys:,}', f'{filled["seconds"]:.1f}', put['rate'], put['p50'], put['p99'], cold, pages,
+                          get['rate'], f'{get["p50"]:.1f}', put['own_memory'], put['disk'] / MIB])
+        table(['keys', 'filled in s', 'puts/s', 'p50 us', 'p99', 'first gets/s', 'pages from disk', 'local gets/s',
+               'p50', 'own MiB', 'disk MiB'], lines)
 
     def over_members(self):
         print('\nmembers: 64 callers')

@@ -34,10 +34,19 @@ def wait_for_port(port):
     raise RuntimeError(f'no program listens on port {port}')
 
 
-def processor_seconds(pid):
+def stat_of(pid):
     with open(f'/proc/{pid}/stat') as stat:
-        fields = stat.read().rsplit(')', 1)[1].split()
+        return stat.read().rsplit(')', 1)[1].split()
+
+
+def processor_seconds(pid):
+    fields = stat_of(pid)
     return (int(fields[11]) + int(fields[12])) / TICKS
+
+
+def pages_from_disk(pid):
+    """Counts major faults: how often a page of a mapped file was not in the page cache."""
+    return int(stat_of(pid)[9])
 
 
 def memory_of(pid):
