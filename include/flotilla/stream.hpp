@@ -195,6 +195,7 @@ class StreamMux {
   void close();
 
   explicit StreamMux(std::shared_ptr<detail::StreamMuxImpl> impl);
+  detail::StreamMuxImpl* impl() const noexcept { return impl_.get(); }
 
  private:
   std::shared_ptr<detail::StreamMuxImpl> impl_;

@@ -11,8 +11,6 @@ namespace flotilla::detail {
 
 class MemoryAccount;
 
-inline constexpr std::size_t client_memory_bytes_default = std::size_t{1} << 30;
-
 /// Counts memory that a server holds for a client, until this object is destroyed. If all clients of the port together
 /// hold too much, the port expels some of them, which closes their streams. Thread: any, one at a time.
 class HeldMemory {
@@ -39,10 +37,12 @@ class HeldMemory {
   std::size_t bytes_ = 0;
 };
 
+/// The limit on the HeldMemory of all clients of a port. Thread: any.
+std::size_t client_memory_limit(const StreamMux& port);
+void limit_client_memory(StreamMux& port, std::size_t bytes_max);
+
 // Call these functions on the thread that serves the stream.
 
-/// Sets the limit on the HeldMemory of all clients of the stream's port.
-void limit_client_memory(const Stream& stream, std::size_t bytes_max);
 /// A stranger is a client that has yet to show its credentials. The port expels strangers when it runs out of connections
 /// or memory.
 void set_stranger(const Stream& stream, bool stranger);

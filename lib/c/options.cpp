@@ -100,6 +100,7 @@ constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view
     {"unclassified_max", set_field<&Options::unclassified_max>},
     {"classify_timeout_ms", set_field<&Options::classify_timeout>},
     {"connections_max", set_field<&Options::connections_max>},
+    {"client_memory_bytes_max", set_field<&Options::client_memory_bytes_max>},
     {"connections_per_address_max", set_field<&Options::connections_per_address_max>},
     {"service_threads", set_field<&Options::service_threads>},
 };

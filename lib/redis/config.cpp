@@ -48,7 +48,6 @@ asio::awaitable<void> Session::config(const Words& words) {
     const Words shared = settings_of_cluster(rest);
     if (!shared.empty()) co_await run_or_refuse(Settings::command, shared);
     for (std::size_t i = 0; i < rest.size(); i += 2) server_->set(rest[i], rest[i + 1]);
-    detail::limit_client_memory(client_.stream(), server_->client_memory_bytes_max);
   }
   status("OK");
 }

@@ -13,7 +13,7 @@ namespace {
 struct NumberSetting {
   std::string_view name;
   std::int64_t least;
-  std::int64_t initial;
+  std::optional<std::int64_t> initial;  ///< nullopt: it comes from the options of the database
   void (*apply)(Server&, std::int64_t);
 };
 constexpr NumberSetting number_settings[] = {
@@ -21,8 +21,8 @@ constexpr NumberSetting number_settings[] = {
     {"slowlog-max-len", 0, 128, [](Server& s, std::int64_t n) { s.slow_log.length_max = n; }},
     {"latency-monitor-threshold", 0, 0, [](Server& s, std::int64_t n) { s.latencies.threshold_ms = n; }},
     {"tracking-table-max-keys", 0, 1'000'000, [](Server& s, std::int64_t n) { s.tracking.set_keys_max(n); }},
-    {"client-memory-max-bytes", 1 << 20, detail::client_memory_bytes_default,
-     [](Server& s, std::int64_t n) { s.client_memory_bytes_max = n; }},
+    {"client-memory-max-bytes", 1 << 20, std::nullopt,
+     [](Server& s, std::int64_t n) { detail::limit_client_memory(s.db.streams(), n); }},
 };
 
 /// Returns why a setting cannot have this value, or nothing.
@@ -47,6 +47,7 @@ Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Optio
   // What client libraries and frameworks ask for.
   settings_ = {{"appendfsync", "always"},
                {"appendonly", "yes"},
+               {"client-memory-max-bytes", std::to_string(detail::client_memory_limit(db.streams()))},
                {"databases", std::to_string(databases_max)},
                {"maxmemory", "0"},
                {"maxmemory-policy", "noeviction"},
@@ -55,7 +56,9 @@ Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Optio
                {"slave-read-only", "no"},
                {"replica-read-only", "no"},
                {"timeout", "0"}};
-  for (const NumberSetting& setting : number_settings) set(setting.name, std::to_string(setting.initial));
+  for (const NumberSetting& setting : number_settings) {
+    if (setting.initial) set(setting.name, std::to_string(*setting.initial));
+  }
 }
 
 std::uint64_t Server::add(Client client) {

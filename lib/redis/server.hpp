@@ -90,7 +90,6 @@ class Server {
   const std::shared_ptr<const CommandTable> table;
   const Options options;
   const std::int64_t since = local_time();
-  std::atomic<std::size_t> client_memory_bytes_max = 0;  ///< CONFIG SET passes it on to the port
   Waiters waiters;
   Channels channels;
   Tracking tracking{db};

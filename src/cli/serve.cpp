@@ -261,6 +261,8 @@ void add_serve(Program& program) {
   };
   size("--map-size", words.limits.map_size, "the largest size of the data, such as 500GiB; the same on all members");
   size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
+  size("--client-memory-bytes-max", words.limits.client_memory_bytes_max,
+       "memory for the requests and answers of all clients. Default: 1GiB");
   verb.add_option("--trailing-entries", words.limits.trailing_entries,
                   "how many entries the log keeps for slow members and for `flotilla replay`")
       ->option_text("N");

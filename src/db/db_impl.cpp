@@ -120,6 +120,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   threads_ = std::make_unique<Threads>(failed, *port_);
   streams_.emplace(
       net::make_stream_mux(port_, false, true, [this](Stream stream) { db::serve_client(*this, std::move(stream)); }));
+  limit_client_memory(*streams_, options.client_memory_bytes_max);
   Result<void> started = fail(Errc::stopped, "the member could not be started");
   port_->run_and_wait([this, &started] {
     started = member_->start({.loop = port_->loop(),

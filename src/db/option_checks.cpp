@@ -54,6 +54,7 @@ constexpr SizeLimit sizes[] = {
     {"disk_reserve_bytes", &Options::disk_reserve_bytes},
     {"state_bytes_max", &Options::state_bytes_max},
     {"feed_bytes_max", &Options::feed_bytes_max},
+    {"client_memory_bytes_max", &Options::client_memory_bytes_max, 1u << 20},
     {"log_cache_bytes", &Options::log_cache_bytes},
     // Limited, because each segment is filled with zeros before it is used.
     {"segment_bytes", &Options::segment_bytes, 64u << 10, 4ull << 30},

@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -15,7 +16,7 @@ namespace flotilla::detail {
 /// Thread: any.
 class ClientMemory {
  public:
-  std::atomic<std::size_t> bytes_max = client_memory_bytes_default;
+  std::atomic<std::size_t> bytes_max = SIZE_MAX;
 
  private:
   friend class MemoryAccount;

@@ -4,6 +4,7 @@
 
 #include "net/client_memory.hpp"
 #include "net/stream_impl.hpp"
+#include "net/stream_mux.hpp"
 
 namespace flotilla::detail {
 
@@ -18,8 +19,12 @@ void HeldMemory::change(std::size_t bytes) {
   bytes > before ? account_->add(bytes - before) : account_->remove(before - bytes);
 }
 
-void limit_client_memory(const Stream& stream, std::size_t bytes_max) {
-  stream.impl()->client_memory().bytes_max = bytes_max;
+std::size_t client_memory_limit(const StreamMux& port) {
+  return port.impl() != nullptr ? port.impl()->client_memory().bytes_max.load() : 0;
+}
+
+void limit_client_memory(StreamMux& port, std::size_t bytes_max) {
+  if (port.impl() != nullptr) port.impl()->client_memory().bytes_max = bytes_max;
 }
 
 void set_stranger(const Stream& stream, bool stranger) {

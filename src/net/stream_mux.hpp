@@ -47,6 +47,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   Result<void> add_default(StreamHandler handler);
   /// Gets the streams with net::clients_tag, which applications cannot claim. Requires: the mux is new.
   void serve_clients(StreamHandler handler);
+  ClientMemory& client_memory() const { return *client_memory_; }
   Result<StreamListener> listen(Tag tag, std::size_t backlog);
   void remove(Tag tag);
   void dial(const Address& address, Tag tag, std::chrono::milliseconds deadline, CompletionOf<Stream> done);

@@ -175,6 +175,10 @@ class Repairs(unittest.TestCase):
         self.assertIn('is a link', self.program.attempt('serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}').stderr)
         self.assertEqual((self.files / 'other').read_text(), 'precious')
 
+    def test_the_memory_for_clients_is_an_option(self):
+        with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:
+            self.assertIn(str(2 << 20), str(client.ask('CONFIG', 'GET', 'client-memory-max-bytes')))
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:
