@@ -68,6 +68,10 @@ Survey::Result Survey::ask() {
       }
     }
   }
+  // A client stays with its first cluster, but the next survey must see whatever answers at the address.
+  for (const auto& [address, asked] : all) {
+    if (!asked.answer.status) clients_.erase(address);
+  }
   Result result;
   std::vector<MemberAnswer> answers;
   // The members that the caller named come first, because they say which cluster is meant.

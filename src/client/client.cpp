@@ -176,8 +176,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   Result<void> start(const std::shared_ptr<Errand>& errand) {
-    ClientOptions known = options_;
-    known.addresses = link_->addresses();
+    const client::Link::Options known = link_->known();
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return fail(Error(Errc::shutting_down, "the client was closed"));
@@ -188,7 +187,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
           return self && self->tick_errands();
         });
       }
-      errand->start(errands_port_->mux(), known);
+      errand->start(errands_port_->mux(), options_, known);
       errands_.push_back(errand);
     }
     errand->tick();

@@ -27,7 +27,7 @@ namespace flotilla::detail {
 class Errand {
  public:
   virtual ~Errand() = default;
-  virtual void start(StreamMux& mux, const ClientOptions& options) = 0;
+  virtual void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) = 0;
   virtual void end() = 0;
   virtual void tick() { link_->tick(std::chrono::steady_clock::now()); }
   bool ended() const { return ended_; }
@@ -41,10 +41,10 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
  public:
   RemoteFeed(Subscribe wanted, ClientFeedHandler handler) : wanted_(std::move(wanted)), handler_(std::move(handler)) {}
 
-  void start(StreamMux& mux, const ClientOptions& options) override {
+  void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     log_sink_ = options.log_sink;
     link_ = std::make_shared<client::Link>(
-        mux, client::Link::Options{options.addresses, options.only_these, false},
+        mux, known,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->ask(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
@@ -121,10 +121,10 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   Download(std::filesystem::path path, Progress progress)
       : path_(std::move(path)), temporary_(path_.string() + ".unfinished"), progress_(std::move(progress)) {}
 
-  void start(StreamMux& mux, const ClientOptions& options) override {
+  void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     give_up_ = std::chrono::steady_clock::now() + options.timeout;
     link_ = std::make_shared<client::Link>(
-        mux, client::Link::Options{options.addresses, options.only_these, false},
+        mux, known,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->link_->send(client::Ask::backup, {.id = 1}, {}); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },

@@ -93,9 +93,9 @@ bool Link::is_up() const {
   return state_ == State::up;
 }
 
-std::vector<Address> Link::addresses() const {
+Link::Options Link::known() const {
   const std::lock_guard lock(mutex_);
-  return addresses_;
+  return {addresses_, options_.only_these, false, cluster_id_};
 }
 
 std::string Link::reasons() const {
@@ -161,6 +161,13 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   if (!greeting) return lost(attempt, Error(Errc::version_unsupported, "does not understand this client"));
   std::unique_lock lock(mutex_);
   if (attempt != attempt_) return;
+  if (cluster_id_ && greeting->cluster_id != cluster_id_) {
+    lock.unlock();
+    return lost(attempt, Error(Errc::wrong_cluster,
+                               "no longer belongs to the cluster that this client has used. After a recovery or a "
+                               "restore, open a new client"));
+  }
+  if (greeting->has_leader) cluster_id_ = greeting->cluster_id;  // it may change while a cluster forms
   heard_ = Clock::now();
   if (!greeted_after_.empty()) {
     arrived_ = greeted_after_.front();

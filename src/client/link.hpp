@@ -34,7 +34,8 @@ class Link : public std::enable_shared_from_this<Link> {
   struct Options {
     std::vector<Address> addresses;
     bool only_these = false;
-    bool needs_leader = true;  ///< prefer members that know a leader
+    bool needs_leader = true;   ///< prefer members that know a leader
+    ClusterId cluster_id = {};  ///< zero: that of the first member that knows a leader
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -49,8 +50,8 @@ class Link : public std::enable_shared_from_this<Link> {
   /// No event runs afterwards, except one that is running.
   void close();
   bool is_up() const;
-  /// The addresses of Options, and those that members have named since.
-  std::vector<Address> addresses() const;
+  /// Options for a further link to the same cluster, with what this one has learned. It needs no leader.
+  Options known() const;
   /// A member disconnects those who send a longer request.
   std::uint64_t request_bytes_max() const;
   /// What became of each address: "A: connection refused; B: knows no leader".
@@ -77,6 +78,7 @@ class Link : public std::enable_shared_from_this<Link> {
   std::uint64_t attempt_ = 0;  ///< events of earlier connections are ignored
   std::shared_ptr<FrameStream> frames_;
   std::vector<Address> addresses_;
+  ClusterId cluster_id_ = options_.cluster_id;
   std::size_t next_ = 0;     ///< of addresses_
   std::size_t tried_ = 0;    ///< addresses since the last one that served, or since the last pause
   bool accept_any_ = false;  ///< no member knows a leader, so one without is better than none

@@ -546,3 +546,18 @@ TEST_CASE("a subscription of a client continues after its handler has thrown, an
   cluster.stop(0);
   eventually([&] { return !subscription->connected(); });
 }
+
+TEST_CASE("a client does not write into another cluster that takes over its address") {
+  Cluster cluster(1);
+  Client client = open(all_of(cluster));
+  REQUIRE(client.command("put", {"a", "1"}).get());
+  cluster.stop(0);
+  cluster.options(0).data_dir = cluster.path() / "other";
+  cluster.start(0);
+  eventually([&] {
+    const auto result = client.command("put", {"a", "2"}, {.timeout = 100ms}).get();
+    REQUIRE_FALSE(result);
+    return result.error().message().find("open a new client") != std::string::npos;
+  });
+  CHECK(test::get(cluster[0], "a") == "(none)");
+}
