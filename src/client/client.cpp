@@ -42,7 +42,7 @@ constexpr milliseconds longest = std::chrono::hours(24 * 365);
 bool was_refused(const Error& error) {
   for (const Errc code : {Errc::unknown_command, Errc::entry_too_large, Errc::overloaded, Errc::disk_full,
                           Errc::map_full, Errc::no_leader, Errc::timeout, Errc::shutting_down, Errc::stopped,
-                          Errc::proposal_dropped, Errc::session_full}) {
+                          Errc::proposal_dropped, Errc::session_full, Errc::diverged, Errc::closed}) {
     if (error == code) return true;
   }
   return false;
@@ -287,11 +287,13 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   /// A member that refuses a command does not know what an earlier one did with it.
   static void end(const Call& call, Result<Bytes> result, bool answered) {
     const bool others = call.sent > (answered ? 1u : 0u);
-    if (call.kind == Ask::command && !result && others && (!answered || was_refused(result.error()))) {
+    const bool is_command = call.kind == Ask::command;
+    if ((is_command || call.kind == Ask::change) && !result && others && (!answered || was_refused(result.error()))) {
       result = fail(Errc::outcome_unknown,
-                    fmt::format("the command was sent, but its result did not arrive ({}). It may still take effect. "
-                                "Repeat the call under the same CallOptions::request_id to learn its outcome",
-                                result.error().message()));
+                    fmt::format("the {} was sent, but its result did not arrive ({}). It may still take effect. "
+                                "Repeat the call {}to learn its outcome",
+                                is_command ? "command" : "change", result.error().message(),
+                                is_command ? "under the same CallOptions::request_id " : ""));
     }
     call.done(std::move(result));
   }

@@ -176,3 +176,10 @@ TEST_CASE("a call ends at its deadline, even if the client was idle before") {
   std::this_thread::sleep_for(200ms);
   CHECK(client.command("put", {"a", "b"}).wait_for(20s) == std::future_status::ready);
 }
+
+TEST_CASE("the outcome of a change of members is unknown if an earlier attempt had no answer") {
+  FakeMember fake({Reaction::disconnect, Reaction::refuse});
+  const auto result = Client::open({.addresses = {fake.address()}}).value().remove(NodeId{7});
+  REQUIRE_FALSE(result);
+  CHECK(result.error() == Errc::outcome_unknown);
+}
