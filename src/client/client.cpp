@@ -429,6 +429,14 @@ Result<void> ClientSubscription::connected() const {
 
 Result<Client> Client::open(ClientOptions options) {
   if (options.addresses.empty()) return fail(Errc::invalid_argument, "ClientOptions::addresses is empty");
+  const bool has_all =
+      !options.certificate_file.empty() && !options.key_file.empty() && !options.authority_file.empty();
+  const bool has_any =
+      !options.certificate_file.empty() || !options.key_file.empty() || !options.authority_file.empty();
+  if (has_any && !has_all && options.secret_file.empty()) {
+    return fail(Errc::invalid_argument,
+                "a client needs a certificate, its key and the authority together. Nothing was sent");
+  }
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   std::shared_ptr<net::SecretFile> secrets;
   if (!options.secret_file.empty() || !options.certificate_file.empty()) {
@@ -502,8 +510,8 @@ Result<Page> Client::read(std::string_view table, Rows rows, CallOptions call) {
   Decoder in(*bytes);
   Page page = client::decode_page(in);
   if (!in.ok()) return fail(not_understood());
+  if (page.more) page.next = std::move(rows);
   if (page.more && !page.rows.empty()) {
-    page.next = std::move(rows);
     page.next.after = page.rows.back();
     const Bytes& key = page.rows.back().first;
     if (page.next.backward) {

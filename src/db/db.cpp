@@ -237,6 +237,8 @@ ClientOptions DB::client_options() const {
                        .authority_file = options.authority_file,
                        .dial = options.dial,
                        .log_sink = options.log_sink};
+  // Without an authority, the certificate serves only the application's own clients.
+  if (client.authority_file.empty()) client.certificate_file = client.key_file = "";
   for (const MemberInfo& member : status.members) {
     if (!member.address.empty()) client.addresses.push_back(member.address);
   }

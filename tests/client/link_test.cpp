@@ -183,3 +183,7 @@ TEST_CASE("the outcome of a change of members is unknown if an earlier attempt h
   REQUIRE_FALSE(result);
   CHECK(result.error() == Errc::outcome_unknown);
 }
+
+TEST_CASE("a client with only an authority does not fall back to plain text") {
+  CHECK_FALSE(Client::open({.addresses = {"127.0.0.1:1"}, .authority_file = "authority.pem"}));
+}
