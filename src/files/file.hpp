@@ -74,6 +74,8 @@ FileSystem& posix_file_system();
 /// Writes a part of a file from the page cache to the disk, and waits for that. Only sync() makes it durable. io_error:
 /// data may be lost, and a later sync() may not report it again.
 [[nodiscard]] Result<void> write_out(const File& file, std::uint64_t offset, std::uint64_t bytes);
+/// Lets the system use the page cache of the first `bytes` of a file for other data. Requires: these bytes are durable.
+void release_cache(const File& file, std::uint64_t bytes) noexcept;
 
 /// The directory that holds `path`: "." if it names none.
 std::string directory_of(const std::string& path);

@@ -259,6 +259,10 @@ Result<void> write_out(const File& file, std::uint64_t offset, std::uint64_t byt
   return fail(Errc::io_error, fmt::format("write to the disk: {}", std::generic_category().message(errno)));
 }
 
+void release_cache(const File& file, std::uint64_t bytes) noexcept {
+  if (file.descriptor() >= 0) ::posix_fadvise(file.descriptor(), 0, static_cast<off_t>(bytes), POSIX_FADV_DONTNEED);
+}
+
 FileSystem& posix_file_system() {
   static PosixFileSystem files;
   return files;

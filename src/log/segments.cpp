@@ -14,6 +14,7 @@ namespace {
 
 /// Size of the segments of a short log, if LogOptions::segment_bytes allows it.
 constexpr std::uint64_t small_segment_bytes = 2u << 20;
+constexpr std::uint64_t large_block_bytes = 128u << 10;
 
 }  // namespace
 
@@ -113,8 +114,7 @@ void Segments::order_next(std::uint64_t block_bytes) {
   // The next segment is ordered late, because a database that is rarely written to needs only one.
   const bool wanted = offset_ + block_bytes > segments_.back().bytes / 4;
   if (wanted && !next_wanted_) {
-    // For blocks of this size, writing zeros first takes longer than what it saves their sync.
-    constexpr std::uint64_t large_block_bytes = 128u << 10;
+    // For large blocks, writing zeros first takes longer than what it saves their sync.
     const bool has_large_blocks = (written_bytes_ + block_bytes) / (blocks_ + 1) >= large_block_bytes;
     maker_->want(next_segment_bytes(), has_large_blocks ? Zeros::reserved : Zeros::written);
   }
@@ -149,6 +149,8 @@ Result<void> Segments::write(const std::vector<iovec>& parts) {
 
 void Segments::advance(std::uint64_t bytes) {
   FLOTILLA_ASSERT(bytes % sector_bytes == 0);
+  // The newest entries are in memory anyway. A second copy of large ones would push the database out of the page cache.
+  if (bytes >= large_block_bytes && options_.sync_each_group) files::release_cache(*active_, offset_ + bytes);
   ++blocks_;
   written_bytes_ += bytes;
   offset_ += bytes;

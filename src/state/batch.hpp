@@ -86,6 +86,7 @@ class Batch {
   Applied& applied() noexcept { return applied_; }
   std::vector<Outcome>& outcomes() noexcept { return outcomes_; }
   const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
+  std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
 
  private:
   Result<BatchStep> run(std::span<const raft::Entry> entries);

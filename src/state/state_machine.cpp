@@ -128,7 +128,9 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
 
 void StateMachine::committed(Environment& env, Batch& batch) {
   if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
-  env.extend();
+  // The next batch is probably like this one. Zeros under large values would only write their pages twice.
+  constexpr std::uint64_t mostly_large_bytes = 128u << 10;
+  if (batch.large_value_bytes() < mostly_large_bytes) env.extend();
   const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
   sessions_.committed();
   FLOTILLA_ASSERT(batch.applied().index > applied_.index);

@@ -37,6 +37,7 @@ std::atomic<std::uint64_t> commands_begun = 0;
 
 /// What a write costs besides its key and value, so that a command which writes without end fails after some seconds.
 constexpr std::size_t write_overhead_bytes = 256;
+constexpr std::size_t large_value_bytes_min = 8u << 10;
 
 Error other_kind(std::string_view name, TableKind kind) {
   return {Errc::invalid_argument,
@@ -279,6 +280,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   MDB_val value_val = to_val(value);
   const int code = mdb_put(txn_, *dbi, &key_val, &value_val, 0);
   if (code != 0) return failed(code, "put");
+  if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
   changed(Operation::put, *dbi, key, value);
   return {};
 }

@@ -70,6 +70,8 @@ class WriteTxnState final : public TxnState {
   Result<bool> cancel(std::string_view id);
   /// Whether this transaction may have changed when the first timer is due.
   bool timers_changed() const noexcept { return timers_changed_; }
+  /// Sum of the sizes of the values that were put and need pages of their own.
+  std::uint64_t large_value_bytes() const noexcept { return large_value_bytes_; }
 
   Index index() const noexcept { return index_; }
   std::uint64_t time() const noexcept { return time_; }
@@ -113,6 +115,7 @@ class WriteTxnState final : public TxnState {
   std::pmr::monotonic_buffer_resource kept_{first_kept_.data(), first_kept_.size()};
   std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has created a table
   bool timers_changed_ = false;
+  std::uint64_t large_value_bytes_ = 0;
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
   // All of the running command:
   std::vector<Missing> missing_;

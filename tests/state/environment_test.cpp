@@ -381,7 +381,9 @@ TEST_CASE("a store reports the size of its file and the names of its commands") 
   REQUIRE(rig.command("put", {"t", "k", std::string(1'000'000, 'x')}));
   CHECK(rig.store().file_bytes() > before + 900'000);
   CHECK(rig.store().file_bytes() == std::filesystem::file_size(rig.data_file()));
-  // The file is longer than LMDB needs at the moment.
+  // The file is longer than LMDB needs at the moment, but only once the values are small again.
+  CHECK(rig.store().file_bytes() < before + 1'100'000);
+  REQUIRE(rig.command("put", {"t", "small", "x"}));
   std::ifstream file(rig.data_file(), std::ios::binary);
   file.seekg(-100'000, std::ios::end);
   CHECK(std::all_of(std::istreambuf_iterator<char>(file), {}, [](char byte) { return byte == 0; }));
