@@ -454,7 +454,13 @@ Result<std::vector<raft::Entry>> Log::read(Index first, std::size_t bytes_max) {
   if (impl_->failure) return fail(*impl_->failure);
   if (first < impl_->map.first_index()) return fail(Errc::not_found, fmt::format("entry {} was trimmed", first.value));
   LogReader reader(impl_->segments, impl_->map, impl_->end.stream, impl_->options.payload_bytes_max);
-  return impl_->run([&] { return reader.read(first, bytes_max); });
+  return impl_->run([&]() -> Result<std::vector<raft::Entry>> {
+    auto entries = reader.read(first, bytes_max);
+    if (entries || entries.error() != Errc::damaged) return entries;
+    // The member saves its database if a file is lost, so that must not be taken for other damage.
+    if (auto checked = impl_->check_files(); !checked) return fail(std::move(checked.error()));
+    return entries;
+  });
 }
 
 Result<Term> Log::term_at(Index index) {

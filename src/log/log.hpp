@@ -86,7 +86,7 @@ class Log {
   [[nodiscard]] Result<void> check_files();
 
   /// Returns the entries from `first` on: as many as fit into `bytes_max` of records, but at least one. Returns none if
-  /// `first` is above last_index(). not_found: `first` is below first_index().
+  /// `first` is above last_index(). not_found: `first` is below first_index(), or see check_files().
   [[nodiscard]] Result<std::vector<raft::Entry>> read(Index first, std::size_t bytes_max);
   /// not_found: the entry is outside [first_index, last_index].
   [[nodiscard]] Result<Term> term_at(Index index);

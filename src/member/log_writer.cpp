@@ -217,7 +217,7 @@ void LogWriter::read(Index first, std::optional<Term> prev_term, std::size_t byt
       });
     }
     if (!slice && slice.error() != Errc::not_found) return end(slice.error());
-    if (!slice) slice = Slice{};
+    if (!slice) slice = Slice{};  // if a file is lost, the next check_files() reports it
     loop_.post([done = std::move(done), slice = std::move(*slice)]() mutable { done(std::move(slice)); });
   });
 }

@@ -6,6 +6,7 @@
 #include "log/recovery.hpp"
 #include "recovery_fixture.hpp"
 #include "support.hpp"
+#include "support/temp_dir.hpp"
 
 using namespace flotilla;
 using namespace flotilla::files;
@@ -234,6 +235,17 @@ TEST_CASE("the parts of a log before and after a damaged segment can be read, un
   CHECK(read_all(*Log::read_only(written.files, written.options, parts[1])) == entries(8, 14, 1, 600));
   set_synced(written.files, 3, 77);
   CHECK(readable_parts(written.files, written.options).value().empty());
+}
+
+TEST_CASE("a segment that a read misses first still counts as a lost file") {
+  const flotilla::test::TempDir directory;
+  LogOptions options = small_options();
+  options.directory = directory / "log";
+  const auto log = must_open(posix_file_system(), options);
+  for (std::uint64_t index = 1; index <= 10; ++index) REQUIRE(append(*log, entries(index, index, 1, 500), vote(1)));
+  REQUIRE(std::filesystem::remove(options.directory + "/" + segment_name(1)));
+  REQUIRE_FALSE(log->read(Index{1}, 1));
+  CHECK(log->check_files().error() == Errc::not_found);
 }
 
 TEST_SUITE_END();
