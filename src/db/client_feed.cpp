@@ -33,17 +33,21 @@ class FrameBuilder {
 };
 
 /// Several frames if there is much to say. Each ends with the last event of a log entry, so the client can continue from
-/// any of them.
-std::vector<std::string> encode_changes(const News& news) {
+/// any of them. Ends after about `bytes_max`, and then lowers `position` to the last entry that was encoded.
+std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max, FeedPosition& position) {
+  std::size_t bytes = 0;
   std::vector<std::string> frames;
   FrameBuilder frame;
   for (std::size_t i = 0; i < news.events.size(); ++i) {
     frame.add(news.events[i]);
     const bool last = i + 1 == news.events.size();
     if (last || frame.bytes() < frame_bytes || news.events[i + 1].index == news.events[i].index) continue;
-    FeedPosition position = news.position;
-    position.index = news.events[i].index;
-    frames.push_back(frame.finish(position, false));
+    FeedPosition reached = news.position;
+    reached.index = news.events[i].index;
+    bytes += frames.emplace_back(frame.finish(reached, false)).size();
+    if (bytes < bytes_max) continue;
+    position = reached;
+    return frames;
   }
   frames.push_back(frame.finish(news.position, false));
   return frames;
@@ -157,14 +161,17 @@ void ClientFeed::wait() {
     if (!wait->end()) return;
     auto found = std::make_shared<Found>(self->frames_->stream());
     found->position = news.position;
-    if (news.view != nullptr) {
+    // A client that is expelled for these frames would come back and ask for the same ones.
+    const std::size_t limit = detail::client_memory_limit(self->db_.streams());
+    if (news.view == nullptr) found->frames = encode_changes(news, limit / 16, found->position);
+    std::size_t bytes = 0;
+    for (const std::string& frame : found->frames) bytes += frame.size();
+    if (news.view != nullptr || bytes > limit / 2) {
+      found->frames.clear();
       auto txn = self->db_.read_local();
       if (!txn) return self->frames_->close();  // the client tries again
       found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position);
     } else {
-      found->frames = encode_changes(news);
-      std::size_t bytes = 0;
-      for (const std::string& frame : found->frames) bytes += frame.size();
       found->memory.set(bytes);
       if (found->memory.is_expelled()) return;
     }
@@ -184,6 +191,7 @@ void ClientFeed::take(Found& found) {
     return send_content();
   }
   wanted_.from = found.position;
+  found.memory.set(0);  // the stream counts them from now on
   for (const std::string& frame : found.frames) frames_->send(client::news_frame, frame);
 }
 

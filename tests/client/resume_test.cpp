@@ -1,0 +1,32 @@
+// A member sends a client its news in steps, each of which resumes the feed. These steps must come to an end.
+#include <atomic>
+#include <future>
+#include <string>
+
+#include "db_fixture.hpp"
+#include "flotilla/client.hpp"
+
+using namespace flotilla;
+
+namespace {
+
+/// The position of the first view that a subscriber gets.
+FeedPosition present_position(DB& db) {
+  std::promise<FeedPosition> first;
+  const auto subscription = db.subscribe({.topic = "none"}, [&](const News& news) { first.set_value(news.position); });
+  return first.get_future().get();
+}
+
+}  // namespace
+
+TEST_CASE("a client catches up with more changes than fit into the memory for clients") {
+  test::Cluster cluster(1, [](Options& options) { options.client_memory_bytes_max = 2u << 20; });
+  REQUIRE(cluster[0].command("put", {"a", "1"}).get());
+  const FeedPosition from = present_position(cluster[0]);
+  for (int i = 0; i < 40; ++i) REQUIRE(cluster[0].command("put", {"a", std::string(100'000, 'x')}).get());
+  std::atomic<std::size_t> events = 0;
+  Client client = Client::open(cluster[0].client_options()).value();
+  const auto subscription =
+      client.subscribe({.table = "t", .from = from}, [&](const ClientNews& news) { events += news.events.size(); });
+  test::eventually([&] { return events == 40; });
+}
