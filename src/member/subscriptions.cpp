@@ -86,6 +86,13 @@ namespace {
 constexpr auto retry_after = std::chrono::milliseconds(100);
 constexpr std::size_t sweep_min = 64;
 
+/// A database with wrong data may be replaced by one with the same index. The position of a view at this index therefore
+/// says which database it showed, in the highest bits of FeedPosition::run.
+constexpr std::uint64_t mark_unit = std::uint64_t{1} << 48;
+std::uint64_t marked(std::uint64_t run, const state::Feed::Slice& feed) {
+  return run ^ (feed.databases * mark_unit);
+}
+
 /// A subscriber on its way to the feed thread. It ends if it does not arrive there before the threads end.
 struct Added {
   explicit Added(std::shared_ptr<detail::Subscriber> one) : subscriber(std::move(one)) {}
@@ -185,10 +192,12 @@ void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
 
 /// Tells the subscriber what dispatch() has already passed on to others.
 void Subscriptions::catch_up(Subscriber& subscriber) {
-  if (*subscriber.wanted.from != position_at(subscriber.wanted.from->index)) return show(subscriber);
-  subscriber.position = subscriber.wanted.from->index;
+  const FeedPosition& from = *subscriber.wanted.from;
+  if (from.cluster_id != cluster_id_() || (from.run ^ run_) % mark_unit != 0) return show(subscriber);
+  subscriber.position = from.index;
   const state::Feed::Slice missed = store_.feed().after(subscriber.position);
-  if (!missed.complete || subscriber.position <= missed.replaced_at) return show(subscriber);
+  const bool may_be_wrong = from.index <= missed.replaced_at && from.run != marked(run_, missed);
+  if (!missed.complete || may_be_wrong) return show(subscriber);
   for (const auto& block : missed.blocks) {
     for (std::size_t i = 0; i < block->events.size(); ++i) {
       const Event event = block->events[i];
@@ -257,10 +266,12 @@ void Subscriptions::tell(Subscriber& subscriber, const FeedPosition& now) {
 
 /// Shows the subscriber the newest state.
 void Subscriptions::show(Subscriber& subscriber) {
+  const state::Feed::Slice before = store_.feed().after(Index{std::numeric_limits<std::uint64_t>::max()});
   const auto view = store_.read();
   if (view) subscriber.position = view->index();
-  const bool told =
-      view && subscriber.tell({.position = position_at(view->index()), .view = &*view, .events = {}}, log_sink_);
+  FeedPosition position = position_at(subscriber.position);
+  if (position.index <= before.replaced_at) position.run = marked(run_, before);
+  const bool told = view && subscriber.tell({.position = position, .view = &*view, .events = {}}, log_sink_);
   subscriber.needs_view = !told;
   if (told || subscriber.ended()) return;
   // The database is fenced, the system is short of something, or the handler threw.

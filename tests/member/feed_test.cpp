@@ -166,13 +166,24 @@ TEST_CASE("a subscriber hears when the wrong database of its member was replaced
   cluster.set_program(wrong, changed);
   REQUIRE(cluster.start(wrong));
   std::string value;
+  FeedPosition position;
   const Subscription subscription = cluster.subscribe(wrong, {.table = "t"}, [&](const News& news) {
+    position = news.position;
     if (news.view != nullptr) value = news.view->table("t").get("k").value_or("none");
     for (const Event& event : news.events) value = event.value;
   });
   REQUIRE(cluster.command(0, "put", {"t", "k", "right"}));
   CHECK(cluster.run_until([&] { return value == "wrong"; }));
+  FeedPosition misled = position;
   CHECK(cluster.run_until([&] { return value == "right"; }));
+  // Only a subscriber that has seen the new database can continue from this index.
+  misled.index = position.index;
+  Listener before, after;
+  const Subscription later[] = {cluster.subscribe(wrong, {.table = "t", .from = misled}, before.handler()),
+                                cluster.subscribe(wrong, {.table = "t", .from = position}, after.handler())};
+  cluster.run_for(1s);
+  CHECK(before.heard == "view");
+  CHECK(after.heard.empty());
 }
 
 TEST_CASE("a subscriber that was too slow, or whose member got a copy of the database, starts again with a view") {
