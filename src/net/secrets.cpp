@@ -241,7 +241,8 @@ void SecretFile::watch() {
   reader_->start();
 }
 
-const Credentials& SecretFile::current() {
+Credentials SecretFile::current() {
+  const std::lock_guard lock(mutex_);
   const Reader::Changes changes = reader_->take();
   if (changes.credentials) {
     credentials_ = *changes.credentials;
@@ -262,10 +263,9 @@ void SecretFile::warn_of_expiry() {
   if (credentials_.context == nullptr || now < next_warning_) return;
   next_warning_ = now + std::chrono::hours(24);
   if (const int days = days_until_expiry(*credentials_.context); days < soon) {
-    log_line(
-        log_sink_, LogLevel::warning,
-        "port: the certificate {} {}. Replace the file before that, without a restart. Members refuse an expired one",
-        reader_->files.certificate.string(), days < 0 ? "has expired" : fmt::format("expires in {} days", days));
+    log_line(log_sink_, LogLevel::warning,
+             "port: the certificate {} {}. Replace the file, which needs no restart. Members refuse an expired one",
+             reader_->files.certificate.string(), days < 0 ? "has expired" : fmt::format("expires in {} days", days));
   }
 }
 

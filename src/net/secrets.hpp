@@ -5,6 +5,7 @@
 #include <chrono>
 #include <filesystem>
 #include <memory>
+#include <mutex>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -49,7 +50,7 @@ struct CredentialFiles {
   std::filesystem::path authority;
 };
 
-/// Only the owner may read the files with secrets and keys. Thread: loop, once it is used.
+/// Only the owner may read the files with secrets and keys. Thread: any, because the two loops of a Client share one.
 class SecretFile {
  public:
   /// Reads the files. Error: invalid_argument, with the path and what to do.
@@ -63,7 +64,7 @@ class SecretFile {
   void watch();
   /// Reads the files again if they have changed. If that fails, logs a warning, and what they said before still counts.
   /// Also warns of a certificate that expires soon.
-  const Credentials& current();
+  Credentials current();
 
  private:
   class Reader;
@@ -72,6 +73,7 @@ class SecretFile {
 
   const std::shared_ptr<Reader> reader_;  ///< shared, because a thread that is stuck outlives this object
   const LogSink log_sink_;
+  std::mutex mutex_;  ///< guards the rest
   std::chrono::steady_clock::time_point next_warning_{};
   Credentials credentials_;
 };
