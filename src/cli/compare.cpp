@@ -83,7 +83,7 @@ int run_compare(const CompareWords& words) {
   Members members;
   for (const MemberHealth& member : health.members) {
     if (!member.works) continue;
-    auto client = connect_to_one({{member.info.address}, words.connection.secret});
+    auto client = connect_to_one(words.connection.at(member.info.address));
     if (!client) return refuse(client.error());
     members.emplace(member.info.address, std::move(*client));
   }

@@ -19,6 +19,9 @@ struct ConnectionWords {
   std::string certificate = {};
   std::string key = {};
   std::string authority = {};
+
+  /// The same credentials for another member.
+  ConnectionWords at(const std::string& address) const { return {{address}, secret, certificate, key, authority}; }
 };
 
 /// Adds -c, and the options for a secret or a certificate.

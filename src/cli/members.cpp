@@ -125,7 +125,7 @@ int run_members(const MemberWords& words) {
 
 /// Asks the member that runs at `address` for its id.
 Result<MemberInfo> new_member(const ConnectionWords& words, const Address& address, const Health& health) {
-  auto client = connect_to_one({{address}, words.secret});
+  auto client = connect_to_one(words.at(address));
   if (!client) return fail(client.error());
   const auto status = client->status({.timeout = seconds(2)});
   if (status && status->cluster_id && status->cluster_id != health.cluster_id) {

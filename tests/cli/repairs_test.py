@@ -160,6 +160,9 @@ class Repairs(unittest.TestCase):
         member = self.member('certified', *files)
         member.run('put', *files, 'accounts', 'alice', '90')
         self.assertIn('alice', member.run('ls', *files, 'accounts'))
+        self.member('second', '--join', member.address, *files)
+        wait_until('both vote', lambda: [one['voter'] for one in member.status()['members']] == [True, True])
+        member.run('compare', *files)
 
     def test_serve_warns_if_only_some_protocols_are_protected(self):
         self.program.run('secret', self.files / 'secret')
