@@ -1,6 +1,7 @@
 #include <unistd.h>
 
 #include <string>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -13,7 +14,8 @@ namespace {
 
 constexpr auto watch_details =
     R"(It first prints what is there, and then each change, until you end it with Ctrl-C. If a member is lost, it goes on with
-another one. Nothing is missing, and nothing comes twice.
+another one. Nothing is missing, and nothing comes twice. While no member answers, it says so on standard error. After a
+recovery or a restore, start it again.
 
 Exit status: 1 refused; 64 wrong usage.)";
 
@@ -60,7 +62,13 @@ int run_watch(const WatchWords& words) {
   };
   const auto subscription = client->subscribe({.table = words.table, .prefix = words.prefix}, tell);
   if (!subscription) return refuse(subscription.error());
-  for (;;) ::pause();  // until a signal ends the process
+  // Runs until a signal ends the process. Silence must mean that nothing changes.
+  constexpr int failover_seconds = 3;
+  for (int away = 0;; ::sleep(1)) {
+    const auto connected = subscription->connected();
+    if (connected && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
+    if (!connected && ++away % 10 == failover_seconds) print(stderr, connected.error().message() + "\n");
+  }
 }
 
 }  // namespace

@@ -182,6 +182,16 @@ class Repairs(unittest.TestCase):
         with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:
             self.assertIn(str(2 << 20), str(client.ask('CONFIG', 'GET', 'client-memory-max-bytes')))
 
+    def test_watch_says_when_it_gets_no_news(self):
+        member = self.member('watched')
+        said = self.files / 'said'
+        watch = self.enterContext(subprocess.Popen([self.program.path, 'watch', '-c', member.address],
+                                                   stderr=self.enterContext(said.open('w'))))
+        self.addCleanup(watch.kill)
+        wait_until('it has begun', said.read_text)
+        member.kill()
+        wait_until('it says so', lambda: 'gets no news' in said.read_text())
+
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
         with member.redis() as client:
