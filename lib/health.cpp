@@ -214,12 +214,12 @@ class Assessment {
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
     if (!status.foreign_caller.empty() && status.members.size() == 1) {
-      report(
-          fmt::format("{} is alone in its cluster, but {} expects it in another one.", name, status.foreign_caller),
-          fmt::format("If it has lost its disk, it has formed a second cluster by mistake. Stop it, move its directory "
-                      "away, and start it with --join {} (Options::join). If it was recovered or restored on purpose, "
-                      "stop the old members instead.",
-                      status.foreign_caller));
+      report(fmt::format("{} is alone in its cluster, but {} expects it in another one.", name, status.foreign_caller),
+             fmt::format(
+                 "If it has lost its disk, it has formed a second cluster by mistake. Stop it, move its directory "
+                 "away, and start it with --join {} (Options::join). If it was recovered or restored on purpose, "
+                 "stop the old members instead. Keep the directory: writes that it has accepted since are only there.",
+                 status.foreign_caller));
     }
     if (status.diverged) report(fmt::format("{} reports different data: {}", name, sentence(*status.diverged)));
     if (member.behind.value_or(0) > behind_max) {
