@@ -263,6 +263,12 @@ void add_serve(Program& program) {
   size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
   size("--client-memory-bytes-max", words.limits.client_memory_bytes_max,
        "memory for the requests and answers of all clients. Default: 1GiB");
+  size("--log-bytes-max", words.limits.log_bytes_max, "the largest log that is kept while a copy of the data is sent");
+  const auto set_election = [&limits = words.limits](unsigned time) {
+    limits.election_timeout = std::chrono::milliseconds(time);
+  };
+  verb.add_option_function<unsigned>("--election-timeout", set_election, "see Options::election_timeout")
+      ->option_text("MS");
   verb.add_option("--trailing-entries", words.limits.trailing_entries,
                   "how many entries the log keeps for slow members and for `flotilla replay`")
       ->option_text("N");
