@@ -55,7 +55,7 @@ class News : public std::enable_shared_from_this<News> {
       bytes_ = 0;
     }
     position_.index = std::max(position_.index, shown_);
-    for (std::size_t i = 0; i < news.events.size() && bytes_ <= waiting_bytes_max; ++i) {
+    for (std::size_t i = 0; i < news.events.size(); ++i) {
       const Event& event = news.events[i];
       if (event.index <= shown_) continue;  // the content has it already
       // A client that was cut off within an entry hears all of the entry again.
@@ -64,6 +64,8 @@ class News : public std::enable_shared_from_this<News> {
       reached.index = event.index;
       texts_.push_back(text_of(event, last ? id_of(reached) : std::string()));
       bytes_ += texts_.back().size();
+      memory_.set(bytes_);
+      if ((last && bytes_ > waiting_bytes_max) || memory_.is_expelled()) break;
     }
     memory_.set(bytes_);
     if (memory_.is_expelled()) texts_.clear();
@@ -184,6 +186,13 @@ asio::awaitable<void> watch(Exchange& exchange) {
       const auto position = news->move_to(heard);
       text = position ? fmt::format("id: {}\n\n", id_of(*position)) : ": still here\n\n";
     }
+    co_await exchange.write(std::move(text));
+  }
+  // Without these changes, the client would come back with the same id, and be too far behind again.
+  const bool needs_content = news->take_content() != nullptr;
+  while (!needs_content) {
+    std::string text = news->take_texts();
+    if (text.empty()) break;
     co_await exchange.write(std::move(text));
   }
   co_await exchange.end_stream();  // the client connects again by itself, and continues or begins again

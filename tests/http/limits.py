@@ -122,6 +122,17 @@ class Strangers(WithMember):
         self.assertEqual(self.status_of(request('GET /healthz', b'body', token='')), 413)
 
 
+class Watchers(WithMember):
+    def test_a_watcher_that_is_far_behind_advances_with_each_connection(self):
+        self.start()
+        with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
+            position = next(line for line in lines if line.startswith(b'id: '))[4:].strip().decode()
+        for _ in range(6):
+            self.assertEqual(self.status_of(request('PUT /tables/t/k', b'x' * MIB)), 204)
+        with self.send(request(f'GET /tables/t?watch&from={position}')).makefile('rb') as lines:
+            self.assertEqual(sum(line == b'event: put\n' for line in lines), 4)
+
+
 class Memory(WithMember):
     VALUE = b'x' * (7 * MIB)
 
