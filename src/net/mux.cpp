@@ -144,7 +144,10 @@ bool Mux::Impl::make_room(const std::string& host) {
 
 /// If clients have taken all their places, a stranger gives up its own. Returns false if that is not possible.
 bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
-  const bool crowded = census->of(host) > options.connections_per_address_max;
+  // Silent connections do not count here, or they would keep out the clients of their address.
+  const auto silent = std::count_if(waiting_.begin(), waiting_.end(),
+                                    [&](const Unclassified& one) { return one.connection->host() == host; });
+  const bool crowded = census->of(host) > options.connections_per_address_max + static_cast<unsigned>(silent);
   if (!crowded && census->of(Use::application) < options.connections_max - reserved) return true;
   // Until its thread has closed it, an expelled connection takes one of the places that are reserved for members.
   if (census->strangers.leaving() >= (has_secret ? reserved * 3 / 4 : reserved / 2)) return false;

@@ -117,6 +117,12 @@ class Strangers(WithMember):
                     self.assertIn(b' 204 ', known.recv(4096))
                 self.doCleanups()
 
+    def test_silent_strangers_do_not_keep_out_the_clients_of_their_address(self):
+        self.start('--connections', '64', secret=True)
+        for _ in range(70):
+            self.send(b'')
+        self.sign_in()
+
     def test_a_stranger_cannot_send_a_body_with_a_probe(self):
         self.start()
         self.assertEqual(self.status_of(request('GET /healthz', b'body', token='')), 413)
