@@ -44,10 +44,13 @@ MemoryAccount& MemoryAccount::next_to_expel() {
   // Another client frees its memory only when its thread gets to it, and hundreds of large requests may come before that.
   // This client can free its memory at once.
   constexpr std::size_t small_bytes = 64u << 10;
-  if (all_->leaving_bytes_ > all_->bytes_max / 8 && bytes_ > small_bytes) return *this;
+  const bool is_urgent = all_->leaving_bytes_ > all_->bytes_max / 8 && bytes_ > small_bytes;
+  if (is_urgent && stranger_) return *this;
   const auto rank = [](const MemoryAccount* one) { return std::pair(one->stranger_ && one->bytes_ > 0, one->bytes_); };
-  return **std::max_element(all_->accounts_.begin(), all_->accounts_.end(),
-                            [&](const auto* one, const auto* other) { return rank(one) < rank(other); });
+  MemoryAccount& worst =
+      **std::max_element(all_->accounts_.begin(), all_->accounts_.end(),
+                         [&](const auto* one, const auto* other) { return rank(one) < rank(other); });
+  return is_urgent && !worst.stranger_ ? *this : worst;
 }
 
 }  // namespace flotilla::detail

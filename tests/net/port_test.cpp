@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "net/address.hpp"
+#include "net/client_memory.hpp"
 #include "net/support.hpp"
 #include "support/few_descriptors.hpp"
 
@@ -488,6 +489,18 @@ TEST_CASE("links transfer large and small frames over real sockets") {
   CHECK(same);
   near->stop();
   far->stop();
+}
+
+TEST_CASE("a client keeps its memory while strangers hold some, even if others are still leaving") {
+  const auto all = std::make_shared<detail::ClientMemory>();
+  all->bytes_max = 1'000'000;
+  detail::MemoryAccount leaving(all, [] {}), stranger(all, [] {}), known(all, [] {});
+  leaving.add(2'000'000);
+  stranger.set_stranger(true);
+  stranger.add(400'000);
+  known.add(700'000);
+  CHECK(stranger.is_expelled());
+  CHECK_FALSE(known.is_expelled());
 }
 
 TEST_SUITE_END();
