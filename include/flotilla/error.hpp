@@ -29,6 +29,15 @@
 #include <system_error>
 #include <utility>
 
+// Makes the compiler warn of every ignored Result, also of one from a future or from a function of the application. Newer
+// versions of tl::expected do that by themselves.
+#ifndef TL_EXPECTED_HPP
+namespace tl {
+template <class T, class E>
+class [[nodiscard]] expected;
+}
+#endif
+
 #include <tl/expected.hpp>
 
 #include "flotilla/types.hpp"

@@ -245,6 +245,12 @@ class Table {
   bool in_command_;
 };
 
+/// What a write returns: the only Result that may be ignored without a warning, because its command fails by itself.
+class WriteResult : public Result<void> {
+ public:
+  WriteResult(Result<void> result) : Result<void>(std::move(result)) {}  // NOLINT: meant to be implicit
+};
+
 /// Write access to one table, inside a command.
 ///
 /// A command need not check whether its writes succeed. If a write is not allowed, the whole command fails with
@@ -263,7 +269,7 @@ class Table {
 class WriteTable : public Table {
  public:
   /// Inserts the pair, or replaces the value of its key. With sorted duplicates, it adds the value to those of the key.
-  Result<void> put(std::string_view key, std::string_view value);
+  WriteResult put(std::string_view key, std::string_view value);
   /// Inserts the pair unless the key exists; with sorted duplicates, unless the pair exists. Returns whether it
   /// inserted.
   bool insert(std::string_view key, std::string_view value);
@@ -272,7 +278,7 @@ class WriteTable : public Table {
   /// Removes one pair. Returns whether it existed.
   bool remove(std::string_view key, std::string_view value);
   /// Removes all pairs. The empty table remains and still counts towards the limit of 1,000 tables.
-  Result<void> clear();
+  WriteResult clear();
 
  private:
   friend class WriteTxn;

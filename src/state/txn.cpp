@@ -231,8 +231,8 @@ detail::WriteTxnState& counted(std::string_view key = {}, std::string_view value
 
 }  // namespace
 
-Result<void> WriteTable::put(std::string_view key, std::string_view value) {
-  if (ended()) return fail(detail::ended(table_ended));
+WriteResult WriteTable::put(std::string_view key, std::string_view value) {
+  if (ended()) return WriteResult(fail(detail::ended(table_ended)));
   return counted(key, value).put(handle_, kind_, key, value);
 }
 bool WriteTable::insert(std::string_view key, std::string_view value) {
@@ -247,8 +247,8 @@ bool WriteTable::remove(std::string_view key, std::string_view value) {
   if (ended()) detail::throw_ended(table_ended);
   return value_or_throw(counted(key, value).remove(handle_, kind_, key, value));
 }
-Result<void> WriteTable::clear() {
-  if (ended()) return fail(detail::ended(table_ended));
+WriteResult WriteTable::clear() {
+  if (ended()) return WriteResult(fail(detail::ended(table_ended)));
   return counted().clear(handle_);
 }
 

@@ -242,7 +242,7 @@ TEST_CASE("typed commands and tables have the declared types on both sides") {
 
 TEST_CASE("a typed table is read in order, by key, and by the first part of a key") {
   Rig rig;
-  rig.run([](WriteTxn& txn) {
+  const auto filled = rig.run([](WriteTxn& txn) {
     auto table = points(txn);
     table.put({"b", 300}, {3, "three"});
     table.put({"a", 7}, {1, "one"});
@@ -258,6 +258,7 @@ TEST_CASE("a typed table is read in order, by key, and by the first part of a ke
     CHECK(names == "user/auser/b");
     return Bytes();
   });
+  REQUIRE(filled.has_value());
   const auto txn = rig.read();
   const auto table = points(txn);
   std::string order;

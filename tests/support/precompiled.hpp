@@ -26,4 +26,9 @@
 #include <vector>
 
 #include <fmt/format.h>
+
+namespace tl {
+template <class T, class E>
+class [[nodiscard]] expected;  // as in flotilla/error.hpp
+}
 #include <tl/expected.hpp>
