@@ -499,7 +499,8 @@ Result<std::optional<Bytes>> Client::get(std::string_view table, std::string_vie
   Encoder(body).u8(static_cast<std::uint8_t>(consistency)).bytes(table).bytes(key);
   auto found = ask(impl_, client::Ask::get, std::move(body), call);
   if (!found) return fail(found.error());
-  if (found->empty() || found->front() == '\0') return std::optional<Bytes>();
+  if (found->empty()) return fail(not_understood());
+  if (found->front() == '\0') return std::optional<Bytes>();
   found->erase(0, 1);
   return std::optional<Bytes>(std::move(*found));
 }

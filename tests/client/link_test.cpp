@@ -76,6 +76,7 @@ class FakeMember {
     }
     if (static_cast<client::Ask>(frame.type) == client::Ask::read)
       return send(Errc{}, client::decode_rows(in).rows.low);
+    if (static_cast<client::Ask>(frame.type) == client::Ask::get) return send(Errc{}, "");
     const auto number = static_cast<std::size_t>(commands_++);
     const Reaction reaction = number < script_.size() ? script_[number] : Reaction::answer;
     if (reaction == Reaction::answer && has_leader_) send(Errc{}, address());
@@ -123,6 +124,12 @@ TEST_CASE("a client leaves a member that stays without a leader") {
   const auto result = called.get();
   REQUIRE_MESSAGE(result.has_value(), (result ? "" : result.error().message()));
   CHECK(*result == other.address());
+}
+
+TEST_CASE("a client does not take an empty answer for a missing key") {
+  FakeMember member;
+  member.find_leader();
+  CHECK_FALSE(Client::open({.addresses = {member.address()}}).value().get("t", "k").has_value());
 }
 
 TEST_CASE("a client refuses a page that is cut short") {
