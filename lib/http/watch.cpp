@@ -32,6 +32,19 @@ std::string text_of(const Event& event, const std::string& id) {
   }
 }
 
+/// An upper bound for the texts of one log entry. JSON needs up to six bytes for each byte.
+std::size_t largest_entry_bytes(const flotilla::News& news) {
+  std::size_t largest = 0;
+  std::size_t bytes = 0;
+  Index index;
+  for (const Event& event : news.events) {
+    if (std::exchange(index, event.index) != event.index) bytes = 0;
+    bytes += 64 + 6 * (event.key.size() + event.value.size());
+    largest = std::max(largest, bytes);
+  }
+  return largest;
+}
+
 /// What the subscription has heard and the client has not been sent yet.
 class News : public std::enable_shared_from_this<News> {
  public:
@@ -44,7 +57,10 @@ class News : public std::enable_shared_from_this<News> {
     const std::lock_guard lock(mutex_);
     if (lost_) return;
     position_ = news.position;
-    if (news.view != nullptr) {
+    // A client that is expelled for these changes would come back and ask for the same ones.
+    const std::size_t limit = detail::client_memory_limit(db.streams());
+    const std::size_t waiting_max = std::min(waiting_bytes_max, limit / 8);
+    if (news.view != nullptr || largest_entry_bytes(news) > limit / 2) {
       auto own = db.read();  // the view ends with this call
       lost_ = !own;
       if (own) {
@@ -65,11 +81,11 @@ class News : public std::enable_shared_from_this<News> {
       texts_.push_back(text_of(event, last ? id_of(reached) : std::string()));
       bytes_ += texts_.back().size();
       memory_.set(bytes_);
-      if ((last && bytes_ > waiting_bytes_max) || memory_.is_expelled()) break;
+      if ((last && bytes_ > waiting_max) || memory_.is_expelled()) break;
     }
     memory_.set(bytes_);
     if (memory_.is_expelled()) texts_.clear();
-    lost_ = lost_ || bytes_ > waiting_bytes_max || memory_.is_expelled();
+    lost_ = lost_ || bytes_ > waiting_max || memory_.is_expelled();
     asio::post(wake_.get_executor(), [self = shared_from_this()] { self->wake_.cancel(); });
   }
 

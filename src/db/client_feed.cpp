@@ -1,5 +1,6 @@
 #include "db/client_feed.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <mutex>
 #include <utility>
@@ -41,7 +42,8 @@ std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max,
   for (std::size_t i = 0; i < news.events.size(); ++i) {
     frame.add(news.events[i]);
     const bool last = i + 1 == news.events.size();
-    if (last || frame.bytes() < frame_bytes || news.events[i + 1].index == news.events[i].index) continue;
+    if (last || frame.bytes() < std::min(frame_bytes, bytes_max) || news.events[i + 1].index == news.events[i].index)
+      continue;
     FeedPosition reached = news.position;
     reached.index = news.events[i].index;
     bytes += frames.emplace_back(frame.finish(reached, false)).size();

@@ -138,6 +138,19 @@ class Watchers(WithMember):
         with self.send(request(f'GET /tables/t?watch&from={position}')).makefile('rb') as lines:
             self.assertEqual(sum(line == b'event: put\n' for line in lines), 4)
 
+    def test_a_watcher_advances_with_little_memory_for_clients(self):
+        self.start()
+        for table, size, count in ('many', 100_000, 30), ('large', 3 * MIB, 1):
+            self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 32 * MIB)
+            with self.send(request(f'GET /tables/{table}?watch')).makefile('rb') as lines:
+                position = next(line for line in lines if line.startswith(b'id: '))[4:].strip().decode()
+            for _ in range(count):
+                self.assertEqual(self.status_of(request(f'PUT /tables/{table}/k', b'x' * size)), 204)
+            self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 2 * MIB)
+            with self.send(request(f'GET /tables/{table}?watch&from={position}')).makefile('rb') as lines:
+                self.assertIn(b'event: put\n', lines)
+                self.assertTrue(any(line.startswith(b'id: ') for line in lines))
+
 
 class Memory(WithMember):
     VALUE = b'x' * (7 * MIB)
@@ -170,7 +183,7 @@ class Memory(WithMember):
         for _ in range(40):
             with self.send(request('GET /tables/new?watch')).makefile('rb') as lines:
                 self.assertIn(b'event: complete\n', lines)
-        self.send(request('PUT /tables/new/k', self.VALUE))
+        self.send(request('PUT /tables/new/k', bytes(7 * MIB // 6)))  # 7 MiB as JSON
         self.check_most_are_expelled()
 
     def test_a_large_value_is_turned_into_json_piece_by_piece(self):
