@@ -1,6 +1,7 @@
 """Members of `flotilla serve --redis` for tests, and clients that speak the Redis protocol."""
 import contextlib
 import os
+import random
 import signal
 import socket
 import subprocess
@@ -47,14 +48,17 @@ class Client:
 
 
 def free_ports(count):
-    sockets = []
-    for _ in range(count):
-        sockets.append(socket.socket())
-        sockets[-1].bind(('127.0.0.1', 0))
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+    """No other test gets these ports, even while their members are down. The system chooses only higher ones."""
+    ports = []
+    for port in random.SystemRandom().sample(range(16_000, 21_000), 1000):
+        with contextlib.suppress(OSError), socket.socket() as probe, socket.socket(socket.AF_UNIX) as claim:
+            claim.bind(f'\0flotilla-test-port-{port}')
+            probe.bind(('127.0.0.1', port))
+            claim.detach()  # stays open until this process ends
+            ports.append(port)
+        if len(ports) == count:
+            return ports
+    raise OSError('too few ports are free')
 
 
 @contextlib.contextmanager
