@@ -80,6 +80,7 @@ void Joiner::ask(const Address& address) {
                            .frame = [this, address](net::ReceivedFrame frame) { receive(address, frame); },
                            .down =
                                [this, address](const Error& error) {
+                                 link_.reset();  // each of its own attempts would postpone the next address
                                  refused(address, error.message());
                                  ask_next(ask_again);
                                }};
