@@ -265,7 +265,10 @@ void SecretFile::warn_of_expiry() {
   if (const int days = days_until_expiry(*credentials_.context); days < soon) {
     log_line(log_sink_, LogLevel::warning,
              "port: the certificate {} {}. Replace the file, which needs no restart. Members refuse an expired one",
-             reader_->files.certificate.string(), days < 0 ? "has expired" : fmt::format("expires in {} days", days));
+             reader_->files.certificate.string(),
+             days < 0   ? "has expired"
+             : days < 2 ? "expires within two days"
+                        : fmt::format("expires in {} days", days));
   }
 }
 
