@@ -19,6 +19,8 @@ constexpr seconds silence_max{2};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
 constexpr seconds time_ahead_max{1};
+/// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
+constexpr seconds clock_error_max{60};
 /// With less free space, a member will soon refuse commands.
 constexpr std::uint64_t free_disk_min = std::uint64_t{512} << 20;
 /// The operator should have time to react. With a later end, the measured rate says too little.
@@ -126,6 +128,7 @@ class Assessment {
 
   void add(const MemberInfo& info) {
     MemberHealth member{.info = info};
+    if (const MemberProgress* known = progress(info.id)) member.lacks = known->lacks;
     const MemberAnswer* answer = answer_of(info);
     if (answer != nullptr && answer->status && answer->status->node_id == info.id &&
         !is_in_another_cluster(*answer->status)) {
@@ -152,7 +155,7 @@ class Assessment {
   std::string what_restores_a_majority() const {
     if (std::any_of(answers_.begin(), answers_.end(), refuses_the_secret)) {
       return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
-             "members the same secret. Do not recover the cluster.";
+             "members the same secret. Replace any certificate that has expired. Do not recover the cluster.";
     }
     constexpr std::string_view recovery =
         "stop the members that are left, and run `flotilla recover DIR` on their data directories. It first says what "
@@ -222,7 +225,10 @@ class Assessment {
                  status.foreign_caller));
     }
     if (status.diverged) report(fmt::format("{} reports different data: {}", name, sentence(*status.diverged)));
-    if (member.behind.value_or(0) > behind_max) {
+    if (member.info.joining && !member.lacks.empty()) {
+      report(fmt::format("{} cannot become a voter: {}.", name, member.lacks),
+             "Restart it with the program that the voters run.");
+    } else if (member.behind.value_or(0) > behind_max) {
       report(fmt::format("{} is {} entries behind.", name, *member.behind),
              "It catches up by itself. Do not restart another member until then.");
     } else if (member.info.joining) {
@@ -238,6 +244,12 @@ class Assessment {
     } else if (status.disk_full_in.count() > 0 && status.disk_full_in < disk_full_soon) {
       report(fmt::format("The disk of {} is full in about {} at this rate.", name, about(status.disk_full_in)),
              "Find out what fills it, or make room. A member whose disk is full refuses commands.");
+    }
+    if (std::chrono::abs(status.clock_ahead) > clock_error_max) {
+      report(fmt::format("The clock of {} is {} {} the clocks of the other members.", name,
+                         about(std::chrono::abs(status.clock_ahead)),
+                         status.clock_ahead.count() > 0 ? "ahead of" : "behind"),
+             "Correct the clock that is wrong. Reads of Redis clients use it to decide which keys have expired.");
     }
     if (leads(status) && status.time_ahead > time_ahead_max) {
       report(fmt::format("The time that commands see is {} s ahead, because the clock of an earlier leader was wrong.",
@@ -259,8 +271,12 @@ class Assessment {
     const bool is_joining = std::any_of(best_.members.begin(), best_.members.end(),
                                         [&](const MemberInfo& one) { return one.id == other.node_id && one.joining; });
     if (is_joining) return;  // the successor is reported
-    report(fmt::format("{} runs with an empty directory, so the data that it had is lost.", info.address),
-           available ? "It takes its old place and receives the data. Wait until it is a voter." : "");
+    std::string what = fmt::format("{} runs with an empty directory, so the data that it had is lost.", info.address);
+    if (!available) return report(std::move(what));
+    if (!other.no_leader)
+      return report(std::move(what), "It takes its old place and receives the data. Wait until it is a voter.");
+    report(fmt::format("{} It has not joined yet: {}", what, sentence(*other.no_leader)),
+           fmt::format("If this lasts, restart it with --join {} (Options::join).", health_.leader->address));
   }
 
   void judge_silent(const MemberInfo& info, bool available) {

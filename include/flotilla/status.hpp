@@ -49,6 +49,8 @@ struct MemberProgress {
   std::chrono::milliseconds silent{0};  ///< time since the leader received something from the member
   /// Why the member could not lead now: disk_full or map_full (its own Status::refusing). nullopt: it could.
   std::optional<Errc> short_of;
+  /// For a learner whose program lacks a command of the voters: says which one. It cannot become a voter. Otherwise empty.
+  std::string lacks = {};
 };
 
 /// A copy of the database that is on its way from one member to another.
@@ -101,7 +103,7 @@ struct Status {
   /// survives, and the call that removes a voter which is gone for good. Empty if all voters answer.
   std::string silent_voters;
   /// * A member of another cluster that expects one of its own members at this address. Empty if there is none. This
-  /// member may have lost its disk and formed a second cluster.
+  /// member may have lost its disk. If it belongs to a cluster, it may have formed a second one.
   Address foreign_caller;
 
   // Positions in the log. On each member, applied_index <= commit_index.
@@ -115,6 +117,8 @@ struct Status {
   /// * On the leader: how far WriteTxn::time() is ahead of the members' clocks, because the clock of an earlier leader
   /// was wrong. Until the clocks have caught up, WriteTxn::time() advances at a thousandth of its normal speed.
   std::chrono::milliseconds time_ahead{0};
+  /// * How far the clock of this machine is ahead of the median of the members' clocks. Negative if it is behind.
+  std::chrono::milliseconds clock_ahead{0};
 
   std::uint64_t snapshots_installed = 0;    ///< snapshots that this member received and installed since its start
   std::uint64_t snapshots_sent = 0;         ///< snapshots that other members received from this one since its start

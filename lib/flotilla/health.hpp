@@ -48,8 +48,9 @@ struct MemberHealth {
   std::optional<Status> status;  ///< nullopt: this member has not answered, or it has lost its data
   /// How many committed entries the member still has to apply. nullopt: not known.
   std::optional<std::uint64_t> behind;
-  bool works = false;  ///< the member answers, has no fault, and can store commands
-  bool lost = false;   ///< another member answers at its address, so its data is lost
+  std::string lacks = {};  ///< see MemberProgress::lacks
+  bool works = false;      ///< the member answers, has no fault, and can store commands
+  bool lost = false;       ///< another member answers at its address, so its data is lost
 };
 
 struct Health {

@@ -2,6 +2,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <fstream>
 #include <iostream>
 #include <random>
 #include <sstream>
@@ -101,6 +102,25 @@ CLI::Option* add_path(CLI::App& verb, const std::string& name, std::string& path
 int refuse(const Error& error) {
   print(stderr, error.message() + "\n");
   return Exit::refused;
+}
+
+Result<std::string> read_small_file(const std::string& path) {
+  std::ifstream file(path);
+  std::string text((1u << 20) + 1, '\0');
+  file.read(text.data(), static_cast<std::streamsize>(text.size()));
+  if (file.good())
+    return fail(Errc::invalid_argument, fmt::format("{} has more than 1 MiB. Is it the right file?", path));
+  if (!file.eof()) return fail(Errc::not_found, fmt::format("{} cannot be read", path));
+  return text.substr(0, static_cast<std::size_t>(file.gcount()));
+}
+
+Result<std::string> read_secret(const std::string& path, std::string_view kind) {
+  if (path.empty()) return std::string();
+  const auto text = read_small_file(path);
+  if (!text) return text;
+  const std::string secret = text->substr(0, text->find('\n'));
+  if (secret.empty()) return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
+  return secret;
 }
 
 bool confirmed(std::string_view question, bool yes) {

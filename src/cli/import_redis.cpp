@@ -4,7 +4,6 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdlib>
-#include <fstream>
 #include <map>
 #include <string>
 #include <vector>
@@ -51,14 +50,6 @@ constexpr int attempts_max = 20;
 std::int64_t now_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
       .count();
-}
-
-Result<std::string> password_in(const std::string& path) {
-  std::string password;
-  if (path.empty()) return password;
-  std::ifstream file(path);
-  if (std::getline(file, password) && !password.empty()) return password;
-  return fail(Errc::invalid_argument, fmt::format("{} has no password in its first line", path));
 }
 
 class Import {
@@ -292,9 +283,9 @@ Result<std::string> id_of(RedisClient& source) {
 }
 
 Result<std::string> import_all(const ImportWords& words) {
-  const auto source_password = password_in(words.source_password);
+  const auto source_password = read_secret(words.source_password, "password");
   if (!source_password) return fail(source_password.error());
-  const auto password = password_in(words.password);
+  const auto password = read_secret(words.password, "password");
   if (!password) return fail(password.error());
   auto source = RedisClient::connect("the Redis server", words.source, *source_password);
   if (!source) return fail(source.error());

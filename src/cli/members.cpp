@@ -86,6 +86,10 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
     const Health health = survey.ask().health;
     const auto one = std::find_if(health.members.begin(), health.members.end(),
                                   [&](const MemberHealth& other) { return other.info.address == member; });
+    if (one != health.members.end() && !one->lacks.empty()) {
+      print(stderr, fmt::format("waiting for {} to be restarted with another program: {}\n", member, one->lacks));
+      continue;
+    }
     const bool known = one != health.members.end() && one->behind.has_value();
     print(stderr, known ? fmt::format("waiting for {}, which is {} entries behind\n", member, *one->behind)
                         : fmt::format("waiting for {}. {}\n", member, summary(health)));
@@ -142,6 +146,18 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
                                            words.secret.empty() ? "" : " --secret FILE"));
 }
 
+/// Fails if this member could never become a voter with its present program.
+Result<void> check_commands(const Health& health, const MemberInfo& member) {
+  for (const MemberHealth& one : health.members) {
+    if (one.info.id != member.id || one.lacks.empty()) continue;
+    return fail(Errc::unknown_command,
+                fmt::format("{} cannot become a voter: {}. Nothing was changed. Restart it with the program that the "
+                            "voters run",
+                            member.address, one.lacks));
+  }
+  return {};
+}
+
 int make_voter(const MemberWords& words, const Health& health, const MemberInfo& member) {
   const auto known = std::find_if(health.members.begin(), health.members.end(),
                                   [&](const MemberHealth& one) { return one.info.id == member.id; });
@@ -150,6 +166,7 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
     say(fmt::format("{} is already a voter.", member.address));
     return Exit::done;
   }
+  if (auto able = check_commands(health, member); !able) return refuse(able.error());
   const Quorum before{health.voters, health.working};
   const Quorum after{health.voters + 1, health.working + 1};
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
@@ -210,6 +227,7 @@ int run_replace(const MemberWords& words) {
   if (!old) return refuse(old.error());
   const auto successor = new_member(words.connection, words.address, *health);
   if (!successor) return refuse(successor.error());
+  if (auto able = check_commands(*health, *successor); !able) return refuse(able.error());
   const bool votes = std::any_of(health->members.begin(), health->members.end(), [&](const MemberHealth& one) {
     return one.info.id == successor->id && one.info.voter;
   });

@@ -15,7 +15,8 @@ namespace {
 constexpr auto recover_details = R"(First stop the members that are left.
 
 It shows what each directory holds, and chooses the member with the longest log. That member becomes the only voter of a
-new cluster, and keeps all of its entries. Start it again, and all others with empty directories: they join it.
+new cluster, and keeps all of its entries. Start it first. Then start the others with empty directories, and with a
+--cluster list or --join that names it.
 
 Commands that only the lost members had stored are lost, even if they were reported successful. So first make sure that
 the lost members do not come back. To be able to go back yourself, copy the directories before.
@@ -126,8 +127,7 @@ int run_recover(const RecoverWords& words) {
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
   }
   if (auto done = member::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
-  print(stdout,
-        fmt::format("Done. Start the member of {}, and all others with empty directories: they join it.\n", directory));
+  print(stdout, fmt::format("Done. Start the member of {} first.\n{}", directory, others_join));
   return Exit::done;
 }
 

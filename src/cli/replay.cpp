@@ -13,7 +13,8 @@ constexpr auto replay_details = R"(DIR is not changed.
 This runs the commands in the log again. The installed program has only the built-in commands. The header
 flotilla/replay.hpp shows how to build a program that has yours.
 
-Start the new member with NEW as its data directory. Start the other members with empty directories; they join it.
+Start the new member with NEW as its data directory. Then start the others with empty directories, and with a
+--cluster list or --join that names it.
 
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
@@ -62,11 +63,12 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   if (!replayed) return refuse(replayed.error());
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "{}\n"
-                            "Start this member with it, and all others with empty directories: they join it.\n",
+                            "Start this member first.\n{}",
                             options.new_dir.string(), exact_time_text(replayed->time), replayed->index.value,
                             replayed->next_time ? fmt::format("The next entry, which was left out, is of {}.",
                                                               exact_time_text(*replayed->next_time))
-                                                : "The log has no later entry that is known to be committed."));
+                                                : "The log has no later entry that is known to be committed.",
+                            others_join));
   return Exit::done;
 }
 

@@ -8,7 +8,8 @@ namespace {
 
 constexpr auto restore_details = R"(It first checks the backup as `flotilla verify` does.
 
-Start that member with DIR as its data directory. Start the other members with empty directories; they join it.
+Start that member with DIR as its data directory. Then start the others with empty directories, and with a
+--cluster list or --join that names it.
 
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
@@ -27,8 +28,8 @@ int run_restore(const RestoreWords& words) {
   const auto backup = member::restore(surroundings(), file, directory, ReadProgress(found->bytes));
   if (!backup) return refuse(backup.error());
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
-                            "Start this member with it, and all others with empty directories: they join it.\n",
-                            directory.string(), time_text(backup->time), backup->index.value));
+                            "Start this member first.\n{}",
+                            directory.string(), time_text(backup->time), backup->index.value, others_join));
   return Exit::done;
 }
 

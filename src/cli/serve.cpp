@@ -1,7 +1,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
-#include <fstream>
+#include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -29,7 +29,7 @@ One more member for a running cluster. The address of any member is enough:
   flotilla serve DIR --listen 10.0.0.4:7481 --join 10.0.0.1:7481 --secret FILE
 
 If a disk is lost, start the member again with the same words and an empty directory. It takes its old place.
-That needs --cluster or --join: without them, it forms a second cluster.
+That needs --cluster or --join. Without them, it refuses to work, or forms a second cluster if no other member reaches it.
 
 The member has the standard commands (put, cas, remove and others). A program of your own can have more: see
 flotilla/replay.hpp. SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.
@@ -105,7 +105,10 @@ Options options_of(const ServeWords& words) {
 
 /// Takes the options that the command line does not have from the file.
 void read_config(CLI::App& verb, const std::string& path) {
-  for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_file(path)) {
+  const auto text = read_small_file(path);
+  if (!text) throw CLI::FileError(text.error().message());
+  std::istringstream lines(*text);
+  for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
     CLI::Option* const option = verb.get_option_no_throw("--" + item.name);
     if (option == nullptr || !item.parents.empty()) {
       throw CLI::ConfigError(fmt::format("{} has the unknown option {}", path, item.fullname()));
@@ -147,16 +150,6 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
       address, words.directory, connect, secret, page, redis, services, use, this_program);
 }
 
-/// Reads the first line of a file; an empty one if there is no file.
-Result<std::string> read_secret(const std::string& path, std::string_view kind) {
-  std::string secret;
-  if (path.empty()) return secret;
-  std::ifstream file(path);
-  if (!file) return fail(Errc::not_found, fmt::format("{} cannot be read", path));
-  if (std::getline(file, secret) && !secret.empty()) return secret;
-  return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
-}
-
 /// Each protocol has its own credentials. Whoever sets some of them may believe that they protect the others, too.
 void warn_of_open_protocols(const ServeWords& words) {
   const bool has_secret = !words.secret.empty() || !words.authority.empty();
@@ -168,6 +161,16 @@ void warn_of_open_protocols(const ServeWords& words) {
   if (!has_secret) warn("--secret", "with the program flotilla");
   if (words.http && words.http_token.empty()) warn("--http-token", "over HTTP");
   if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
+}
+
+/// A member that lists only itself forms its cluster after a moment, unless another cluster expects it.
+void wait_for_own_cluster(DB& db) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (std::chrono::steady_clock::now() < deadline) {
+    const Status now = db.status();
+    if (!now.members.empty() || now.fault || !now.foreign_caller.empty()) return;
+    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  }
 }
 
 int run_serve(const ServeWords& words, const Commands& commands) {
@@ -186,7 +189,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   const auto password = read_secret(words.redis_password, "password");
   if (!password) return refuse(password.error());
   allow_files(words.connections + 512);
-  auto db = DB::open(options_of(words), commands);
+  const Options options = options_of(words);
+  auto db = DB::open(options, commands);
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
     if (const auto http = serve_http(*db, HttpOptions{.token = *token, .hosts = words.http_hosts}); !http)
@@ -202,13 +206,14 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password, .on_hidden = warn});
     if (!redis) return refuse(redis.error());
   }
+  if (options.cluster.size() == 1) wait_for_own_cluster(*db);
   const Status status = db->status();
   print(stdout, greeting(words, status, commands));
   warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     print(stderr,
           fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
-                      "them, it would form a second cluster if it lost its disk.\n",
+                      "them, it cannot find its cluster if it loses its disk.\n",
                       status.members.size()));
   }
   constexpr timespec second{.tv_sec = 1, .tv_nsec = 0};

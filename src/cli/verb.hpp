@@ -70,6 +70,15 @@ inline void print(std::FILE* to, std::string_view text) {
 /// Prints the error. Returns Exit::refused.
 int refuse(const Error& error);
 
+/// Reads a file or a pipe of at most 1 MiB.
+Result<std::string> read_small_file(const std::string& path);
+/// Returns the first line of such a file, or an empty text if `path` is empty. `kind` names the secret in errors.
+Result<std::string> read_secret(const std::string& path, std::string_view kind);
+
+/// How a new cluster of one member gets its other members.
+inline constexpr std::string_view others_join =
+    "Then start the others with empty directories, and with a --cluster list or --join that names it.\n";
+
 /// Asks a question, unless the answer was given by --yes.
 bool confirmed(std::string_view question, bool yes);
 

@@ -29,6 +29,7 @@ void visit_fields(T& progress, Visit&& visit) {
   visit("rolled_back", progress.rolled_back);
   visit("silent", progress.silent);
   visit("short_of", progress.short_of);
+  visit("lacks", progress.lacks);
 }
 
 template <Is<OldVersion> T, class Visit>
@@ -76,6 +77,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("first_index", status.first_index);
   visit("checkpoint_index", status.checkpoint_index);
   visit("time_ahead", status.time_ahead);
+  visit("clock_ahead", status.clock_ahead);
   visit("snapshots_installed", status.snapshots_installed);
   visit("snapshots_sent", status.snapshots_sent);
   visit("snapshots", status.snapshots);

@@ -74,12 +74,6 @@ std::string in_ms(milliseconds duration) {
   return fmt::format("{} ms", duration.count());
 }
 
-bool is_loopback(std::string_view address) {
-  const std::string_view host = net::host_of(address);
-  const bool numeric = host.find_first_not_of("0123456789.") == std::string_view::npos;
-  return host == "localhost" || host == "[::1]" || (numeric && host.starts_with("127."));
-}
-
 /// Whether this address stands for all addresses of the machine. A member can listen on it, but others cannot dial it.
 bool names_all_interfaces(std::string_view address) {
   const std::string_view host = net::host_of(address);
@@ -102,7 +96,7 @@ Result<void> check_addresses(const Options& options) {
     if (address.empty()) continue;
     if (auto parsed = net::parse_address(address); !parsed) return fail(parsed.error());
     const bool is_guarded = !options.secret_file.empty() || !options.authority_file.empty();
-    if (options.plain_text || is_guarded || is_loopback(address)) continue;
+    if (options.plain_text || is_guarded || net::is_loopback(address)) continue;
     return fail(
         Errc::invalid_argument,
         fmt::format("{} is not a loopback address, and without a secret, everybody who reaches the port can change all "

@@ -6,11 +6,10 @@
 #include <utility>
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 
 #include "base/log_sink.hpp"
 #include "member/core_options.hpp"
-#include "member/lost_log.hpp"
+#include "member/lost_files.hpp"
 #include "services/administration.hpp"
 #include "services/farewell.hpp"
 
@@ -21,7 +20,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
       platform_(platform),
       address_(std::move(address)),
       storage_(storage),
-      context_{options_, platform_, storage.started.identity, address_},
+      context_{options_, platform_, storage.files, storage.started.identity, address_},
       opened_at_(platform_.loop.now()),
       announcer_(platform_.loop, platform_.feed, options_),
       runs_(*storage.started.store, storage.started.restored.entries),
@@ -123,7 +122,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .compaction = compaction_,
                   .snapshots = snapshots_},
                  options_),
-      search_(context_, driver_, *storage.started.store,
+      search_(context_, driver_, *storage.started.store, storage.started.expected_by,
               {.admitted = [this](const ClusterId& cluster_id) { return admitted(cluster_id); },
                .connect =
                    [this](const std::vector<MemberInfo>& members) {
@@ -158,7 +157,6 @@ void Assembly::start() {
   FLOTILLA_ASSERT_ON(platform_.loop);
   if (!address_.empty()) open_services();
   configuration_changed();
-  check_cluster_option();
   if (storage_.started.needs_copy) healing_.begin(*storage_.started.needs_copy, driver_.core().commit_index());
   requests_.register_session();
   const auto& members = driver_.core().configuration().members;
@@ -225,6 +223,7 @@ void Assembly::stop(const Error& why) {
   storage_.calls.refuse_new(why);
   requests_.end_all(why);
   search_.stop();
+  former_members_.stop();
   join_requests_.forget_addresses();
   services_.close();
   board_.end(std::nullopt);
@@ -238,13 +237,17 @@ void Assembly::stop(const Error& why) {
 void Assembly::fail_stop(const Error& error) {
   FLOTILLA_ASSERT_ON(platform_.loop);
   if (stopped_) return;
-  // If the data directory is gone, `error` is only a consequence of that.
-  const Error fault = Space::find_gone(storage_.files, options_.data_dir).value_or(error);
+  // If the data directory or the database file is gone, `error` is only a consequence of that.
+  const auto gone = Space::find_gone(storage_.files, options_.data_dir);
+  const auto lost_database = gone ? std::nullopt : find_lost_database(*storage_.started.store, options_);
+  const Error fault = gone.value_or(lost_database.value_or(error));
   announcer_.tell(LogLevel::error, {.kind = MemberEvent::Kind::fault, .text = "this member stops: " + fault.message()});
   board_.end(fault);
   const Error why(Errc::stopped, "this member stopped: " + fault.message());
   stop(why);
   if (!address_.empty()) services_.open<services::Farewell>(context_.services(), why);
+  const bool lost_log = storage_.started.lost_log;
+  if (lost_log || lost_database) save_database_soon(platform_, *storage_.started.store, options_, lost_log);
 }
 
 // ---- the turn ----
@@ -338,7 +341,8 @@ void Assembly::tick() {
   tick_after(std::max(tick_interval(options_), rest_.tick(is_idle()) ? Rest::interval : Duration{}));
   driver_.core().tick();
   requests_.tick(search_.why_no_leader());
-  search_.tick();
+  search_.tick(consensus_ ? consensus_->foreign_caller() : Address());
+  former_members_.tick(driver_.core().configuration());
   if (timekeeper_.tick() && consensus_) consensus_->tell_clock();
   if (const auto marks = agreement_.tick(); consensus_) consensus_->tell(marks);
   leadership_.tick();
@@ -377,15 +381,19 @@ void Assembly::publish_slowly() {
     snapshots_.report(status);
     status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
     status.silent_voters = leadership_.silent_voters();
-    if (consensus_) status.foreign_caller = consensus_->foreign_caller();
+    status.foreign_caller = search_.foreign_caller();
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
+    status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());
     status.checkpoint_index = checkpoints_.index();
     status.free_disk_bytes = space_.free_bytes();
     status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(space_.forecast().full_in());
     status.compacting = compaction_.running();
     status.refusing = space_.refusal();
     status.diverged = diverged;
-    for (MemberProgress& member : status.progress) member.short_of = space_watch_.shortage(member.id);
+    for (MemberProgress& member : status.progress) {
+      member.short_of = space_watch_.shortage(member.id);
+      member.lacks = leadership_.lacks(member.id);
+    }
   });
   const Duration now = platform_.loop.now();
   if (!recently_.due(now)) return;
@@ -479,23 +487,6 @@ void Assembly::configuration_changed() {
   consensus_->set_members(members);
 }
 
-/// Warns if the data directory seems to belong to another cluster. It only warns, because all other members may have
-/// moved to new addresses.
-void Assembly::check_cluster_option() const {
-  std::vector<Address> others;
-  for (const MemberInfo& member : driver_.core().configuration().members) {
-    if (member.id != driver_.core().id()) others.push_back(member.address);
-  }
-  const std::vector<Address>& listed = options_.cluster;
-  if (listed.empty() || others.empty()) return;
-  if (std::find_first_of(listed.begin(), listed.end(), others.begin(), others.end()) != listed.end()) return;
-  log_line(
-      options_.log_sink, LogLevel::warning,
-      "the data directory belongs to a member of a cluster with {}, but Options::cluster lists none of them. If this "
-      "is the wrong directory, stop this member now",
-      fmt::join(others, ", "));
-}
-
 services::JoinAnswer Assembly::join(const MemberInfo& member, const net::Hello& from) {
   if (from.cluster_id && !storage_.started.store->was_removed(member.id)) consensus_->heard_from(from);
   return join_requests_.answer(member, from);
@@ -525,10 +516,9 @@ void Assembly::check_runs() {
 }
 
 void Assembly::log_failed(const Error& error) {
-  const bool saves = !stopped_ && error == Errc::not_found && !space_.directory_gone();
+  if (stopped_) return;
+  storage_.started.lost_log = error == Errc::not_found && !space_.directory_gone();
   fail_stop(space_.directory_gone().value_or(log_fault(error)));
-  storage_.started.lost_log = saves;
-  if (saves) save_database_soon(platform_, *storage_.started.store, options_);
 }
 
 void Assembly::removed(const Error& why) {

@@ -19,6 +19,7 @@
 #include "member/compaction.hpp"
 #include "member/context.hpp"
 #include "member/driver.hpp"
+#include "member/former_members.hpp"
 #include "member/healing.hpp"
 #include "member/idle_compaction.hpp"
 #include "member/join_requests.hpp"
@@ -103,7 +104,6 @@ class Assembly {
   void cannot_apply(const Error& error);
   void take_outcomes(const Applier::Report& progress);
   void configuration_changed();
-  void check_cluster_option() const;
   Result<void> admitted(const ClusterId& cluster_id);
   services::JoinAnswer join(const MemberInfo& member, const net::Hello& from);
   void check_runs();
@@ -146,6 +146,7 @@ class Assembly {
   Retention retention_;
   ClusterSearch search_;
   JoinRequests join_requests_;
+  FormerMembers former_members_{context_, storage_.started.former_members};
   // nullptr if this member has no port, and after it has stopped:
   services::Consensus* consensus_ = nullptr;
   services::Forwarding* forwarding_ = nullptr;

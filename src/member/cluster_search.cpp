@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include <fmt/ranges.h>
+
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
 #include "member/core_options.hpp"
@@ -25,12 +27,18 @@ bool belongs(const raft::Core& core, const Address& address) {
 
 void ClusterSearch::start() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
+  check_cluster_option();
   if (!belongs(driver_.core(), context_.address)) search();
 }
 
-void ClusterSearch::tick() {
+void ClusterSearch::tick(Address caller) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = driver_.core();
+  caller_ = std::move(caller);
+  if (!core.holds_entries()) {
+    lone_start_.tick(caller_);
+    if (caller_.empty()) caller_ = lone_start_.expected_by();
+  }
   // Searches again, because this member may have been removed, or all others may have moved.
   ticks_without_leader_ = core.leader_id() ? 0 : ticks_without_leader_ + 1;
   if (ticks_without_leader_ >= 2 * election_ticks(context_.options)) {
@@ -62,11 +70,29 @@ void ClusterSearch::stop() {
   roll_call_.reset();
 }
 
+/// Warns if the data directory seems to belong to another cluster. It only warns, because all other members may have
+/// moved to new addresses.
+void ClusterSearch::check_cluster_option() const {
+  std::vector<Address> others;
+  for (const MemberInfo& member : driver_.core().configuration().members) {
+    if (member.id != driver_.core().id()) others.push_back(member.address);
+  }
+  const std::vector<Address>& listed = context_.options.cluster;
+  if (listed.size() <= 1 || others.empty()) return;
+  if (std::find_first_of(listed.begin(), listed.end(), others.begin(), others.end()) != listed.end()) return;
+  log_line(
+      context_.options.log_sink, LogLevel::warning,
+      "the data directory belongs to a member of a cluster with {}, but Options::cluster lists none of them. If this "
+      "is the wrong directory, stop this member now",
+      fmt::join(others, ", "));
+}
+
 void ClusterSearch::search() {
   if (context_.address.empty()) return;
   if (!context_.options.cluster.empty() && !driver_.core().holds_entries()) {
     std::vector<Address> others = context_.options.cluster;
     std::erase(others, context_.address);
+    if (context_.options.cluster.size() == 1) others.clear();  // with port 0, the list has another address
     roll_call_ =
         std::make_unique<RollCall>(context_.services(), others, [this](const auto& answers) { take_step(answers); });
     return;
@@ -83,6 +109,7 @@ void ClusterSearch::search() {
 void ClusterSearch::take_step(const RollCall::Answers& others) {
   raft::Core& core = driver_.core();
   if (core.holds_entries()) return;
+  if (std::string why = lone_start_.objection(); !why.empty()) return explain(std::move(why));
   FormationStep step = next_step(presence(), context_.address, others, context_.platform.seed);
   switch (step.kind) {
     case FormationStep::Kind::wait: return explain(std::move(step.reason));
@@ -147,7 +174,11 @@ void ClusterSearch::admitted(const ClusterId& cluster_id) {
 }
 
 void ClusterSearch::explain(std::string reason) {
-  if (!driver_.core().leader_id()) why_no_leader_ = std::move(reason);
+  if (driver_.core().leader_id()) return;
+  why_no_leader_ = std::move(reason);
+  // All addresses that the options name may have been replaced since.
+  if (driver_.core().holds_entries() || caller_.empty() || why_no_leader_.find(caller_) != std::string::npos) return;
+  why_no_leader_ += fmt::format(". The cluster of {} expects a member at this address", caller_);
 }
 
 /// Logs each reason once, and rarely if they alternate. At a first start it is normal that other members start a little later.

@@ -12,6 +12,7 @@
 #include "member/context.hpp"
 #include "member/driver.hpp"
 #include "member/formation.hpp"
+#include "member/lone_start.hpp"
 #include "services/joining.hpp"
 #include "services/presence.hpp"
 #include "state/store.hpp"
@@ -35,12 +36,18 @@ class ClusterSearch {
     std::function<void(const Error&)> removed;
     std::function<void(const Error&)> failed;  ///< a local fault
   };
-  ClusterSearch(const Context& context, Driver& driver, const state::Store& store, Events events)
-      : context_(context), driver_(driver), store_(store), events_(std::move(events)) {}
+  /// `expected_by`: see LoneStart.
+  ClusterSearch(const Context& context, Driver& driver, const state::Store& store, Address expected_by, Events events)
+      : context_(context),
+        driver_(driver),
+        store_(store),
+        events_(std::move(events)),
+        lone_start_(context, std::move(expected_by)) {}
 
   /// Begins to search, unless this member already belongs to a cluster.
   void start();
-  void tick();
+  /// `caller`: a member of another cluster that has called this address lately, or empty.
+  void tick(Address caller);
   /// Ends the search if the last step of the core has made it unnecessary.
   void advance();
   void stop();
@@ -51,8 +58,11 @@ class ClusterSearch {
   void heard_from(const Address& address);
   /// Why this member knows no leader. Empty if it knows one, or if the reason is not known yet.
   const std::string& why_no_leader() const { return why_no_leader_; }
+  /// See Status::foreign_caller.
+  const Address& foreign_caller() const { return caller_; }
 
  private:
+  void check_cluster_option() const;
   void search();
   void take_step(const RollCall::Answers& others);
   void ask_for_admission(std::vector<Address> addresses);
@@ -64,6 +74,8 @@ class ClusterSearch {
   Driver& driver_;
   const state::Store& store_;
   const Events events_;
+  LoneStart lone_start_;
+  Address caller_;
   std::unique_ptr<services::Joiner> joiner_;
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries
   unsigned ticks_without_leader_ = 0;

@@ -1,6 +1,7 @@
 // The data that all parts of a running member may read.
 #pragma once
 
+#include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "member/identity.hpp"
 #include "member/platform.hpp"
@@ -13,6 +14,7 @@ namespace flotilla::member {
 struct Context {
   const Options& options;
   const Platform& platform;
+  files::FileSystem& files;
   const Identity& identity;  ///< the cluster id changes when a cluster admits this member
   const Address& address;    ///< where other members reach this one; empty if it has no port
 

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "member/lone_start.hpp"
 #include "member/read_only_files.hpp"
 #include "member/salvage.hpp"
 #include "member/start.hpp"
@@ -157,7 +158,8 @@ class Examiner {
 
   void look_at_holder() {
     const auto holder = state::lock_holder(database() / "lock.mdb");
-    if (!holder || *holder == 0) return;
+    if (!holder) return problem("database", holder.error());
+    if (*holder == 0) return;
     then("waits 2 s for process {} to close the database, and fails if it does not", *holder);
   }
 
@@ -263,6 +265,9 @@ class Examiner {
     if (!found_.content) return;  // only the content says which members the cluster has
     if (!found_.identity->cluster_id) {
       then("looks for a cluster to join, because this member belongs to none yet");
+      if (const Address caller = read_expected(files_, dir()).value_or(""); !caller.empty()) {
+        then("forms no cluster alone, because the cluster of {0} expects it. Start it with --join {0}", caller);
+      }
     } else if (newest.ids() == std::vector<NodeId>{id}) {
       then("becomes the leader, because the cluster has no other member");
     } else {

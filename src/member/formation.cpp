@@ -126,7 +126,9 @@ FormationStep next_step(const Presence& self, const Address& address, const Roll
   }
   ClusterId newest;
   for (const auto& [at, answer] : others) newest = std::max(newest, answer.presence->cluster_id);
-  if (!self.cluster_id || newest > self.cluster_id) {
+  // An earlier run of a member that is alone now may have been admitted to a cluster, whose id it must not use.
+  const bool may_be_taken = others.empty() && self.cluster_id.low != random;
+  if (!self.cluster_id || newest > self.cluster_id || may_be_taken) {
     return get_ready({newest.high + 1 + (random >> 16), random});
   }
   FormationStep step;

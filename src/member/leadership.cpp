@@ -92,6 +92,13 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
   return answer;
 }
 
+std::string Leadership::lacks(NodeId member) const {
+  const raft::Configuration& members = parts_.driver.core().configuration();
+  if (members.is_voter(member)) return {};
+  const auto nodes = parts_.store.nodes();
+  return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
+}
+
 void Leadership::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   raft::Core& core = parts_.driver.core();

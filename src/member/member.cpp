@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "member/lost_log.hpp"
+#include "member/lost_files.hpp"
 #include "net/address.hpp"
 
 namespace flotilla::member {
@@ -98,7 +98,9 @@ void Member::protect_log() {
 }
 
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
-  if (started_.lost_log) return save_database(*started_.store, options_);
+  save_database(*started_.store, options_, started_.lost_log);
+  // A file that was written again is a copy, which no later commit reaches.
+  if (started_.lost_log || started_.store->file_state() != state::FileState::in_place) return;
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
   if (!started_.log->sync()) return;  // the checkpoint would be ahead of the log
   const state::Checkpoint last = started_.store->last_checkpoint();

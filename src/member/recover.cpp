@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "log/synced_position.hpp"
+#include "member/former_members.hpp"
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
@@ -144,6 +145,9 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   constexpr std::string_view advice =
       "The interruption has lost nothing. Run `flotilla recover` again, with this directory alone";
   if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) return begun;
+  if (auto kept = write_former_members(files, found.directory, found.configuration, found.identity->node_id); !kept) {
+    return kept;
+  }
   // Only now, because with this file a log that may be incomplete could otherwise vote in the old cluster.
   if (found.lacks_synced) {
     if (auto made = log::create_synced_position(files, log_path(found.directory), {}); !made) return made;

@@ -8,6 +8,7 @@
 
 #include "base/log_sink.hpp"
 #include "files/file.hpp"
+#include "member/lost_files.hpp"
 #include "member/start.hpp"
 #include "state/directory.hpp"
 
@@ -44,7 +45,8 @@ Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const sta
 Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {
   Findings found{.as_of = store.applied_index()};  // read first, so that every later entry counts; some may count twice
   found.gone = find_gone(files, options.data_dir, true);
-  if (!found.gone && store.file_was_replaced()) {
+  if (!found.gone) found.gone = find_lost_database(store, options);
+  if (!found.gone && store.file_state() == state::FileState::replaced) {
     found.gone =
         Error(Errc::io_error,
               fmt::format("{} was replaced by a copy while this member was running. The copy lacks all commands since "

@@ -1,11 +1,9 @@
 #include "member/start.hpp"
 
-#include <sys/file.h>
+#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <charconv>
 #include <iterator>
 #include <utility>
 
@@ -17,6 +15,8 @@
 #include "log/format.hpp"
 #include "log/recovery.hpp"
 #include "log/synced_position.hpp"
+#include "member/former_members.hpp"
+#include "member/lone_start.hpp"
 #include "member/replay.hpp"
 #include "member/unfinished.hpp"
 #include "state/loaded.hpp"
@@ -113,7 +113,8 @@ Result<Started> start_new(const Surroundings& surroundings, const Options& optio
                           DirectoryLock lock) {
   files::FileSystem& files = surroundings.files;
   Random random(surroundings.random);
-  const bool bootstraps = options.bootstrap || options.listen.empty() || options.cluster.size() == 1;
+  const bool bootstraps =
+      options.bootstrap || options.listen.empty() || (options.cluster.size() == 1 && !listens_first(options));
   if (!bootstraps && options.join.empty() && options.cluster.empty()) {
     return fail(Errc::not_bootstrapped,
                 fmt::format("{} holds no member yet: set Options::cluster to the addresses of all "
@@ -386,103 +387,6 @@ Error removed(const std::filesystem::path& data_dir) {
 
 namespace {
 
-Error in_use(const std::filesystem::path& data_dir) {
-  const pid_t holder = DirectoryLock::holder(data_dir);
-  const bool ours = holder == ::getpid();
-  std::string user = "another process";  // if data/LOCK was deleted
-  if (holder != 0) user = ours ? "another DB of this process" : fmt::format("process {}", holder);
-  return {Errc::in_use, fmt::format("{} is in use by {}; nothing was changed", data_dir.string(), user)};
-}
-
-}  // namespace
-
-pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
-  const auto text = files::read_file(files::posix_file_system(), data_dir / "LOCK");
-  pid_t pid = 0;
-  if (text) std::from_chars(text->data(), text->data() + text->size(), pid);
-  return pid;
-}
-
-Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir) {
-  files::FileSystem& files = files::posix_file_system();
-  auto lock = open(files, data_dir, files.open(data_dir / "LOCK", files::FileSystem::Mode::read));
-  if (lock && !lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
-  return lock;
-}
-
-Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {
-  if (std::error_code unknown; std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
-  }
-  auto lock = open(files, data_dir, files::open_or_create(files, data_dir / "LOCK"));
-  if (!lock) return lock;
-  if (!lock->try_lock(LOCK_EX)) {
-    // A member takes an exclusive lock. Tools that only examine the directory share theirs.
-    if (!lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
-    return fail(Errc::in_use, fmt::format("`flotilla doctor` is examining {}. Start the member again when it has ended",
-                                          data_dir.string()));
-  }
-  // The line end separates the number from the remaining digits of a longer one that was there before.
-  if (auto written = lock->file_->write_at(0, std::to_string(::getpid()) + "\n"); !written) {
-    return fail(written.error());
-  }
-  return lock;
-}
-
-Result<DirectoryLock> DirectoryLock::open(files::FileSystem& files, const std::filesystem::path& data_dir,
-                                          Result<std::unique_ptr<files::File>> file) {
-  if (!file) return fail(file.error());
-  auto directory = files.open(data_dir, files::FileSystem::Mode::directory);
-  if (!directory) return fail(directory.error());
-  return DirectoryLock(std::move(*file), std::move(*directory));
-}
-
-DirectoryLock::DirectoryLock(std::unique_ptr<files::File> file, std::unique_ptr<files::File> directory)
-    : file_(std::move(file)),
-      directory_(std::move(directory)),
-      taker_(::getpid()),
-      file_not_inherited_(file_->descriptor()),
-      directory_not_inherited_(directory_->descriptor()) {}
-
-DirectoryLock::DirectoryLock(DirectoryLock&& other) noexcept
-    : file_(std::move(other.file_)),
-      directory_(std::move(other.directory_)),
-      taker_(other.taker_),
-      file_not_inherited_(std::move(other.file_not_inherited_)),
-      directory_not_inherited_(std::move(other.directory_not_inherited_)) {}
-
-DirectoryLock& DirectoryLock::operator=(DirectoryLock&& other) noexcept {
-  std::swap(file_, other.file_);
-  std::swap(directory_, other.directory_);
-  std::swap(taker_, other.taker_);
-  std::swap(file_not_inherited_, other.file_not_inherited_);
-  std::swap(directory_not_inherited_, other.directory_not_inherited_);
-  return *this;
-}
-
-DirectoryLock::~DirectoryLock() {
-  if (file_ == nullptr) return;
-  if (::getpid() != taker_) {
-    // A forked child has closed its copies of the descriptors, so it must not close them again.
-    static_cast<void>(file_.release());
-    static_cast<void>(directory_.release());
-    return;
-  }
-  file_not_inherited_.end();
-  directory_not_inherited_.end();
-  ::flock(file_->descriptor(), LOCK_UN);
-  ::flock(directory_->descriptor(), LOCK_UN);
-}
-
-bool DirectoryLock::try_lock(int how) const {
-  if (::flock(file_->descriptor(), how | LOCK_NB) != 0) return false;
-  // Some file systems, such as NFS, cannot lock a directory. There, data/LOCK has to be enough.
-  return ::flock(directory_->descriptor(), how | LOCK_NB) == 0 || errno != EWOULDBLOCK;
-}
-
-namespace {
-
 /// The newest configuration in the log, committed or not.
 raft::Configuration newest_configuration(const Started& started) {
   raft::Configuration newest = started.restored.configuration;
@@ -509,12 +413,18 @@ bool alone(const Started& started) {
 Result<void> check_room_to_start(const std::filesystem::path& data_dir) {
   // Enough for a log segment, which is needed if the member ended while it wrote the last one, and some small files.
   constexpr std::uint64_t needed = 8u << 20;
-  std::error_code code;
-  const auto space = std::filesystem::space(data_dir, code);
-  if (code || space.available >= needed) return {};
-  return fail(Errc::disk_full, fmt::format("the disk of {} is full: {} KiB are free, and a start needs up to {} KiB. "
-                                           "Nothing is lost: free some space, then start the member",
-                                           data_dir.string(), space.available >> 10, needed >> 10));
+  constexpr std::uint64_t files_needed = 4;
+  struct statvfs disk {};
+  if (::statvfs(data_dir.c_str(), &disk) != 0) return {};
+  const std::uint64_t free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+  const bool lacks_inodes = disk.f_files > 0 && disk.f_favail < files_needed;
+  if (free >= needed && !lacks_inodes) return {};
+  return fail(Errc::disk_full,
+              fmt::format("the disk of {} is full: {}. Nothing is lost: {}, then start the member", data_dir.string(),
+                          lacks_inodes ? fmt::format("it has inodes for only {} more files", disk.f_favail)
+                                       : fmt::format("{} KiB are free, and a start needs up to {} KiB", free >> 10,
+                                                     needed >> 10),
+                          lacks_inodes ? "remove some other files" : "free some space"));
 }
 
 namespace {
@@ -534,9 +444,21 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
     log_line(options.log_sink, LogLevel::info, "{} already holds a member; Options::bootstrap is ignored",
              options.data_dir.string());
   }
-  auto started = identity ? start_again(surroundings, options, commands, std::move(*lock), *identity)
-                          : start_new(surroundings, options, commands, std::move(*lock));
+  auto expected_by = read_expected(files, options.data_dir);
+  if (!expected_by) return fail(expected_by.error());
+  auto former_members = read_former_members(files, options.data_dir);
+  if (!former_members) return fail(former_members.error());
+  // A member that ended while it waited for its first cluster has promised nothing. Without a port, it would wait forever.
+  const bool is_unused = identity && !identity->cluster_id && expected_by->empty() && options.listen.empty();
+  if (is_unused) {
+    if (auto removed = files.remove(identity_path(options.data_dir)); !removed) return fail(removed.error());
+    if (auto synced = files.sync_directory(options.data_dir); !synced) return fail(synced.error());
+  }
+  auto started = identity && !is_unused ? start_again(surroundings, options, commands, std::move(*lock), *identity)
+                                        : start_new(surroundings, options, commands, std::move(*lock));
   if (!started) return started;
+  started->expected_by = std::move(*expected_by);
+  started->former_members = std::move(*former_members);
   if (auto agree = check_against_log(started->store->applied(), started->log->recovered(), terms_of(*started->log));
       !agree) {
     return fail(agree.error());

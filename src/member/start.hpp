@@ -10,45 +10,18 @@
 #include <optional>
 #include <string>
 
-#include "base/not_inherited.hpp"
 #include "files/file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
+#include "member/directory_lock.hpp"
 #include "member/identity.hpp"
 #include "raft/core.hpp"
 #include "state/directory.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
-
-/// Makes sure that only one DB in one process uses a data directory. It locks data/LOCK, and also the directory itself,
-/// because the file may be deleted. The lock ends with the process, even if a forked child continues to run.
-class DirectoryLock {
- public:
-  static Result<DirectoryLock> take(const std::filesystem::path& data_dir,
-                                    files::FileSystem& files = files::posix_file_system());
-  /// Takes a shared lock, to examine the directory without writing to it. While the lock is held, no member can start,
-  /// but other tools can share it. Errors: in_use if a member uses the directory, not_found if none ever did.
-  static Result<DirectoryLock> share(const std::filesystem::path& data_dir);
-  /// Returns the process that locked the directory last, according to data/LOCK; 0 if none is recorded.
-  static pid_t holder(const std::filesystem::path& data_dir);
-  DirectoryLock(DirectoryLock&& other) noexcept;
-  DirectoryLock& operator=(DirectoryLock&& other) noexcept;
-  ~DirectoryLock();
-
- private:
-  DirectoryLock(std::unique_ptr<files::File> file, std::unique_ptr<files::File> directory);
-  static Result<DirectoryLock> open(files::FileSystem& files, const std::filesystem::path& data_dir,
-                                    Result<std::unique_ptr<files::File>> file);
-  bool try_lock(int how) const;
-  std::unique_ptr<files::File> file_;
-  std::unique_ptr<files::File> directory_;
-  int taker_ = 0;  ///< the process that took the lock
-  NotInherited file_not_inherited_;
-  NotInherited directory_not_inherited_;
-};
 
 struct Started {
   std::optional<DirectoryLock> lock;  ///< nullopt once it is released
@@ -60,7 +33,9 @@ struct Started {
   /// Set if this program cannot apply the log: a command no longer has the same effect as when it first ran, or is
   /// missing. The member then has to get its database from another member, and must not read this one.
   std::optional<Error> needs_copy;
-  bool lost_log = false;  ///< the member has stopped because a file of `log` has disappeared (lost_log.hpp)
+  Address expected_by;                  ///< see lone_start.hpp
+  std::vector<Address> former_members;  ///< see former_members.hpp
+  bool lost_log = false;  ///< the member has stopped because a file of `log` has disappeared (lost_files.hpp)
 };
 
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.
@@ -76,9 +51,9 @@ struct Surroundings {
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.
-/// With `bootstrap`, a `cluster` of one address, or no `listen`, the new member bootstraps a cluster of its own. With
-/// `join` or a longer `cluster`, it belongs to no cluster yet. `data/node` is written last. If a crash interrupts the
-/// first start, the next one therefore starts from the beginning.
+/// With `bootstrap` or without `listen`, the new member bootstraps a cluster of its own. With `join` or `cluster`, it
+/// belongs to no cluster yet, unless it lists only itself at port 0. `data/node` is written last. If a crash interrupts
+/// the first start, the next one therefore starts from the beginning.
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands);
 
 /// Whether this member is the only one in the newest configuration of the log.

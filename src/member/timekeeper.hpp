@@ -27,6 +27,8 @@ class Timekeeper {
   bool tick();
   /// Returns how far the time of the log is ahead of the members' clocks; 0 if this member does not lead.
   Duration ahead() const;
+  /// See Status::clock_ahead.
+  Duration deviation() const { return clock_.deviation(core_.id(), loop_.now()); }
 
  private:
   bool begins(bool& noticed, Duration span) const;

@@ -51,4 +51,10 @@ std::string_view host_of(std::string_view address) {
   return colon == std::string_view::npos ? address : address.substr(0, colon);
 }
 
+bool is_loopback(std::string_view address) {
+  const std::string_view host = host_of(address);
+  const bool numeric = host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return host == "localhost" || host == "[::1]" || (numeric && host.starts_with("127."));
+}
+
 }  // namespace flotilla::net

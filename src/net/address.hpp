@@ -27,5 +27,6 @@ inline constexpr std::string_view descriptor_prefix = "fd:";
 
 /// Returns the address without its port. Limits per address count by it.
 std::string_view host_of(std::string_view address);
+bool is_loopback(std::string_view address);
 
 }  // namespace flotilla::net

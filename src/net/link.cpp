@@ -12,6 +12,7 @@
 #include "base/printable.hpp"
 #include "base/random.hpp"
 #include "base/rare_line.hpp"
+#include "net/address.hpp"
 #include "net/channel.hpp"
 
 namespace flotilla::net {
@@ -26,7 +27,16 @@ constexpr std::size_t greeting_max = 8;
 // All unfinished frames of a service together may take the memory of this many frames of the largest size.
 constexpr std::size_t unfinished_frames_max = 8;
 
+/// Dials within one machine cost almost nothing, and a new member waits for them (member/lone_start.hpp).
+Duration back_off_max_for(const Address& address) {
+  return is_loopback(address) ? 2 * back_off_min : back_off_max;
+}
+
 }  // namespace
+
+Duration redial_pause_max(const Address& address) {
+  return back_off_max_for(address) * 3 / 2;
+}
 
 // --- the dialling side ---------------------------------------------------------------------------------------------
 
@@ -154,7 +164,7 @@ class Link::Impl final : public ChannelOwner {
   }
 
   Duration back_off() {
-    const Duration delay = std::min(back_off_max, back_off_min * (1 << std::min(attempts_, 6u)));
+    const Duration delay = std::min(back_off_max_for(options_.address), back_off_min * (1 << std::min(attempts_, 6u)));
     ++attempts_;
     return delay + delay * static_cast<std::int64_t>(random_.below(1024)) / 2048;
   }
@@ -232,7 +242,10 @@ class LinkServer::Impl final : public ChannelOwner {
     options_.local = local;
     if (another) drop_if([](const Session&) { return true; }, "this member belongs to another cluster now");
   }
-  Address foreign_caller() const { return loop_.now() < foreign_until_ ? foreign_caller_ : Address(); }
+  Address foreign_caller() const {
+    const bool is_foreign = foreign_.cluster_id != options_.local.cluster_id;  // this member may have joined it since
+    return is_foreign && loop_.now() < foreign_until_ ? printable(foreign_.address) : Address();
+  }
 
   std::size_t connections() const {
     FLOTILLA_ASSERT_ON(loop_);
@@ -260,8 +273,8 @@ class LinkServer::Impl final : public ChannelOwner {
   }
 
   void on_hello(Channel& channel, const Hello& remote) override {
-    if (remote.cluster_id && options_.local.cluster_id && remote.cluster_id != options_.local.cluster_id) {
-      foreign_caller_ = printable(remote.address);
+    if (remote.cluster_id && remote.cluster_id != options_.local.cluster_id) {
+      foreign_ = remote;
       foreign_until_ = loop_.now() + 3 * back_off_max;
     }
     if (auto wrong = check(remote)) return refuse(channel, *wrong);
@@ -379,7 +392,7 @@ class LinkServer::Impl final : public ChannelOwner {
   Loop& loop_;
   Mux& mux_;
   RareLine refusals_;
-  Address foreign_caller_;
+  Hello foreign_;
   Duration foreign_until_{};
   Options options_;
   const std::shared_ptr<const Events> events_;  // a handler may destroy the server while it runs

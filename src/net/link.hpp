@@ -28,6 +28,9 @@ struct FrameLimits {
   Duration unacknowledged_max = std::chrono::seconds(2);
 };
 
+/// The longest time that a Link waits before it dials this address again.
+Duration redial_pause_max(const Address& address);
+
 /// One connection to a service of another member. If it breaks, the link dials again after 50 ms. The delay doubles
 /// with each failure, up to 2 s, and has up to half of it added by chance, which `seed` determines. Thread: loop.
 class Link {

@@ -35,6 +35,11 @@ Result<void> make_lock_file(const std::filesystem::path& path, unsigned slots) {
 }  // namespace
 
 Result<pid_t> lock_holder(const std::filesystem::path& lock_path) {
+  if (std::error_code unknown; std::filesystem::is_directory(lock_path, unknown)) {
+    return fail(Errc::io_error, fmt::format("{} is a directory. No data was changed. Move it away: a start creates the "
+                                            "lock file again",
+                                            lock_path.string()));
+  }
   // Closing the file drops this process's locks on it. It has none.
   const auto file = files::posix_file_system().open(lock_path, files::FileSystem::Mode::read);
   if (!file && file.error() == Errc::not_found) return 0;

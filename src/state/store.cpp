@@ -1,6 +1,7 @@
 #include "state/store.hpp"
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <utility>
@@ -40,6 +41,33 @@ struct Store::Parts {
 };
 
 namespace {
+
+/// Describes the data file that LMDB has open.
+std::optional<struct stat> open_file_of(const Environment& env) {
+  mdb_filehandle_t descriptor = -1;
+  struct stat opened {};
+  if (env.forked() || mdb_env_get_fd(env.handle(), &descriptor) != 0 || ::fstat(descriptor, &opened) != 0) return {};
+  return opened;
+}
+
+/// Copies that file byte by byte, so the checkpoint in force fits the copy too.
+Result<void> copy_open_file(const Environment& env, const std::filesystem::path& path) {
+  if (auto removed = files::remove_if_exists(env.files(), path); !removed) return removed;
+  const auto copy = env.files().open(path, files::FileSystem::Mode::create);
+  if (!copy) return fail(copy.error());
+  mdb_filehandle_t descriptor = -1;
+  mdb_env_get_fd(env.handle(), &descriptor);
+  std::string part(1u << 20, '\0');
+  for (std::uint64_t offset = 0;;) {
+    const ssize_t count = ::pread(descriptor, part.data(), part.size(), static_cast<off_t>(offset));
+    if (count < 0) return fail(lmdb::error_of(errno, "read the open data file"));
+    if (count == 0) break;
+    const std::string_view bytes(part.data(), static_cast<std::size_t>(count));
+    if (auto written = (*copy)->write_at(offset, bytes); !written) return written;
+    offset += bytes.size();
+  }
+  return env.check_nothing_lost().and_then([&] { return (*copy)->sync(); });
+}
 
 /// Copies the newest transaction, without unused pages, to a new file.
 Result<Copied> copy_newest(const Databases& databases, const std::filesystem::path& path, std::uint64_t reserve_bytes,
@@ -357,24 +385,33 @@ std::uint64_t Store::free_disk_bytes() const {
   return free.value_or(std::numeric_limits<std::uint64_t>::max());
 }
 
-bool Store::file_was_replaced() const {
-  mdb_filehandle_t descriptor = -1;
-  struct stat opened {};
+FileState Store::file_state() const {
+  const auto database = parts_->databases.get();
+  const auto opened = open_file_of(database->environment());
+  if (!opened) return FileState::in_place;
   struct stat named {};
+  if (::stat((database->environment().directory() / "data.mdb").c_str(), &named) == 0) {
+    return named.st_ino == opened->st_ino ? FileState::in_place : FileState::replaced;
+  }
+  const bool is_missing = errno == ENOENT;
+  // A compaction or a snapshot may just have replaced the database and removed its directory.
+  return is_missing && parts_->databases.get() == database ? FileState::removed : FileState::in_place;
+}
+
+Result<void> Store::write_file_again() {
   const auto database = parts_->databases.get();
   const Environment& env = database->environment();
-  if (env.forked() || mdb_env_get_fd(env.handle(), &descriptor) != 0 || ::fstat(descriptor, &opened) != 0) return false;
-  return ::stat((env.directory() / "data.mdb").c_str(), &named) == 0 && named.st_ino != opened.st_ino;
+  const std::filesystem::path temporary = env.directory() / "data.mdb.tmp";
+  auto done = copy_open_file(env, temporary);
+  if (done) done = env.files().rename(temporary, env.directory() / "data.mdb");
+  if (done) return env.files().sync_directory(env.directory());
+  static_cast<void>(env.files().remove(temporary));
+  return done;
 }
 
 std::uint64_t Store::file_bytes() const {
-  mdb_filehandle_t descriptor = -1;
-  struct stat info {};
-  const auto database = parts_->databases.get();
-  const Environment& env = database->environment();
-  if (env.forked() || mdb_env_get_fd(env.handle(), &descriptor) != 0) return 0;
-  if (::fstat(descriptor, &info) != 0) return 0;
-  return static_cast<std::uint64_t>(info.st_size);
+  const auto opened = open_file_of(parts_->databases.get()->environment());
+  return opened ? static_cast<std::uint64_t>(opened->st_size) : 0;
 }
 
 std::uint64_t Store::contents_bytes() const {

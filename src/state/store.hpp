@@ -37,6 +37,13 @@ namespace flotilla::state {
 
 class NewCheckpoint;
 
+/// What has become of the name of the open data file.
+enum class FileState : std::uint8_t {
+  in_place,
+  removed,
+  replaced,  ///< another file has the name
+};
+
 struct StoreOptions {
   std::filesystem::path directory;            ///< see state::Directory; created if missing
   std::size_t map_size = Options().map_size;  ///< limit for the contents; the file may need map_reserve() more
@@ -185,8 +192,10 @@ class Store {
 
   // ---- sizes and readers
 
-  /// Whether another file now has the name of the open data file.
-  bool file_was_replaced() const;
+  FileState file_state() const;
+  /// Creates the data file again after it was removed, as a copy of the open one. Later commits do not reach the copy, so
+  /// the store must take no more checkpoints. Requires: no other thread writes to the store.
+  [[nodiscard]] Result<void> write_file_again();
   std::uint64_t file_bytes() const;
   /// Free space on its disk. Returns the largest number if the system does not tell.
   std::uint64_t free_disk_bytes() const;

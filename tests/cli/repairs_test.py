@@ -6,6 +6,7 @@ usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
 import contextlib
 import http.client
 import pathlib
+import signal
 import subprocess
 import sys
 import tempfile
@@ -143,12 +144,126 @@ class Repairs(unittest.TestCase):
             self.assertEqual(member.http('PUT', '/tables/blobs/one', 'x' * (1 << 20))[0], 204)
         wait_until('the log is trimmed', lambda: member.status()['first_index'] > 20)
 
+    def grown_cluster(self):
+        """Returns three voters, of which the first was started without --cluster and --join."""
+        first = self.member('first')
+        second, third = (self.member(name, '--join', first.address) for name in ('second', 'third'))
+        for member in second, third:
+            wait_until('all vote', lambda: [one['voter'] for one in member.status()['members']] == [True] * 3)
+        first.run('put', 't', 'key', 'value')
+        return first, second, third
+
+    def lose_disk(self, member):
+        member.kill()
+        member.directory.rename(self.files / 'lost')
+
+    def status_text(self, member):
+        return ' '.join(self.program.attempt('status', '-c', member.address).stdout.split())
+
+    def check_that_it_stays_empty(self, member):
+        member.start(self.program)
+        wait_until('it has decided', member.serves)
+        wait_until('it could have formed a cluster', lambda: member.status()['uptime_ms'] > 1000)
+        self.assertEqual(member.status()['last_index'], 0)
+        self.assertIn('restart it with --join', self.status_text(member))
+
+    def check_that_it_joins(self, member, other):
+        member.kill()
+        member.options = ('--join', other.address)
+        member.start(self.program)
+        member.wait()
+        self.assertEqual(member.run('get', 't', 'key'), 'value\n')
+
+    def test_a_first_member_that_lost_its_disk_forms_no_second_cluster(self):
+        first, second, third = self.grown_cluster()
+        self.lose_disk(first)
+        self.check_that_it_stays_empty(first)
+        self.assertEqual(self.program.run('get', '-c', f'{first.address},{second.address}', 't', 'key'), 'value\n')
+        self.assertIn('restart it with --join', self.status_text(second))
+        for member in first, second, third:
+            member.kill()
+        self.assertIn('--join', self.program.run('doctor', first.directory))
+        self.check_that_it_stays_empty(first)
+        for member in second, third:
+            member.start(self.program)
+        self.check_that_it_joins(first, second)
+
+    def test_a_first_member_forms_no_second_cluster_beside_a_recovered_one(self):
+        first, second, third = self.grown_cluster()
+        self.assertEqual(second.run('get', 't', 'key'), 'value\n')
+        self.lose_disk(first)
+        third.kill()
+        second.kill()
+        self.assertIn('--join', self.program.run('recover', '--yes', second.directory))
+        second.start(self.program)
+        second.wait()
+        self.check_that_it_stays_empty(first)
+        self.check_that_it_joins(first, second)
+        third.directory.rename(self.files / 'old')
+        self.check_that_it_joins(third, second)
+        wait_until('it stops calling', lambda: not (second.directory / 'former_members').exists())
+
+    def test_a_member_joins_although_its_first_address_is_dead(self):
+        first = self.member('first')
+        self.member('second', '--join', f'127.0.0.1:1,{first.address}')
+
+    def test_a_member_joins_right_after_the_leader_was_killed(self):
+        first, second, third = self.grown_cluster()
+        third.process.send_signal(signal.SIGSTOP)  # so the second member goes on naming the dead leader for a while
+        first.kill()
+        fourth = self.enterContext(Member(self.program, self.files / 'fourth', '--join', second.address))
+        wait_until('it has asked', lambda: fourth.serves() and fourth.status()['no_leader'])
+        third.process.send_signal(signal.SIGCONT)
+        fourth.wait()
+
+    def test_status_names_an_address_for_a_member_whose_join_address_is_gone(self):
+        first, second, third = self.grown_cluster()
+        self.lose_disk(third)
+        third.options = ('--join', '127.0.0.1:1')
+        third.start(self.program)
+        wait_until('status advises it', lambda: f'restart it with --join {first.address}' in self.status_text(second))
+        wait_until('the member says it', lambda: 'expects a member at this address' in self.status_text(third))
+
+    def test_a_member_whose_database_file_is_deleted_stops_and_writes_it_again(self):
+        member = self.member('robbed')
+        for closes in False, True:
+            member.run('put', 't', str(closes), 'kept')
+            (member.directory / 'state/data.mdb').unlink()
+            if closes:
+                member.process.terminate()
+            wait_until('the member stops', lambda: member.process.poll() is not None)
+            self.assertIn(b'data.mdb was written again', member.log.read_bytes()[member.log_begin:])
+            self.program.run('doctor', member.directory)
+            member.start(self.program)
+            member.wait()
+            self.assertEqual(member.run('get', 't', str(closes)), 'kept\n')
+
+    def test_replay_rebuilds_a_deleted_database_file(self):
+        member = self.member('robbed')
+        member.run('put', 't', 'key', 'value')
+        member.close()
+        (member.directory / 'state/data.mdb').unlink()
+        self.assertIn('flotilla replay', ' '.join(self.program.attempt('doctor', member.directory).stdout.split()))
+        self.program.run('replay', member.directory, self.files / 'rebuilt')
+        self.assertEqual(self.member('rebuilt').run('get', 't', 'key'), 'value\n')
+
+    def test_doctor_reports_a_lock_file_that_prevents_a_start(self):
+        member = self.member('odd')
+        member.close()
+        lock = member.directory / 'state/lock.mdb'
+        lock.unlink()
+        (lock / 'inside').mkdir(parents=True)
+        self.assertEqual(self.program.attempt('doctor', member.directory).returncode, 1)
+
     def test_a_first_member_that_lost_its_disk_and_formed_a_second_cluster_is_not_healthy(self):
         first = self.member('first')
         second = self.member('second', '--join', first.address)
         first.kill()
+        second.kill()
         first.directory.rename(self.files / 'lost')
         first.start(self.program)
+        first.wait()
+        second.start(self.program)
         wait_until('status reports it', lambda: f'{second.address} expects it in another one' in ' '.join(
             self.program.attempt('status', '-c', first.address).stdout.split()))
 
@@ -170,6 +285,11 @@ class Repairs(unittest.TestCase):
         wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
         self.assertIn('without --http-token', member.log.read_text())
         self.assertNotIn('without --secret', member.log.read_text())
+
+    def test_serve_refuses_huge_files_with_settings(self):
+        (self.files / 'huge').write_bytes(bytes(2 << 20))
+        for option in '--config', '--http-token', '--redis-password':
+            self.assertIn('more than 1 MiB', self.program.attempt('serve', self.files / 'data', option, self.files / 'huge').stderr)
 
     def test_serve_does_not_write_through_a_linked_lock(self):
         (self.files / 'other').write_text('precious')

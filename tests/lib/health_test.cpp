@@ -84,6 +84,24 @@ TEST_CASE("a cluster whose members all answer is healthy") {
   CHECK(assess(Cluster(5).answers).may_fail == 2);
 }
 
+TEST_CASE("a wrong clock is reported") {
+  Cluster cluster;
+  cluster[1].clock_ahead = -20s;
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  cluster[1].clock_ahead = -2h;
+  CHECK(says(assess(cluster.answers), "The clock of b is 2 hours behind"));
+}
+
+TEST_CASE("a joining member that lacks a command is not said to receive data") {
+  Cluster cluster;
+  cluster[0].members[2].voter = false;
+  cluster[0].members[2].joining = true;
+  cluster[0].progress[1].lacks = "it lacks 'pay'";
+  const Health health = assess(cluster.answers);
+  CHECK(says(health, "c cannot become a voter: it lacks 'pay'."));
+  CHECK(health.problems.size() == 1);
+}
+
 TEST_CASE("with one of three members down, the cluster is available, and no other may fail") {
   Cluster cluster;
   cluster.stop(2);

@@ -127,6 +127,7 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
     return promoted.error().message();
   };
   eventually([&] { return refused().find("'append'") != std::string::npos; });
+  eventually([&] { return first.status().progress.at(0).lacks.find("'append'") != std::string::npos; });
   REQUIRE(second->close());
 
   // After a restart with all commands, it catches up and becomes a voter.

@@ -38,6 +38,13 @@ Presence holder(std::uint64_t id, ClusterId cluster, Address leader) {
 
 TEST_SUITE_BEGIN("member.formation");
 
+TEST_CASE("a member that lists only itself never bootstraps with the id of a cluster that admitted it earlier") {
+  const FormationStep first = member::next_step(empty(1, old_cluster), list[0], {}, 5);
+  REQUIRE(first.kind == FormationStep::Kind::get_ready);
+  CHECK(first.cluster_id != old_cluster);
+  CHECK(member::next_step(empty(1, first.cluster_id), list[0], {}, 5).kind == FormationStep::Kind::bootstrap);
+}
+
 TEST_CASE("a member without data joins a listed member that has data, and bootstraps only if none has") {
   RollCall::Answers others{{list[1], {empty(2), {}}}, {list[2], {empty(3), {}}}};
   const auto step = [&](ClusterId own = {}) { return member::next_step(empty(1, own), list[0], others, 5); };

@@ -23,6 +23,8 @@ TEST_CASE("a leader whose clock is ten years ahead uses the time of the other me
     wrong.append("list", false, 30s);
     members.scheduler.run_for(5s);
     CHECK(wrong.status().time_ahead == 0ms);
+    CHECK(wrong.status().clock_ahead > 9 * 365 * 24h);
+    CHECK(std::chrono::abs(members.all[0]->status().clock_ahead) < 1s);
     members.all[0]->change(services::Change::transfer(members.all[0]->id()), 30s);
     members.scheduler.run_for(5s);
   }

@@ -1,0 +1,110 @@
+#include "member/directory_lock.hpp"
+
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <charconv>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace flotilla::member {
+namespace {
+
+Error in_use(const std::filesystem::path& data_dir) {
+  const pid_t holder = DirectoryLock::holder(data_dir);
+  const bool ours = holder == ::getpid();
+  std::string user = "another process";  // if data/LOCK was deleted
+  if (holder != 0) user = ours ? "another DB of this process" : fmt::format("process {}", holder);
+  return {Errc::in_use, fmt::format("{} is in use by {}; nothing was changed", data_dir.string(), user)};
+}
+
+}  // namespace
+
+pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
+  const auto text = files::read_file(files::posix_file_system(), data_dir / "LOCK");
+  pid_t pid = 0;
+  if (text) std::from_chars(text->data(), text->data() + text->size(), pid);
+  return pid;
+}
+
+Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir) {
+  files::FileSystem& files = files::posix_file_system();
+  auto lock = open(files, data_dir, files.open(data_dir / "LOCK", files::FileSystem::Mode::read));
+  if (lock && !lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
+  return lock;
+}
+
+Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {
+  if (std::error_code unknown; std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
+  }
+  auto lock = open(files, data_dir, files::open_or_create(files, data_dir / "LOCK"));
+  if (!lock) return lock;
+  if (!lock->try_lock(LOCK_EX)) {
+    // A member takes an exclusive lock. Tools that only examine the directory share theirs.
+    if (!lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
+    return fail(Errc::in_use, fmt::format("`flotilla doctor` is examining {}. Start the member again when it has ended",
+                                          data_dir.string()));
+  }
+  // The line end separates the number from the remaining digits of a longer one that was there before.
+  if (auto written = lock->file_->write_at(0, std::to_string(::getpid()) + "\n"); !written) {
+    return fail(written.error());
+  }
+  return lock;
+}
+
+Result<DirectoryLock> DirectoryLock::open(files::FileSystem& files, const std::filesystem::path& data_dir,
+                                          Result<std::unique_ptr<files::File>> file) {
+  if (!file) return fail(file.error());
+  auto directory = files.open(data_dir, files::FileSystem::Mode::directory);
+  if (!directory) return fail(directory.error());
+  return DirectoryLock(std::move(*file), std::move(*directory));
+}
+
+DirectoryLock::DirectoryLock(std::unique_ptr<files::File> file, std::unique_ptr<files::File> directory)
+    : file_(std::move(file)),
+      directory_(std::move(directory)),
+      taker_(::getpid()),
+      file_not_inherited_(file_->descriptor()),
+      directory_not_inherited_(directory_->descriptor()) {}
+
+DirectoryLock::DirectoryLock(DirectoryLock&& other) noexcept
+    : file_(std::move(other.file_)),
+      directory_(std::move(other.directory_)),
+      taker_(other.taker_),
+      file_not_inherited_(std::move(other.file_not_inherited_)),
+      directory_not_inherited_(std::move(other.directory_not_inherited_)) {}
+
+DirectoryLock& DirectoryLock::operator=(DirectoryLock&& other) noexcept {
+  std::swap(file_, other.file_);
+  std::swap(directory_, other.directory_);
+  std::swap(taker_, other.taker_);
+  std::swap(file_not_inherited_, other.file_not_inherited_);
+  std::swap(directory_not_inherited_, other.directory_not_inherited_);
+  return *this;
+}
+
+DirectoryLock::~DirectoryLock() {
+  if (file_ == nullptr) return;
+  if (::getpid() != taker_) {
+    // A forked child has closed its copies of the descriptors, so it must not close them again.
+    static_cast<void>(file_.release());
+    static_cast<void>(directory_.release());
+    return;
+  }
+  file_not_inherited_.end();
+  directory_not_inherited_.end();
+  ::flock(file_->descriptor(), LOCK_UN);
+  ::flock(directory_->descriptor(), LOCK_UN);
+}
+
+bool DirectoryLock::try_lock(int how) const {
+  if (::flock(file_->descriptor(), how | LOCK_NB) != 0) return false;
+  // Some file systems, such as NFS, cannot lock a directory. There, data/LOCK has to be enough.
+  return ::flock(directory_->descriptor(), how | LOCK_NB) == 0 || errno != EWOULDBLOCK;
+}
+
+}  // namespace flotilla::member
