@@ -11,7 +11,7 @@ else()
   if(flotilla_FOUND)
     message(FATAL_ERROR "find_package() accepted a version with another API")
   endif()
-  find_package(flotilla 0.1 REQUIRED COMPONENTS static testing)
+  find_package(flotilla 1.0 REQUIRED COMPONENTS static testing)
 endif()
 
 add_executable(hello ../hello.cpp)
