@@ -63,6 +63,7 @@ Database::~Database() {
 }
 
 Result<void> Database::start(detail::ReadTxnState& reader) {
+  reader.forget_trees();
   if (reader.txn_ != nullptr) {
     mdb_txn_reset(reader.txn_);
     const int code = mdb_txn_renew(reader.txn_);

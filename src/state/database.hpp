@@ -78,7 +78,7 @@ class Database {
 
   const std::shared_ptr<Environment> environment_;
   const unsigned readers_max_;
-  std::atomic<unsigned> open_ = 0;
+  alignas(stripe_alignment) std::atomic<unsigned> open_ = 0;  ///< apart from the fields above, which readers only read
   std::array<Stripe, stripe_count> stripes_;
   mutable FreedPages freed_;
 };

@@ -38,9 +38,17 @@ void Databases::fence(Errc why) {
 /// Replaces the database for all threads at once. So once a thread has read from the new database, no other thread
 /// reads from the old one.
 void Databases::lend(const std::shared_ptr<Database>& database) {
+  // Each stripe gets its own reference count, because every read transaction changes it twice.
+  struct alignas(stripe_alignment) Share {
+    std::shared_ptr<Database> database;
+  };
+  std::array<std::shared_ptr<Database>, stripe_count> shares;
+  if (database != nullptr) {
+    for (auto& share : shares) share = {std::make_shared<Share>(Share{database}), database.get()};
+  }
   std::array<std::unique_lock<std::mutex>, stripe_count> locks;
   for (std::size_t i = 0; i < stripe_count; ++i) locks[i] = std::unique_lock(lent_[i].mutex);
-  for (Lent& one : lent_) one.database = database;  // the caller holds the previous database, so none closes here
+  for (std::size_t i = 0; i < stripe_count; ++i) lent_[i].database.swap(shares[i]);
 }
 
 std::shared_ptr<Database> Databases::get() const {

@@ -144,7 +144,11 @@ Environment::Environment(lmdb::Env env, FileClaim claim, const EnvironmentOption
       env_(std::move(env)),
       directory_(options.directory),
       files_(*options.files),
-      freed_(env_.get()) {}
+      freed_(env_.get()) {
+  MDB_stat stat{};
+  mdb_env_stat(env_.get(), &stat);  // fails only for null pointers
+  page_bytes_ = stat.ms_psize;
+}
 
 Environment::~Environment() {
   if (!forked()) return;
@@ -226,9 +230,8 @@ std::uint64_t Environment::held_bytes() const {
 
 std::uint64_t Environment::used_bytes() const noexcept {
   MDB_envinfo info{};
-  MDB_stat stat{};
-  if (forked() || mdb_env_info(env_.get(), &info) != 0 || mdb_env_stat(env_.get(), &stat) != 0) return 0;
-  return (std::uint64_t{info.me_last_pgno} + 1) * stat.ms_psize;
+  if (forked() || mdb_env_info(env_.get(), &info) != 0) return 0;
+  return (std::uint64_t{info.me_last_pgno} + 1) * page_bytes_;
 }
 
 std::uint64_t Environment::live_bytes() const {

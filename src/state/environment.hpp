@@ -74,6 +74,7 @@ class Environment {
   void set_reserved(MDB_dbi dbi) noexcept;
   /// The memory to which LMDB has mapped the file; empty if unknown.
   std::string_view map() const noexcept { return map_; }
+  std::size_t page_bytes() const noexcept { return page_bytes_; }
 
   /// Changes before any read transaction can see a commit.
   std::size_t newest_txn_id() const noexcept;
@@ -124,6 +125,7 @@ class Environment {
   files::FileSystem& files_;
   MDB_dbi reserved_ = 0;
   std::string_view map_;
+  std::size_t page_bytes_ = 0;
   std::uint64_t extended_bytes_ = 0;  ///< length of the file, as far as extend() knows
   mutable std::mutex held_mutex_;
   std::optional<Pin> held_;                   // guarded by held_mutex_

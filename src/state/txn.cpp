@@ -164,14 +164,16 @@ TableKind Table::kind() const noexcept {
 
 std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
+  if (!in_command_ && kind_ == TableKind::plain) return static_cast<detail::ReadTxnState&>(state).find(handle_, key);
   const auto value = state.get(state.dbi(handle_), key);
   if (!value) return std::nullopt;
   return state.keep(*value);
 }
 
 bool Table::contains(std::string_view key) const {
+  if (!in_command_) return get(key).has_value();
   detail::TxnState& state = txn();
-  return state.get(state.dbi(handle_), key).has_value();
+  return state.get(state.dbi(handle_), key).has_value();  // without the copy that get() may make
 }
 
 bool Table::contains(std::string_view key, std::string_view value) const {
@@ -274,6 +276,7 @@ Table ReadTxn::table(std::string_view name) const& {
   if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
   // The catalog is never newer than the transaction. With a newer handle, this could read another table.
   FLOTILLA_ASSERT(at->second.created_by <= mdb_txn_id(state.txn()));
+  state.will_search(at->second.dbi, at->first);
   return {&state, false, state.use(), at->second.dbi, at->second.kind};
 }
 

@@ -6,6 +6,8 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "state/database.hpp"
+#include "state/page.hpp"
 #include "state/rows.hpp"
 
 namespace flotilla::detail {
@@ -127,6 +129,33 @@ Index ReadTxnState::index() {
     if (bytes && state::decode_applied(*bytes, row)) index_ = row.index;
   }
   return index_.value_or(Index{0});
+}
+
+void ReadTxnState::will_search(MDB_dbi dbi, std::string_view name) noexcept {
+  Searched& table = searched_[dbi % searched_.size()];
+  if (std::exchange(table.dbi, dbi) != dbi) table.tree.reset();
+  table.name = name;
+}
+
+void ReadTxnState::forget_trees() noexcept {
+  for (Searched& table : searched_) table.tree.reset();
+}
+
+state::MappedTree ReadTxnState::tree_of(std::string_view name) {
+  constexpr MDB_dbi main_table = 1;  // LMDB's own table, which has a record for each other one
+  const auto record = get(main_table, name);
+  if (!record || record->size() != state::tree_record_bytes) return {};
+  const auto tree = state::TreeRecord::of(*record);
+  const state::Environment& env = database_->environment();
+  return {env.map().substr(0, env.used_bytes()), env.page_bytes(), tree.root, tree.depth};
+}
+
+std::optional<std::string_view> ReadTxnState::find(MDB_dbi dbi, std::string_view key) {
+  Searched& table = searched_[dbi % searched_.size()];
+  if (dbi == 0 || table.dbi != dbi || fault_) return get(dbi, key);
+  if (!table.tree) table.tree = tree_of(table.name);
+  const state::Found found = state::search(*table.tree, key);
+  return found.is_certain ? found.value : get(dbi, key);
 }
 
 // --- CursorState

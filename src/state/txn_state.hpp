@@ -3,6 +3,7 @@
 // Thread: that of the transaction.
 #pragma once
 
+#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -18,6 +19,7 @@
 #include "state/catalog.hpp"
 #include "state/lmdb.hpp"
 #include "state/running_command.hpp"
+#include "state/tree_search.hpp"
 
 namespace flotilla::state {
 class Database;
@@ -99,17 +101,31 @@ class ReadTxnState final : public TxnState {
   /// The last log entry that the data includes.
   Index index();
 
+  /// Lets find() search this table. `name` must stay valid until the transaction ends.
+  void will_search(MDB_dbi dbi, std::string_view name) noexcept;
+  /// Like get(), but faster. Requires: the table has no duplicates.
+  std::optional<std::string_view> find(MDB_dbi dbi, std::string_view key);
+
  private:
   friend class state::Database;
+  struct Searched {
+    MDB_dbi dbi = 0;
+    std::string_view name;
+    std::optional<state::MappedTree> tree;  ///< nullopt until the first search in this LMDB transaction
+  };
+  state::MappedTree tree_of(std::string_view name);
+  /// To be called when txn_ begins to see another commit.
+  void forget_trees() noexcept;
   ReadTxnState() : TxnState(nullptr, nullptr) {}
   void begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept;
 
-  void end() noexcept { use_.fetch_add(1, std::memory_order_relaxed); }
+  void end() noexcept { use_.store(use() + 1, std::memory_order_relaxed); }  // only one thread writes
 
   std::atomic<std::uint64_t> use_{1};
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;
   std::optional<Index> index_;
+  std::array<Searched, 8> searched_;  ///< by the handle's remainder; LMDB searches a table that has lost its place
   // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
   std::size_t stripe_ = 0;
   bool kept_open_ = false;                       ///< it is in the pool, and its LMDB transaction was not reset

@@ -448,10 +448,11 @@ TEST_CASE("a read that fails stops this member, even if the command ignores it")
 TEST_CASE("a read transaction reports its first failed read") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));
+  REQUIRE(rig.command("put", {"u", "k", "1"}));
   const ReadTxn txn = rig.read();
   CHECK(txn.table("t").get("k") == "1");
   get_plan = {0, EIO, 1};
-  CHECK_FALSE(txn.table("t").get("k"));
+  CHECK_FALSE(txn.table("u").get("k"));  // only the first search in a table calls LMDB
   get_plan = {};
   REQUIRE(txn.error());
   CHECK(*txn.error() == Errc::io_error);
