@@ -167,7 +167,8 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
                                "no longer belongs to the cluster that this client has used. After a recovery or a "
                                "restore, open a new client"));
   }
-  if (greeting->has_leader) cluster_id_ = greeting->cluster_id;  // it may change while a cluster forms
+  if (greeting->has_leader || greeting->is_formed)
+    cluster_id_ = greeting->cluster_id;  // it may change while a cluster forms
   heard_ = Clock::now();
   if (!greeted_after_.empty()) {
     arrived_ = greeted_after_.front();

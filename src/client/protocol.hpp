@@ -41,6 +41,7 @@ struct Greeting {
   ClusterId cluster_id;
   NodeId node_id;
   bool has_leader = false;
+  bool is_formed = false;                        ///< the cluster has committed its first entry, so its id is final
   std::uint64_t request_bytes_max = UINT64_MAX;  ///< without the head
   std::vector<std::string> addresses;            ///< of all members
 };
@@ -51,6 +52,7 @@ void visit_fields(T& greeting, Visit&& visit) {
   visit("cluster_id", greeting.cluster_id);
   visit("node_id", greeting.node_id);
   visit("has_leader", greeting.has_leader);
+  visit("is_formed", greeting.is_formed);
   visit("request_bytes_max", greeting.request_bytes_max);
   visit("addresses", greeting.addresses);
 }

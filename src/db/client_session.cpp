@@ -208,6 +208,7 @@ void ClientSession::greet(const Request& request) {
   client::Greeting greeting{.cluster_id = status.cluster_id,
                             .node_id = status.node_id,
                             .has_leader = status.leader.has_value() && !status.fault,
+                            .is_formed = !status.members.empty(),
                             .request_bytes_max = request_bytes_max(db_)};
   for (const MemberInfo& member : status.members) greeting.addresses.push_back(member.address);
   if (status.members.empty()) greeting.addresses = db_.options().cluster;  // the cluster has not formed yet

@@ -547,6 +547,22 @@ TEST_CASE("a subscription of a client continues after its handler has thrown, an
   eventually([&] { return !subscription->connected(); });
 }
 
+TEST_CASE("a client stays with its cluster even if that had no leader when the client connected") {
+  Cluster cluster(2);
+  cluster.stop(1);
+  eventually([&] { return !cluster[0].leader(); });
+  Client client = open_for(cluster, 0);
+  REQUIRE(client.status());
+  cluster.stop(0);
+  cluster.options(0).data_dir = cluster.path() / "other";
+  cluster.start(0);
+  eventually([&] {
+    const auto result = client.command("put", {"a", "2"}, {.timeout = 100ms}).get();
+    REQUIRE_FALSE(result);
+    return result.error().message().find("open a new client") != std::string::npos;
+  });
+}
+
 TEST_CASE("a client does not write into another cluster that takes over its address") {
   Cluster cluster(1);
   Client client = open(all_of(cluster));
