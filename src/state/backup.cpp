@@ -90,7 +90,15 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
   const Backup backup{cluster_id, applied->index, applied->term, applied->time, copied.bytes, copied.hash};
   const std::string last_page = encode_last_page(backup, meta->page_bytes());
   if (auto written = (*file)->write_at(copied.bytes, last_page); !written) return written;
-  return (*file)->sync();
+  if (auto synced = (*file)->sync(); !synced) return synced;
+  // A copy repeats the damage of its original, and a restore would be too late to find that out.
+  const auto content = read_content(**file, *meta);
+  files::release_cache(**file, copied.bytes);
+  if (content) return {};
+  if (content.error() != Errc::damaged) return fail(content.error());
+  return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
+                                         "another member, and keep your earlier backups",
+                                         content.error().message()));
 }
 
 }  // namespace
