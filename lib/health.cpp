@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <tuple>
 #include <utility>
 
@@ -216,13 +217,18 @@ class Assessment {
           has_full_disk(status) ? "cannot store new commands" : "would refuse new commands if it led";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
-    if (!status.foreign_caller.empty() && status.members.size() == 1) {
-      report(fmt::format("{} is alone in its cluster, but {} expects it in another one.", name, status.foreign_caller),
-             fmt::format(
-                 "If it has lost its disk, it has formed a second cluster by mistake. Stop it, move its directory "
-                 "away, and start it with --join {} (Options::join). If it was recovered or restored on purpose, "
-                 "stop the old members instead. Keep the directory: writes that it has accepted since are only there.",
-                 status.foreign_caller));
+    if (!status.foreign_caller.empty() && second_clusters_.insert(status.foreign_caller).second) {
+      report(
+          fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", name,
+                      status.foreign_caller),
+          "Find out which one has the data that you need. A cluster that was formed on empty disks lacks the earlier "
+          "data, and one that `flotilla recover` has replaced lacks the later data. Stop the members of the other "
+          "cluster, move their directories away, and start them with --join (Options::join). Keep the directories: "
+          "writes that they have accepted are only there.");
+    }
+    for (const std::string& command : status.commands_without_version) {
+      report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),
+             "Restart voters with programs that share a version.");
     }
     if (status.diverged) report(fmt::format("{} reports different data: {}", name, sentence(*status.diverged)));
     if (member.info.joining && !member.lacks.empty()) {
@@ -302,8 +308,9 @@ class Assessment {
 
   const std::vector<MemberAnswer>& answers_;
   const Status& best_;
-  std::size_t heard_ = 0;  ///< voters from which the leader hears
-  std::size_t lost_ = 0;   ///< voters that have lost their data
+  std::size_t heard_ = 0;              ///< voters from which the leader hears
+  std::size_t lost_ = 0;               ///< voters that have lost their data
+  std::set<Address> second_clusters_;  ///< members of other clusters that were reported
   Health health_;
 };
 

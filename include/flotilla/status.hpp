@@ -102,8 +102,10 @@ struct Status {
   /// * On the leader: which voters have not answered for a minute or longer, how many more failures the cluster
   /// survives, and the call that removes a voter which is gone for good. Empty if all voters answer.
   std::string silent_voters;
-  /// * A member of another cluster that expects one of its own members at this address. Empty if there is none. This
-  /// member may have lost its disk. If it belongs to a cluster, it may have formed a second one.
+  /// * The commands that all voters have, but in no common version. Their calls fail. Only the leader knows them.
+  std::vector<std::string> commands_without_version;
+  /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
+  /// its own cluster. Empty if there is none. Usually, one of the two clusters was formed by mistake.
   Address foreign_caller;
 
   // Positions in the log. On each member, applied_index <= commit_index.

@@ -69,6 +69,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("members", status.members);
   visit("progress", status.progress);
   visit("silent_voters", status.silent_voters);
+  visit("commands_without_version", status.commands_without_version);
   visit("foreign_caller", status.foreign_caller);
   visit("commit_index", status.commit_index);
   visit("applied_index", status.applied_index);

@@ -379,6 +379,10 @@ Result<std::unique_ptr<Log>> Log::open(files::FileSystem& files, const LogOption
   Result<Chain> chain = walk(files, options);
   if (!chain) return fail(std::move(chain.error()));
   std::unique_ptr<Log> log = read_only(files, options, *chain);
+  if (chain->number == 0 && !options.creates) {
+    log->impl_->failure.emplace(Errc::damaged, options.directory + " holds no log");
+    return log;
+  }
   if (Result<void> done = log->impl_->settle(*chain); !done) return fail(std::move(done.error()));
   if (auto done = log->impl_->open_applied_position(log->recovered_); !done) return fail(std::move(done.error()));
   return log;

@@ -22,6 +22,8 @@ struct LogOptions {
   /// On: a group is durable when append() returns. Off: a group is durable once sync() has returned or its segment is
   /// full. A power loss then takes the newest groups.
   bool sync_each_group = true;
+  /// Off: if the directory holds no block, open() changes nothing, and returns a log that refuses all calls.
+  bool creates = true;
   /// Id of a new log, which no other log has. 0: drawn at random.
   std::uint64_t stream_id = 0;
 };

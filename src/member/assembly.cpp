@@ -103,7 +103,8 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .directory = *storage.started.directory,
                   .announcer = announcer_},
                  {.installed = [this](const Applier::Report& progress) { installed(progress); },
-                  .failed = [this](const Error& error) { fail_stop(error); }}),
+                  .failed = [this](const Error& error) { fail_stop(error); },
+                  .damaged = [this](const Error& error) { healing_.replace_damaged(error); }}),
       healing_({.loop = platform_.loop,
                 .driver = driver_,
                 .agreement = agreement_,
@@ -219,11 +220,11 @@ void Assembly::stop(const Error& why) {
   apply_queue_.stop();
   checkpoints_.stop(why);
   timers_.stop();
-  compaction_.abort(Error(why.code(), "this member stopped before the compaction ended"));
+  compaction_.abort(Error(why.code(), "this member ended before the compaction was complete"));
   storage_.calls.refuse_new(why);
   requests_.end_all(why);
   search_.stop();
-  former_members_.stop();
+  absent_members_.stop();
   join_requests_.forget_addresses();
   services_.close();
   board_.end(std::nullopt);
@@ -239,15 +240,17 @@ void Assembly::fail_stop(const Error& error) {
   if (stopped_) return;
   // If the data directory or the database file is gone, `error` is only a consequence of that.
   const auto gone = Space::find_gone(storage_.files, options_.data_dir);
-  const auto lost_database = gone ? std::nullopt : find_lost_database(*storage_.started.store, options_);
+  const auto lost_database =
+      gone ? std::nullopt : find_lost_database(storage_.files, *storage_.started.store, options_);
   const Error fault = gone.value_or(lost_database.value_or(error));
   announcer_.tell(LogLevel::error, {.kind = MemberEvent::Kind::fault, .text = "this member stops: " + fault.message()});
   board_.end(fault);
   const Error why(Errc::stopped, "this member stopped: " + fault.message());
   stop(why);
   if (!address_.empty()) services_.open<services::Farewell>(context_.services(), why);
-  const bool lost_log = storage_.started.lost_log;
-  if (lost_log || lost_database) save_database_soon(platform_, *storage_.started.store, options_, lost_log);
+  if (gone || lost_database || storage_.started.lost_log) {
+    save_lost_files_soon(platform_, storage_.files, storage_.started, options_);
+  }
 }
 
 // ---- the turn ----
@@ -342,7 +345,7 @@ void Assembly::tick() {
   driver_.core().tick();
   requests_.tick(search_.why_no_leader());
   search_.tick(consensus_ ? consensus_->foreign_caller() : Address());
-  former_members_.tick(driver_.core().configuration());
+  absent_members_.tick(driver_.core().configuration());
   if (timekeeper_.tick() && consensus_) consensus_->tell_clock();
   if (const auto marks = agreement_.tick(); consensus_) consensus_->tell(marks);
   leadership_.tick();
@@ -382,6 +385,8 @@ void Assembly::publish_slowly() {
     status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
     status.silent_voters = leadership_.silent_voters();
     status.foreign_caller = search_.foreign_caller();
+    if (status.foreign_caller.empty()) status.foreign_caller = absent_members_.in_another_cluster();
+    status.commands_without_version = leadership_.commands_without_version();
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
     status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());
     status.checkpoint_index = checkpoints_.index();

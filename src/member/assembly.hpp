@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "flotilla/db.hpp"
+#include "member/absent_members.hpp"
 #include "member/agreement.hpp"
 #include "member/announcer.hpp"
 #include "member/applier.hpp"
@@ -19,7 +20,6 @@
 #include "member/compaction.hpp"
 #include "member/context.hpp"
 #include "member/driver.hpp"
-#include "member/former_members.hpp"
 #include "member/healing.hpp"
 #include "member/idle_compaction.hpp"
 #include "member/join_requests.hpp"
@@ -146,7 +146,7 @@ class Assembly {
   Retention retention_;
   ClusterSearch search_;
   JoinRequests join_requests_;
-  FormerMembers former_members_{context_, storage_.started.former_members};
+  AbsentMembers absent_members_{context_, storage_.started.former_members, driver_.core().configuration()};
   // nullptr if this member has no port, and after it has stopped:
   services::Consensus* consensus_ = nullptr;
   services::Forwarding* forwarding_ = nullptr;

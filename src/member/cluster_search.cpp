@@ -35,10 +35,8 @@ void ClusterSearch::tick(Address caller) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = driver_.core();
   caller_ = std::move(caller);
-  if (!core.holds_entries()) {
-    lone_start_.tick(caller_);
-    if (caller_.empty()) caller_ = lone_start_.expected_by();
-  }
+  formation_guard_.tick(caller_, core.holds_entries());
+  if (caller_.empty()) caller_ = formation_guard_.expected_by();
   // Searches again, because this member may have been removed, or all others may have moved.
   ticks_without_leader_ = core.leader_id() ? 0 : ticks_without_leader_ + 1;
   if (ticks_without_leader_ >= 2 * election_ticks(context_.options)) {
@@ -109,8 +107,10 @@ void ClusterSearch::search() {
 void ClusterSearch::take_step(const RollCall::Answers& others) {
   raft::Core& core = driver_.core();
   if (core.holds_entries()) return;
-  if (std::string why = lone_start_.objection(); !why.empty()) return explain(std::move(why));
   FormationStep step = next_step(presence(), context_.address, others, context_.platform.seed);
+  if (step.kind == FormationStep::Kind::get_ready || step.kind == FormationStep::Kind::bootstrap) {
+    if (std::string why = formation_guard_.objection(); !why.empty()) return explain(std::move(why));
+  }
   switch (step.kind) {
     case FormationStep::Kind::wait: return explain(std::move(step.reason));
     case FormationStep::Kind::get_ready: return admitted(step.cluster_id);
@@ -177,7 +177,8 @@ void ClusterSearch::explain(std::string reason) {
   if (driver_.core().leader_id()) return;
   why_no_leader_ = std::move(reason);
   // All addresses that the options name may have been replaced since.
-  if (driver_.core().holds_entries() || caller_.empty() || why_no_leader_.find(caller_) != std::string::npos) return;
+  if (driver_.core().holds_entries() || caller_.empty() || !joiner_) return;
+  if (why_no_leader_.find(caller_) != std::string::npos) return;
   why_no_leader_ += fmt::format(". The cluster of {} expects a member at this address", caller_);
 }
 

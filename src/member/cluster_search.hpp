@@ -12,7 +12,7 @@
 #include "member/context.hpp"
 #include "member/driver.hpp"
 #include "member/formation.hpp"
-#include "member/lone_start.hpp"
+#include "member/formation_guard.hpp"
 #include "services/joining.hpp"
 #include "services/presence.hpp"
 #include "state/store.hpp"
@@ -36,13 +36,13 @@ class ClusterSearch {
     std::function<void(const Error&)> removed;
     std::function<void(const Error&)> failed;  ///< a local fault
   };
-  /// `expected_by`: see LoneStart.
+  /// `expected_by`: see FormationGuard.
   ClusterSearch(const Context& context, Driver& driver, const state::Store& store, Address expected_by, Events events)
       : context_(context),
         driver_(driver),
         store_(store),
         events_(std::move(events)),
-        lone_start_(context, std::move(expected_by)) {}
+        formation_guard_(context, std::move(expected_by)) {}
 
   /// Begins to search, unless this member already belongs to a cluster.
   void start();
@@ -74,7 +74,7 @@ class ClusterSearch {
   Driver& driver_;
   const state::Store& store_;
   const Events events_;
-  LoneStart lone_start_;
+  FormationGuard formation_guard_;
   Address caller_;
   std::unique_ptr<services::Joiner> joiner_;
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries

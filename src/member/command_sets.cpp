@@ -72,6 +72,14 @@ void CommandSets::compare() {
     // same commands, but perhaps not the newest versions.
     known->second = complete ? std::max(known->second, command.version) : std::min(known->second, command.version);
   }
+  without_version_.clear();
+  if (lists.empty()) return;
+  std::set<std::string_view> names;
+  for (const std::string& label : *lists.front()) names.insert(parse_label(label).name);
+  for (const std::string_view name : names) {
+    const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
+    if (!common_.contains(name) && std::all_of(lists.begin(), lists.end(), has_it)) without_version_.emplace_back(name);
+  }
 }
 
 Result<unsigned> CommandSets::version(std::string_view command) const {

@@ -35,6 +35,8 @@ class CommandSets {
   /// Returns the newest version of the command that all voters have. Otherwise returns unknown_command with the id of a
   /// voter that lacks it. Requires: update().
   Result<unsigned> version(std::string_view command) const;
+  /// See Status::commands_without_version. Requires: update().
+  const std::vector<std::string>& without_version() const { return without_version_; }
 
  private:
   void compare();
@@ -43,6 +45,7 @@ class CommandSets {
   std::map<NodeId, state::SessionPayload> registering_;  ///< not applied yet
   const std::vector<std::string> own_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
+  std::vector<std::string> without_version_;
 };
 
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every

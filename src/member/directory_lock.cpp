@@ -36,11 +36,14 @@ Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir
   return lock;
 }
 
+Result<void> DirectoryLock::check_not_linked(const std::filesystem::path& data_dir) {
+  if (std::error_code unknown; !std::filesystem::is_symlink(data_dir / "LOCK", unknown)) return {};
+  return fail(Errc::invalid_argument,
+              fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
+}
+
 Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {
-  if (std::error_code unknown; std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
-  }
+  if (auto real = check_not_linked(data_dir); !real) return fail(real.error());
   auto lock = open(files, data_dir, files::open_or_create(files, data_dir / "LOCK"));
   if (!lock) return lock;
   if (!lock->try_lock(LOCK_EX)) {

@@ -6,7 +6,8 @@
 
 #include <fmt/format.h>
 
-#include "member/lone_start.hpp"
+#include "member/absent_members.hpp"
+#include "member/formation_guard.hpp"
 #include "member/read_only_files.hpp"
 #include "member/salvage.hpp"
 #include "member/start.hpp"
@@ -102,6 +103,9 @@ class Examiner {
     if (auto parts = check_parts(files_, dir()); !parts && !options_.for_recovery) {
       return problem("directory", parts.error());
     }
+    if (const auto read = read_expected(files_, dir()); !read) problem("directory", read.error());
+    if (const auto read = read_former_members(files_, dir()); !read) problem("directory", read.error());
+    if (const auto real = DirectoryLock::check_not_linked(dir()); !real) problem("directory", real.error());
     look_at_log();
     if (!look_at_directory() || !look_at_checkpoint()) return;
     look_at_holder();

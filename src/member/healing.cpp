@@ -40,6 +40,16 @@ void Healing::begin(const Error& why, Index at_least) {
   parts_.snapshots.fence();
 }
 
+void Healing::replace_damaged(const Error& damage) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  if (reason_) return;
+  const raft::Core& core = parts_.driver.core();
+  const std::string what = fmt::format("the database of this member is damaged ({})", damage.message());
+  if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), core.commit_index());
+  damages_.write(parts_.loop.now(), options_.log_sink, LogLevel::error,
+                 "{}, so no other member can receive it. Stop this member, and run `flotilla doctor`", what);
+}
+
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (!reason_) {

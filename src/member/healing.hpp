@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/executor.hpp"
+#include "base/rare_line.hpp"
 #include "flotilla/options.hpp"
 #include "member/agreement.hpp"
 #include "member/applier.hpp"
@@ -38,6 +39,8 @@ class Healing {
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   void begin(const Error& why, Index at_least);
   /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
+  /// Begins healing because of damaged pages, if another voter has a database to give.
+  void replace_damaged(const Error& damage);
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
   void end(const DigestAt& copy);
@@ -57,6 +60,7 @@ class Healing {
   NodeId successor_;  ///< the voter that was last asked to lead
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
+  RareLine damages_;
 };
 
 }  // namespace flotilla::member

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "member/core_options.hpp"
 #include "member/membership.hpp"
 
 namespace flotilla::member {
@@ -33,6 +34,11 @@ services::JoinAnswer JoinRequests::answer(const MemberInfo& member, const net::H
   const bool is_new = known == nullptr;
   if (holder != members.end() && (is_new || known->address != member.address)) {
     if (auto reason = is_taken(*holder, member.id)) return refuse(Errc::overloaded, std::move(*reason));
+    if (is_new && still_answers(*holder)) {
+      return refuse(Errc::overloaded,
+                    fmt::format("{} is the address of member {:016x}, which has answered the leader a moment ago",
+                                holder->address, holder->id.value));
+    }
     change.id = holder->id;
   }
   ChangeAnswer answer = leadership_.carry_out(change);
@@ -46,6 +52,13 @@ services::JoinAnswer JoinRequests::answer(const MemberInfo& member, const net::H
     return {std::nullopt, context_.identity.cluster_id, {}};
   }
   return {std::move(answer.reason), {}, {}};
+}
+
+/// A member that has left its address may only have moved to another one. It then reports that address soon.
+bool JoinRequests::still_answers(const MemberInfo& member) const {
+  const raft::Progress* const progress = driver_.core().progress(member.id);
+  return progress != nullptr && !progress->rolled_back &&
+         progress->silent_ticks * tick_interval(context_.options) < 3 * context_.options.heartbeat_interval;
 }
 
 /// Returns why `successor` cannot take over the address of `holder`; nullopt if it can. To find out, the leader dials

@@ -25,6 +25,7 @@ class JoinRequests {
   void forget_addresses() { address_check_.reset(); }
 
  private:
+  bool still_answers(const MemberInfo& member) const;
   std::optional<std::string> is_taken(const MemberInfo& holder, NodeId successor);
 
   const Context& context_;

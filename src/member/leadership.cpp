@@ -92,6 +92,12 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
   return answer;
 }
 
+std::vector<std::string> Leadership::commands_without_version() {
+  if (parts_.driver.core().role() != Role::leader) return {};
+  command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  return command_sets_.without_version();
+}
+
 std::string Leadership::lacks(NodeId member) const {
   const raft::Configuration& members = parts_.driver.core().configuration();
   if (members.is_voter(member)) return {};

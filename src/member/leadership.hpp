@@ -47,6 +47,8 @@ class Leadership {
   ChangeAnswer carry_out(const Change& change);
   /// Makes the changes of the members that need no request (see upkeep()), and warns of voters that do not answer.
   void tick();
+  /// See Status::commands_without_version.
+  std::vector<std::string> commands_without_version();
   /// See MemberProgress::lacks.
   std::string lacks(NodeId member) const;
   /// See Status::silent_voters.

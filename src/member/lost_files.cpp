@@ -7,13 +7,44 @@
 namespace flotilla::member {
 namespace {
 
-void write_file_again(state::Store& store, const Options& options) {
-  const auto written = store.write_file_again();
-  if (written) return log_line(options.log_sink, LogLevel::warning, "data.mdb was written again. Restart this member");
+bool is_missing(files::FileSystem& files, const std::string& path) {
+  return !files.exists(path).value_or(true);
+}
+
+void write_database_again(files::FileSystem& files, Started& started, const Options& options) {
+  Result<void> done;
+  if (started.store->file_state() == state::FileState::lost) done = started.store->write_files_again();
+  if (done && is_missing(files, state_path(options.data_dir))) done = started.directory->link_again();
+  if (done) {
+    return log_line(
+        options.log_sink, LogLevel::warning,
+        "the files of the database were written again, with all commands up to entry {}. Restart this member",
+        started.store->applied_index().value);
+  }
   log_line(options.log_sink, LogLevel::error,
-           "data.mdb could not be written again: {}. If the cluster has other members, start this one with an empty "
-           "directory. Otherwise, rebuild the database with `flotilla replay {} NEW`, from a backup if necessary",
-           written.error().message(), options.data_dir.string());
+           "the files of the database could not be written again: {}. If the cluster has other members, start this one "
+           "with an empty directory. Otherwise, rebuild the database with `flotilla replay {} NEW`, from a backup if "
+           "necessary",
+           done.error().message(), options.data_dir.string());
+}
+
+void write_identity_again(files::FileSystem& files, const Started& started, const Options& options) {
+  const std::string path = identity_path(options.data_dir);
+  if (!write_identity(files, path, started.identity)) return;  // the fault has already said what to do
+  log_line(options.log_sink, LogLevel::warning, "{} was written again. Restart this member", path);
+}
+
+void checkpoint_without_log(state::Store& store, const Options& options) {
+  // In a copy of the directory, a new checkpoint would name pages that the copy lacks.
+  if (store.file_state() != state::FileState::in_place) return;
+  if (store.fenced() || store.last_checkpoint().index == store.applied_index()) return;
+  if (const auto saved = store.checkpoint(); !saved) {
+    return log_line(options.log_sink, LogLevel::error,
+                    "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}",
+                    store.last_checkpoint().index.value, saved.error().message());
+  }
+  log_line(options.log_sink, LogLevel::warning, "the database was saved with all commands up to entry {}",
+           store.applied_index().value);
 }
 
 }  // namespace
@@ -34,32 +65,31 @@ Error log_fault(const Error& error) {
               error.message())};
 }
 
-std::optional<Error> find_lost_database(const state::Store& store, const Options& options) {
-  if (store.file_state() != state::FileState::removed) return std::nullopt;
-  return Error(Errc::io_error,
-               fmt::format("{}/state/data.mdb was removed while this member was running. The member still has the file "
-                           "open, and tries to write it again. Its next log line says whether you can restart it",
-                           options.data_dir.string()));
+std::optional<Error> find_lost_database(files::FileSystem& files, const state::Store& store, const Options& options) {
+  const state::FileState state = store.file_state();
+  const bool lacks_link = state == state::FileState::in_place && is_missing(files, state_path(options.data_dir));
+  if (state != state::FileState::lost && !lacks_link) return std::nullopt;
+  return Error(
+      Errc::io_error,
+      fmt::format("{} or a file in it was removed or replaced while this member was running. The member still has "
+                  "the database open, and tries to write it again. Its next log line says whether you can restart it",
+                  state_path(options.data_dir)));
 }
 
-void save_database(state::Store& store, const Options& options, bool lost_log) {
-  if (store.file_state() == state::FileState::removed) write_file_again(store, options);
-  if (!lost_log) return;
-  // In a copy of the directory, a new checkpoint would name pages that the copy lacks.
-  if (store.file_state() != state::FileState::in_place) return;
-  if (store.fenced() || store.last_checkpoint().index == store.applied_index()) return;
-  if (const auto saved = store.checkpoint(); !saved) {
-    return log_line(options.log_sink, LogLevel::error,
-                    "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}",
-                    store.last_checkpoint().index.value, saved.error().message());
+void save_lost_files(files::FileSystem& files, Started& started, const Options& options) {
+  if (is_missing(files, identity_path(options.data_dir))) {
+    // If the database is gone too, the directory was moved or emptied on purpose.
+    if (started.store->file_state() != state::FileState::in_place) return;
+    write_identity_again(files, started, options);
   }
-  log_line(options.log_sink, LogLevel::warning, "the database was saved with all commands up to entry {}",
-           store.applied_index().value);
+  if (find_lost_database(files, *started.store, options)) write_database_again(files, started, options);
+  if (started.lost_log) checkpoint_without_log(*started.store, options);
 }
 
-void save_database_soon(const Platform& platform, state::Store& store, const Options& options, bool lost_log) {
+void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started,
+                          const Options& options) {
   // Takes the same way through the threads as a checkpoint, so one that was already running has ended by then.
-  const auto save = [&store, &options, lost_log] { save_database(store, options, lost_log); };
+  const auto save = [&files, &started, &options] { save_lost_files(files, started, options); };
   platform.apply.post([&platform, save] {
     platform.loop.post(
         [&platform, save] { platform.checkpoint.post([&platform, save] { platform.apply.post(save); }); });

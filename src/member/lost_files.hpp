@@ -1,29 +1,28 @@
-// What a member does when files of its log disappear. It stops, because a restart would not find what it acknowledges.
-// Its database is then the only copy of the newest commands, so it takes a checkpoint, which no other fault allows.
-//
-// If the file of the database disappears, the member stops too, and writes the file again from LMDB's open descriptor.
+// What a member does when its files disappear. It stops, because a restart would not find what it acknowledges. Then it
+// saves what it still has open. After a loss in the log, its database is the only copy of the newest commands, so it takes
+// a checkpoint, which no other fault allows. Files of the database and the identity are written again.
 #pragma once
 
 #include <optional>
 
+#include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "member/platform.hpp"
+#include "member/start.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
 
 /// Returns the fault of a member whose log has failed with `error`. not_found means that the log has lost a file.
 Error log_fault(const Error& error);
+/// Returns the fault of a member whose database has lost a file, or its link; nullopt if nothing is lost.
+std::optional<Error> find_lost_database(files::FileSystem& files, const state::Store& store, const Options& options);
 
-/// Returns the fault of a member whose database file was removed; nullopt if the file exists.
-std::optional<Error> find_lost_database(const state::Store& store, const Options& options);
-
-/// Writes the database file again if it was removed. With `lost_log`, it then takes the checkpoint. Reports the outcome in
-/// log lines. Requires: no other thread writes to the store.
-void save_database(state::Store& store, const Options& options, bool lost_log);
-/// Calls save_database() on the apply thread, because the application may never close a member that has stopped.
+/// Saves what was lost, and reports the outcome in log lines. Requires: no other thread writes to the store.
+void save_lost_files(files::FileSystem& files, Started& started, const Options& options);
+/// Calls save_lost_files() on the apply thread, because the application may never close a member that has stopped.
 /// Requires: the member has stopped.
-void save_database_soon(const Platform& platform, state::Store& store, const Options& options, bool lost_log);
+void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started, const Options& options);
 
 }  // namespace flotilla::member

@@ -98,7 +98,8 @@ void Member::protect_log() {
 }
 
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
-  save_database(*started_.store, options_, started_.lost_log);
+  if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
+  save_lost_files(surroundings_.files, started_, options_);
   // A file that was written again is a copy, which no later commit reaches.
   if (started_.lost_log || started_.store->file_state() != state::FileState::in_place) return;
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "log/synced_position.hpp"
-#include "member/former_members.hpp"
+#include "member/absent_members.hpp"
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"

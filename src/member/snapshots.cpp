@@ -31,7 +31,8 @@ Snapshots::Snapshots(const Context& context, Parts parts, Events events)
                              sent(id, meta);
                              core.snapshot_sent(id, meta);
                            }),
-                           .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); })});
+                           .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
+                           .damaged = events_.damaged});
   const auto may_be_leader = [this](NodeId id) {
     const raft::Core& core = parts_.driver.core();
     if (core.leader_id()) return core.leader_id() == id;

@@ -37,7 +37,8 @@ class Snapshots {
   };
   struct Events {
     std::function<void(const Applier::Report&)> installed;
-    std::function<void(const Error&)> failed;  ///< a local fault
+    std::function<void(const Error&)> failed;   ///< a local fault
+    std::function<void(const Error&)> damaged;  ///< see services::SnapshotSender::Events
   };
   /// A member without a port neither sends nor receives snapshots.
   Snapshots(const Context& context, Parts parts, Events events);

@@ -45,7 +45,7 @@ Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const sta
 Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {
   Findings found{.as_of = store.applied_index()};  // read first, so that every later entry counts; some may count twice
   found.gone = find_gone(files, options.data_dir, true);
-  if (!found.gone) found.gone = find_lost_database(store, options);
+  if (!found.gone) found.gone = find_lost_database(files, store, options);
   if (!found.gone && store.file_state() == state::FileState::replaced) {
     found.gone =
         Error(Errc::io_error,

@@ -15,8 +15,8 @@
 #include "log/format.hpp"
 #include "log/recovery.hpp"
 #include "log/synced_position.hpp"
-#include "member/former_members.hpp"
-#include "member/lone_start.hpp"
+#include "member/absent_members.hpp"
+#include "member/formation_guard.hpp"
 #include "member/replay.hpp"
 #include "member/unfinished.hpp"
 #include "state/loaded.hpp"
@@ -35,11 +35,13 @@ ClusterId draw_cluster_id(Random& random) {
           draw_id(random)};  // not one of the highest ids, because formation.cpp needs higher ones
 }
 
-Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, const Options& options) {
+Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, const Options& options,
+                                           bool creates = true) {
   return log::Log::open(surroundings.files, {.directory = log_path(options.data_dir),
                                              .segment_bytes = options.segment_bytes,
                                              .prepare_ahead = surroundings.prepare_ahead,
-                                             .sync_each_group = options.durability == Durability::every_commit});
+                                             .sync_each_group = options.durability == Durability::every_commit,
+                                             .creates = creates});
 }
 
 Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surroundings, const Options& options,
@@ -181,7 +183,8 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
   Started started{
       .lock = std::move(lock), .identity = identity, .log = {}, .directory = {}, .store = {}, .restored = {}};
-  auto log = open_log(surroundings, options);
+  // If this created a log in place of a lost one, the next start would accept it.
+  auto log = open_log(surroundings, options, false);
   if (!log) return fail(log.error());
   started.log = std::move(*log);
   if (auto held = check_not_emptied(started.log->recovered(), options.data_dir); !held) return fail(held.error());
@@ -282,14 +285,16 @@ Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::p
 }
 
 Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  constexpr std::string_view relink =
+      ". But if the directory has exactly one state.N, only the link is lost, and `ln -s state.N state` repairs it";
   for (const std::string& part : {log_path(data_dir), state_path(data_dir)}) {
     const auto exists = files.exists(part);
     if (!exists) return fail(exists.error());
     if (*exists) continue;
-    return fail(
-        Errc::damaged,
-        fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}", part,
-                    replace_directory, part == log_path(data_dir) ? fmt::format(". {}", log::last_resort) : ""));
+    return fail(Errc::damaged,
+                fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}",
+                            part, replace_directory,
+                            part == log_path(data_dir) ? fmt::format(". {}", log::last_resort) : std::string(relink)));
   }
   return {};
 }

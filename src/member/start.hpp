@@ -33,8 +33,8 @@ struct Started {
   /// Set if this program cannot apply the log: a command no longer has the same effect as when it first ran, or is
   /// missing. The member then has to get its database from another member, and must not read this one.
   std::optional<Error> needs_copy;
-  Address expected_by;                  ///< see lone_start.hpp
-  std::vector<Address> former_members;  ///< see former_members.hpp
+  Address expected_by;                  ///< see formation_guard.hpp
+  std::vector<Address> former_members;  ///< see absent_members.hpp
   bool lost_log = false;  ///< the member has stopped because a file of `log` has disappeared (lost_files.hpp)
 };
 

@@ -129,6 +129,21 @@ void SnapshotSender::copied(Result<Copy> copy) {
       begin(*transfer);
     }
   }
+  if (!copy && copy.error() == Errc::damaged) events_.damaged(copy.error());
+}
+
+/// Finds out whether a complete copy was refused because of this member. A copy repeats the damage of its original.
+void SnapshotSender::verify(Copy copy) {
+  if (verified_.lock() == copy) return;
+  verified_ = copy;
+  bulk_.post([this, copy = std::move(copy), alive = std::weak_ptr(alive_), &loop = loop_] {
+    if (alive.expired()) return;
+    const auto sound = copy->verify();
+    if (sound || sound.error() != Errc::damaged) return;
+    loop.post([this, alive, why = sound.error()] {
+      if (!alive.expired()) events_.damaged(why);
+    });
+  });
 }
 
 void SnapshotSender::begin(Transfer& transfer) {
@@ -159,7 +174,10 @@ void SnapshotSender::receive(const std::shared_ptr<Transfer>& transfer, const ne
   const NodeId receiver = transfer->receiver.id;
   if (transfer->sent) return;
   if (frame.type != snapshot_answer_frame || !in.done() || state > 2) return end(receiver, "its answer is malformed");
-  if (state == 2) return end(receiver, message);
+  if (state == 2) {
+    if (transfer->copy && transfer->read == transfer->copy->bytes()) verify(transfer->copy);
+    return end(receiver, message);
+  }
   // The first answer says how much of this copy the receiver has already.
   const bool first = transfer->copy && transfer->read == 0;
   if (!transfer->copy || written > (first ? transfer->copy->bytes() : transfer->read) || written < transfer->written) {

@@ -27,6 +27,8 @@ class SnapshotSender final : public Service {
     /// `receiver` has the complete snapshot, verified and durable.
     std::function<void(NodeId receiver, const raft::SnapshotMeta&)> sent;
     std::function<void(NodeId receiver)> failed;
+    /// The database of this member is damaged, so no receiver accepts a copy of it.
+    std::function<void(const Error&)> damaged = [](const Error&) {};
   };
   /// `bulk` runs the slow work: making the copy and reading it.
   SnapshotSender(const Context& context, Executor& bulk, state::Store& store, const state::Directory& directory,
@@ -74,6 +76,7 @@ class SnapshotSender final : public Service {
   void connected(const std::shared_ptr<Transfer>& transfer);
   void make_copy();
   void copied(Result<Copy> copy);
+  void verify(Copy copy);
   void begin(Transfer& transfer);
   bool is_news(NodeId receiver) const;
   void receive(const std::shared_ptr<Transfer>& transfer, const net::ReceivedFrame& frame);
@@ -92,6 +95,7 @@ class SnapshotSender final : public Service {
   Events events_;
   std::map<NodeId, std::shared_ptr<Transfer>> transfers_;
   Copy newest_;  ///< kept for a minute, because the next receiver may be able to use it
+  std::weak_ptr<const state::SnapshotCopy> verified_;
   Duration newest_used_at_{};
   std::map<NodeId, unsigned> failures_;  ///< consecutive failures
   std::uint64_t copies_ = 0;

@@ -64,6 +64,8 @@ class Directory {
   /// Puts the staged database in force. After disk_full the previous one is in force. After any other error either may
   /// be.
   Result<void> publish(const Staged& staged);
+  /// Creates the link again after it was lost.
+  Result<void> link_again() const { return link_to(number_); }
   /// Removes the database that publish() replaced. Those who still read it keep its files open. Requires: no checkpoint
   /// is written there any more.
   void remove_replaced();

@@ -119,6 +119,12 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
 
 }  // namespace
 
+std::optional<std::uint64_t> inode_of(const std::filesystem::path& path) {
+  struct stat named {};
+  if (::stat(path.c_str(), &named) == 0) return named.st_ino;
+  return errno == ENOENT ? std::optional<std::uint64_t>(0) : std::nullopt;
+}
+
 Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {
   const std::filesystem::path data = options.directory / "data.mdb";
   if (auto made = ensure_directory(*options.files, options.directory); !made) return fail(made.error());

@@ -24,6 +24,9 @@ namespace flotilla::state {
 /// Number of finished read transactions that are kept for reuse. Each has about 50 KB and a slot in the reader table.
 inline constexpr unsigned idle_readers_max = 64;
 
+/// Returns the inode of a real file or directory: 0 if it does not exist, and nullopt if that is not known.
+std::optional<std::uint64_t> inode_of(const std::filesystem::path& path);
+
 struct EnvironmentOptions {
   std::filesystem::path directory;
   std::size_t map_size = 0;
@@ -63,6 +66,8 @@ class Environment {
 
   MDB_env* handle() const noexcept { return env_.get(); }
   const std::filesystem::path& directory() const noexcept { return directory_; }
+  /// The inode that the directory had when it was opened.
+  std::optional<std::uint64_t> directory_inode() const noexcept { return directory_inode_; }
   /// The file system of the directory. LMDB itself writes past it.
   files::FileSystem& files() const noexcept { return files_; }
   /// True in a child that this process forked. Nothing here may be used or closed there.
@@ -122,6 +127,7 @@ class Environment {
   lmdb::Env env_;
   const std::uint64_t fork_generation_ = fork_generation();
   const std::filesystem::path directory_;
+  const std::optional<std::uint64_t> directory_inode_ = inode_of(directory_);
   files::FileSystem& files_;
   MDB_dbi reserved_ = 0;
   std::string_view map_;

@@ -65,6 +65,12 @@ Result<void> SnapshotWriter::write(std::string_view bytes) {
   return {};
 }
 
+Result<void> SnapshotCopy::verify() const {
+  const auto meta = read_meta_page(*file_);
+  if (!meta) return fail(meta.error());
+  return read_content(*file_, *meta).map([](const Content&) {});
+}
+
 Result<Applied> SnapshotWriter::finish() {
   if (written_ != options_.bytes) return fail(Errc::damaged, "the snapshot is shorter than announced");
   if (hasher_.hash() != options_.hash) return fail(Errc::damaged, "the snapshot's bytes are not those that were sent");

@@ -58,6 +58,8 @@ class SnapshotCopy {
   Result<std::string> read(std::uint64_t offset, std::size_t bytes_max) const {
     return file_->read_at(offset, bytes_max);
   }
+  /// Reads all pages. Returns `damaged` if a receiver would refuse them.
+  Result<void> verify() const;
 
  private:
   SnapshotCopy(std::unique_ptr<files::File> file, Applied applied, const Copied& copied)

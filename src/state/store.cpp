@@ -3,6 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <atomic>
+
 #include <algorithm>
 #include <utility>
 
@@ -38,6 +40,7 @@ struct Store::Parts {
   LastCheckpoint last_checkpoint;
   Feed feed;
   StateMachine machine;
+  std::atomic<bool> was_written_again = false;
 };
 
 namespace {
@@ -386,26 +389,44 @@ std::uint64_t Store::free_disk_bytes() const {
 }
 
 FileState Store::file_state() const {
-  const auto database = parts_->databases.get();
-  const auto opened = open_file_of(database->environment());
-  if (!opened) return FileState::in_place;
-  struct stat named {};
-  if (::stat((database->environment().directory() / "data.mdb").c_str(), &named) == 0) {
-    return named.st_ino == opened->st_ino ? FileState::in_place : FileState::replaced;
-  }
-  const bool is_missing = errno == ENOENT;
-  // A compaction or a snapshot may just have replaced the database and removed its directory.
-  return is_missing && parts_->databases.get() == database ? FileState::removed : FileState::in_place;
-}
-
-Result<void> Store::write_file_again() {
+  if (parts_->was_written_again) return FileState::replaced;
   const auto database = parts_->databases.get();
   const Environment& env = database->environment();
-  const std::filesystem::path temporary = env.directory() / "data.mdb.tmp";
-  auto done = copy_open_file(env, temporary);
-  if (done) done = env.files().rename(temporary, env.directory() / "data.mdb");
-  if (done) return env.files().sync_directory(env.directory());
-  static_cast<void>(env.files().remove(temporary));
+  const auto opened = open_file_of(env);
+  if (!opened) return FileState::in_place;
+  FileState state = FileState::in_place;
+  const auto directory = inode_of(env.directory());
+  if (directory && *directory != 0 && *directory != env.directory_inode()) {
+    state = FileState::replaced;
+  } else if (inode_of(env.directory() / "data.mdb").value_or(opened->st_ino) != opened->st_ino ||
+             !env.files().exists(env.directory() / "checkpoint").value_or(true)) {
+    state = FileState::lost;
+  }
+  // A compaction or a snapshot may just have replaced the database and removed its directory.
+  return parts_->databases.get() == database ? state : FileState::in_place;
+}
+
+Result<void> Store::write_files_again() {
+  const auto database = parts_->databases.get();
+  const Environment& env = database->environment();
+  files::FileSystem& files = env.files();
+  const std::filesystem::path path = env.directory() / "data.mdb";
+  if (auto made = files.make_directory(env.directory()); !made) return made;
+  if (const auto opened = open_file_of(env); opened && inode_of(path) != opened->st_ino) {
+    const std::string temporary = path.string() + ".tmp";
+    auto done = copy_open_file(env, temporary);
+    if (done && inode_of(path) != 0) done = files.rename(path, path.string() + ".replaced");
+    if (done) done = files.rename(temporary, path);
+    if (done) done = files.sync_directory(env.directory());
+    if (!done) {
+      static_cast<void>(files.remove(temporary));
+      return done;
+    }
+  }
+  // The newest data of a fenced store may be wrong.
+  auto done = fenced() ? write_checkpoint(env.directory(), last_checkpoint(), true, files) : checkpoint();
+  if (done) done = files.sync_directory(env.directory().parent_path());
+  parts_->was_written_again = done.has_value();
   return done;
 }
 

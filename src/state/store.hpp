@@ -37,11 +37,11 @@ namespace flotilla::state {
 
 class NewCheckpoint;
 
-/// What has become of the name of the open data file.
+/// What has become of the files of the open database.
 enum class FileState : std::uint8_t {
   in_place,
-  removed,
-  replaced,  ///< another file has the name
+  lost,      ///< the data file or the checkpoint is missing, or another file has the name of the data file
+  replaced,  ///< the directory is a copy, or write_files_again() was called
 };
 
 struct StoreOptions {
@@ -193,9 +193,9 @@ class Store {
   // ---- sizes and readers
 
   FileState file_state() const;
-  /// Creates the data file again after it was removed, as a copy of the open one. Later commits do not reach the copy, so
-  /// the store must take no more checkpoints. Requires: no other thread writes to the store.
-  [[nodiscard]] Result<void> write_file_again();
+  /// Creates the lost files again from the open data file, with a checkpoint of what is applied now. Later commits may not
+  /// reach them, so the store must not be changed any more. Requires: no other thread writes to the store.
+  [[nodiscard]] Result<void> write_files_again();
   std::uint64_t file_bytes() const;
   /// Free space on its disk. Returns the largest number if the system does not tell.
   std::uint64_t free_disk_bytes() const;

@@ -5,7 +5,9 @@ usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
 """
 import contextlib
 import http.client
+import os
 import pathlib
+import re
 import signal
 import subprocess
 import sys
@@ -187,6 +189,7 @@ class Repairs(unittest.TestCase):
         for member in second, third:
             member.start(self.program)
         self.check_that_it_joins(first, second)
+        wait_until('it forgets the call', lambda: not (first.directory / 'expected').exists())
 
     def test_a_first_member_forms_no_second_cluster_beside_a_recovered_one(self):
         first, second, third = self.grown_cluster()
@@ -224,19 +227,85 @@ class Repairs(unittest.TestCase):
         wait_until('status advises it', lambda: f'restart it with --join {first.address}' in self.status_text(second))
         wait_until('the member says it', lambda: 'expects a member at this address' in self.status_text(third))
 
-    def test_a_member_whose_database_file_is_deleted_stops_and_writes_it_again(self):
+    def test_a_member_whose_files_are_deleted_stops_and_writes_them_again(self):
         member = self.member('robbed')
-        for closes in False, True:
-            member.run('put', 't', str(closes), 'kept')
-            (member.directory / 'state/data.mdb').unlink()
-            if closes:
-                member.process.terminate()
-            wait_until('the member stops', lambda: member.process.poll() is not None)
-            self.assertIn(b'data.mdb was written again', member.log.read_bytes()[member.log_begin:])
-            self.program.run('doctor', member.directory)
+        thefts = ('rm state/data.mdb', 'rm state/checkpoint', 'rm state/*', 'rm -r state.1', 'rm state', 'rm node',
+                  'touch other; mv other state/data.mdb')
+        for theft, closes in (*((theft, False) for theft in thefts), (thefts[0], True)):
+            with self.subTest(theft=theft, closes=closes):
+                member.run('put', 't', 'key', f'{theft} {closes}')
+                subprocess.run(theft, shell=True, cwd=member.directory, check=True)
+                if closes:
+                    member.process.terminate()
+                wait_until('the member stops', lambda: member.process.poll() is not None)
+                self.assertIn(b'written again', member.log.read_bytes()[member.log_begin:])
+                self.program.run('doctor', member.directory)
+                member.start(self.program)
+                member.wait()
+                self.assertEqual(member.run('get', 't', 'key'), f'{theft} {closes}\n')
+
+    def test_a_member_that_loses_its_log_and_its_database_file_saves_every_command(self):
+        member = self.member('robbed')
+        member.run('put', 't', 'key', 'value')
+        subprocess.run('rm state/data.mdb log/*.seg', shell=True, cwd=member.directory, check=True)
+        wait_until('the member stops', lambda: member.process.poll() is not None)
+        self.salvage(member)
+        self.assertEqual(member.run('get', 't', 'key'), 'value\n')
+
+    def test_a_start_that_is_refused_for_an_empty_log_changes_nothing(self):
+        member = self.member('emptied')
+        member.run('put', 't', 'key', 'value')
+        member.kill()
+        subprocess.run('mv log/*.seg ..', shell=True, cwd=member.directory, check=True)
+        for _ in range(2):
             member.start(self.program)
-            member.wait()
-            self.assertEqual(member.run('get', 't', str(closes)), 'kept\n')
+            wait_until('it is refused', lambda: member.process.poll() is not None)
+        subprocess.run('mv ../*.seg log', shell=True, cwd=member.directory, check=True)
+        member.start(self.program)
+        member.wait()
+        self.assertEqual(member.run('get', 't', 'key'), 'value\n')
+
+    def disorder_keys(self, member):
+        """Damages the open database of a member."""
+        for key in 'abc':
+            member.run('put', 'damaged', f'{key}-ordered', 'value')
+        with open(member.directory / 'state/data.mdb', 'r+b') as file:
+            for found in re.finditer(b'b-ordered', file.read()):
+                os.pwrite(file.fileno(), b'z', found.start())
+
+    def test_a_backup_of_a_damaged_database_fails(self):
+        member = self.member('rotten')
+        self.disorder_keys(member)
+        self.assertIn('is damaged', self.program.attempt('backup', '-c', member.address, self.files / 'backup').stderr)
+        self.assertFalse((self.files / 'backup').exists())
+
+    def test_a_leader_that_is_too_damaged_to_send_its_database_gets_another_one(self):
+        first = self.member('first', '--trailing-entries', '1')
+        second = self.member('second', '--join', first.address)
+        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True, True])
+
+        def is_trimmed():
+            self.assertEqual(first.http('PUT', '/tables/blobs/one', 'x' * (1 << 20))[0], 204)
+            return first.status()['first_index'] > 1
+        wait_until('the log is trimmed', is_trimmed)
+        first.close()  # it also has the entries in memory
+        first.start(self.program)
+        first.wait()
+        first.run('transfer', first.address)
+        self.disorder_keys(first)
+        third = self.member('third', '--join', f'{first.address},{second.address}')
+        wait_until('the first member is healed', lambda: first.status()['snapshots_installed'] == 1)
+        for member in first, third:
+            self.assertEqual(member.run('get', 'damaged', 'b-ordered'), 'value\n')
+
+    def test_members_that_have_their_own_data_and_a_common_list_are_not_healthy(self):
+        members = self.member('one'), self.member('other')
+        members[0].close()
+        members[0].options = ('--cluster', ','.join(member.address for member in members))
+        members[0].start(self.program)
+        for member in members:
+            wait_until('status reports it', lambda: 'There are two clusters' in self.status_text(member))
+        self.assertIn('never merge', members[0].log.read_text())
 
     def test_replay_rebuilds_a_deleted_database_file(self):
         member = self.member('robbed')
@@ -264,8 +333,7 @@ class Repairs(unittest.TestCase):
         first.start(self.program)
         first.wait()
         second.start(self.program)
-        wait_until('status reports it', lambda: f'{second.address} expects it in another one' in ' '.join(
-            self.program.attempt('status', '-c', first.address).stdout.split()))
+        wait_until('status reports it', lambda: f'{second.address} to another one' in self.status_text(first))
 
     def test_the_program_reaches_a_cluster_that_has_only_certificates(self):
         certificate, key = self.files / 'certificate', self.files / 'key'

@@ -84,6 +84,20 @@ TEST_CASE("a cluster whose members all answer is healthy") {
   CHECK(assess(Cluster(5).answers).may_fail == 2);
 }
 
+TEST_CASE("a second cluster is reported once, whatever the size of this one") {
+  Cluster cluster;
+  cluster[0].foreign_caller = cluster[1].foreign_caller = "z";
+  const Health health = assess(cluster.answers);
+  CHECK(says(health, "There are two clusters"));
+  CHECK(health.problems.size() == 1);
+}
+
+TEST_CASE("a cluster in which a command always fails is not healthy") {
+  Cluster cluster;
+  cluster[0].commands_without_version = {"pay"};
+  CHECK(says(assess(cluster.answers), "Calls of 'pay' fail"));
+}
+
 TEST_CASE("a wrong clock is reported") {
   Cluster cluster;
   cluster[1].clock_ahead = -20s;

@@ -62,6 +62,7 @@ TEST_CASE("a command gets the newest version that all voters have") {
   sets.update(voters({1, 2}), nodes);
   CHECK(sets.version("a").value() == 2);
   CHECK(sets.version("b").error().message().find("no common version of the command 'b'") != std::string::npos);
+  CHECK(sets.without_version() == std::vector<std::string>{"b"});
   // The third voter has not recorded its commands yet, so it may lack the new versions.
   sets.update(voters({1, 2, 3}), nodes);
   CHECK(sets.version("a").value() == 1);

@@ -252,6 +252,45 @@ TEST_CASE("if all members lose their disks at once, they form a new cluster") {
   CHECK(members[0].status().cluster_id != cluster);
 }
 
+TEST_CASE("listed members that lost their disks form no new cluster while an unlisted member calls them") {
+  Supervised members(1, 4);
+  for (std::size_t i = 0; i < 3; ++i) members[i].options().cluster = list;
+  members[3].options().cluster.clear();
+  members[3].options().join = list;
+  members.start_all();
+  members.await_whole();
+  for (std::size_t i = 0; i < 3; ++i) members.lose_disk(i);
+  members.start(1);
+  members.scheduler.run_for(5s);
+  members[3].kill();
+  members[1].kill();
+  for (std::size_t i = 0; i < 3; ++i) members.start(i);
+  members.scheduler.run_for(30s);
+  for (std::size_t i = 0; i < 3; ++i) CHECK(members[i].status().last_index == Index{});
+  CHECK(mentions(Supervised::why(members[1]), "--join " + members[3].address()));
+}
+
+TEST_CASE("a member that has only moved is not replaced by an empty one at its old address") {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    CAPTURE(seed);
+    Supervised members(seed);
+    members.start_all();
+    members.await_whole();
+    members.write(0);
+    const NodeId moved = members[1].id();
+    members[1].kill();
+    members.lose_disk(2);
+    const std::string host = members[1].host();
+    members[1].move_to(members[2].host());
+    members[2].move_to(host);
+    members.scheduler.run_for(5s);
+    members.start(2);
+    members.start(1);
+    members.await_whole();
+    CHECK(members[1].id() == moved);
+  }
+}
+
 TEST_CASE("a cluster continues after all its members have lost power and restarted") {
   Supervised members;
   members.start_all();

@@ -1,5 +1,6 @@
 // Common mistakes and unusual uses that must cause no harm: temporary and moved objects, a changed working directory,
 // forked processes, and extreme options.
+#include <fcntl.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -363,8 +364,9 @@ TEST_CASE("a member whose files are replaced by copies stops and gives the reaso
   REQUIRE(db);
   REQUIRE(db->command("put", {"k", "v"}).get());
   REQUIRE(db->checkpoint().get());
-  std::filesystem::copy_file(dir / "data" / "state" / "data.mdb", dir / "copy");
-  std::filesystem::rename(dir / "copy", dir / "data" / "state" / "data.mdb");
+  std::filesystem::copy(dir / "data" / "state.1", dir / "copy");
+  REQUIRE(::renameat2(AT_FDCWD, (dir / "copy").c_str(), AT_FDCWD, (dir / "data" / "state.1").c_str(),
+                      RENAME_EXCHANGE) == 0);
   eventually([&] { return db->status().fault.has_value(); });
   CHECK(db->status().fault->message().find("replaced by a copy") != std::string::npos);
 }

@@ -1,6 +1,8 @@
-// After `flotilla recover`, the other members start again with empty directories. One that lists only itself would form
-// a second cluster, because the recovered cluster no longer has its address. So the recovered member goes on calling
-// their addresses, which stops such a member (lone_start.hpp). The file data/former_members has one address per line.
+// A member that is alone in its cluster calls the addresses at which it expects others. An empty member there then forms
+// no second cluster (formation_guard.hpp), and an existing second cluster shows in the status of both.
+//
+// The addresses are those in its options, and those of the former members after `flotilla recover`. The file
+// data/former_members has the latter, one per line.
 #pragma once
 
 #include <filesystem>
@@ -22,17 +24,28 @@ Result<std::vector<Address>> read_former_members(files::FileSystem& files, const
 
 /// Calls each address until a member has joined there. It gives up after a day, because the address may then be used
 /// for something else. Then it removes the file. Thread: loop.
-class FormerMembers {
+class AbsentMembers {
  public:
-  FormerMembers(const Context& context, const std::vector<Address>& addresses);
+  AbsentMembers(const Context& context, const std::vector<Address>& former_members,
+                const raft::Configuration& configuration);
 
   void tick(const raft::Configuration& configuration);
   void stop() { calls_.clear(); }
+  /// Returns one of the addresses at which a member of another cluster answers; an empty one if there is none.
+  Address in_another_cluster() const;
 
  private:
+  struct Call {
+    std::unique_ptr<net::Link> link;
+    bool is_foreign = false;
+    bool is_logged = false;
+  };
+  void refused(const Address& address, const Error& why);
+
   const Context& context_;
   const Duration until_;
-  std::map<Address, std::unique_ptr<net::Link>> calls_;
+  std::map<Address, Call> calls_;
+  const bool has_file_;
 };
 
 }  // namespace flotilla::member
