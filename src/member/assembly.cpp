@@ -241,7 +241,8 @@ void Assembly::fail_stop(const Error& error) {
   // If the data directory or the database file is gone, `error` is only a consequence of that.
   const auto gone = Space::find_gone(storage_.files, options_.data_dir);
   const auto lost_database =
-      gone ? std::nullopt : find_lost_database(storage_.files, *storage_.started.store, options_);
+      gone ? std::nullopt
+           : find_lost_database(storage_.files, *storage_.started.store, options_).value_or(std::nullopt);
   const Error fault = gone.value_or(lost_database.value_or(error));
   announcer_.tell(LogLevel::error, {.kind = MemberEvent::Kind::fault, .text = "this member stops: " + fault.message()});
   board_.end(fault);

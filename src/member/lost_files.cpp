@@ -12,8 +12,7 @@ bool is_missing(files::FileSystem& files, const std::string& path) {
 }
 
 void write_database_again(files::FileSystem& files, Started& started, const Options& options) {
-  Result<void> done;
-  if (started.store->file_state() == state::FileState::lost) done = started.store->write_files_again();
+  Result<void> done = started.store->write_files_again();
   if (done && is_missing(files, state_path(options.data_dir))) done = started.directory->link_again();
   if (done) {
     return log_line(
@@ -65,10 +64,13 @@ Error log_fault(const Error& error) {
               error.message())};
 }
 
-std::optional<Error> find_lost_database(files::FileSystem& files, const state::Store& store, const Options& options) {
+Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const state::Store& store,
+                                                const Options& options) {
   const state::FileState state = store.file_state();
-  const bool lacks_link = state == state::FileState::in_place && is_missing(files, state_path(options.data_dir));
-  if (state != state::FileState::lost && !lacks_link) return std::nullopt;
+  if (state == state::FileState::replaced) return std::nullopt;
+  const auto has_checkpoint = files.exists(state_path(options.data_dir) + "/checkpoint");  // through the link
+  if (!has_checkpoint) return fail(has_checkpoint.error());
+  if (*has_checkpoint && state == state::FileState::in_place) return std::nullopt;
   return Error(
       Errc::io_error,
       fmt::format("{} or a file in it was removed or replaced while this member was running. The member still has "
@@ -82,7 +84,8 @@ void save_lost_files(files::FileSystem& files, Started& started, const Options& 
     if (started.store->file_state() != state::FileState::in_place) return;
     write_identity_again(files, started, options);
   }
-  if (find_lost_database(files, *started.store, options)) write_database_again(files, started, options);
+  if (find_lost_database(files, *started.store, options).value_or(std::nullopt))
+    write_database_again(files, started, options);
   if (started.lost_log) checkpoint_without_log(*started.store, options);
 }
 

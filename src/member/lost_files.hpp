@@ -17,7 +17,8 @@ namespace flotilla::member {
 /// Returns the fault of a member whose log has failed with `error`. not_found means that the log has lost a file.
 Error log_fault(const Error& error);
 /// Returns the fault of a member whose database has lost a file, or its link; nullopt if nothing is lost.
-std::optional<Error> find_lost_database(files::FileSystem& files, const state::Store& store, const Options& options);
+Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const state::Store& store,
+                                                const Options& options);
 
 /// Saves what was lost, and reports the outcome in log lines. Requires: no other thread writes to the store.
 void save_lost_files(files::FileSystem& files, Started& started, const Options& options);

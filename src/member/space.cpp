@@ -31,6 +31,15 @@ Error no_room(std::uint64_t contents, std::uint64_t contents_max) {
                   contents, contents_max)};
 }
 
+/// Returns nullopt for a shortage, which passes.
+std::optional<Error> cannot_examine(const Error& error) {
+  if (error == Errc::disk_full) return std::nullopt;
+  return Error(error.code(),
+               fmt::format("the data directory cannot be examined: {}. Nothing acknowledged is lost: fix the "
+                           "disk, then restart this member",
+                           error.message()));
+}
+
 }  // namespace
 
 Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store,
@@ -45,7 +54,10 @@ Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const sta
 Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {
   Findings found{.as_of = store.applied_index()};  // read first, so that every later entry counts; some may count twice
   found.gone = find_gone(files, options.data_dir, true);
-  if (!found.gone) found.gone = find_lost_database(files, store, options);
+  if (!found.gone) {
+    const auto lost = find_lost_database(files, store, options);
+    found.gone = lost ? *lost : cannot_examine(lost.error());
+  }
   if (!found.gone && store.file_state() == state::FileState::replaced) {
     found.gone =
         Error(Errc::io_error,
@@ -80,13 +92,7 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
 
 std::optional<Error> Space::find_gone(files::FileSystem& files, const std::filesystem::path& data_dir, bool failures) {
   const auto exists = files.exists(identity_path(data_dir));
-  if (!exists && failures && exists.error() != Errc::disk_full) {
-    return Error(
-        exists.error().code(),
-        fmt::format("the data directory cannot be examined: {}. Nothing acknowledged is lost: fix the disk, then "
-                    "restart this member",
-                    exists.error().message()));
-  }
+  if (!exists && failures) return cannot_examine(exists.error());
   if (exists.value_or(true)) return std::nullopt;
   return Error(Errc::io_error,
                fmt::format("{} was removed, renamed or emptied while this member was running, so a restart would not "

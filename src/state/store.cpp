@@ -398,8 +398,7 @@ FileState Store::file_state() const {
   const auto directory = inode_of(env.directory());
   if (directory && *directory != 0 && *directory != env.directory_inode()) {
     state = FileState::replaced;
-  } else if (inode_of(env.directory() / "data.mdb").value_or(opened->st_ino) != opened->st_ino ||
-             !env.files().exists(env.directory() / "checkpoint").value_or(true)) {
+  } else if (inode_of(env.directory() / "data.mdb").value_or(opened->st_ino) != opened->st_ino) {
     state = FileState::lost;
   }
   // A compaction or a snapshot may just have replaced the database and removed its directory.

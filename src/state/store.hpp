@@ -40,7 +40,7 @@ class NewCheckpoint;
 /// What has become of the files of the open database.
 enum class FileState : std::uint8_t {
   in_place,
-  lost,      ///< the data file or the checkpoint is missing, or another file has the name of the data file
+  lost,      ///< the data file is missing, or another file has its name
   replaced,  ///< the directory is a copy, or write_files_again() was called
 };
 
