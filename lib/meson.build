@@ -15,7 +15,7 @@ http_lib = static_library('http', 'http/admission.cpp', 'http/backup.cpp', 'http
   'http/exchange.cpp', 'http/input.cpp', 'http/members.cpp', 'http/operations.cpp', 'http/page.cpp', 'http/server.cpp', 'http/tables.cpp',
   'http/text.cpp', 'http/value.cpp', 'http/watch.cpp', http_api, http_page, include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
   # GCC 12 warns wrongly about Asio's coroutines, and clang 14 cannot compile them with sanitizers.
-  cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
+  cpp_args: outer_args + cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
 # The data types of the Redis server. They need no Asio, so sanitizers check them.
 redis_types_lib = static_library('redis_types',
   'redis/call.cpp', 'redis/catalogue.cpp', 'redis/catalogue_replies.cpp', 'redis/elements.cpp', 'redis/space.cpp', 'redis/text.cpp',
@@ -26,7 +26,7 @@ redis_types_lib = static_library('redis_types',
   'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   # Only some processors can multiply and add without rounding in between, and all members must get the same numbers.
-  cpp_args: '-ffp-contract=off', override_options: 'unity_size=19')
+  cpp_args: outer_args + '-ffp-contract=off', override_options: 'unity_size=19')
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', version: '==5.1.5', required: get_option('lua'), include_type: 'system')
@@ -36,7 +36,7 @@ script_sources = files('redis/lua/bit.cpp', 'redis/lua/costs.cpp', 'redis/lua/ev
   'redis/lua/struct.cpp')
 redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sources : 'redis/no_scripts.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, lua_dep, openssl_dep],
-  override_options: 'unity_size=9')  # Meson 1.0 asks for one object too many if this divides the number of sources
+  cpp_args: outer_args, override_options: 'unity_size=9')  # Meson 1.0 asks for one object too many if this divides the number of sources
 flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
 redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp', 'redis/client_commands.cpp', 'redis/config.cpp',
@@ -45,7 +45,7 @@ redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp',
   'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/mailbox.cpp', 'redis/parser.cpp', 'redis/statistics.cpp',
   'redis/tracking.cpp', 'redis/user.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
-  cpp_args: cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
+  cpp_args: outer_args + cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
 flotilla_parts += [standard_lib, http_lib, redis_lib]
 # The C interface is a library of its own, because its name must not change with the C++ interface.
 flotilla_c_lib = static_library('flotilla-c', 'c/boundary.cpp', 'c/db.cpp', 'c/options.cpp', 'c/txn.cpp',
