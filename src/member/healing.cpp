@@ -37,7 +37,8 @@ void Healing::begin(const Error& why, Index at_least) {
   parts_.driver.core().set_reluctant(true);
   parts_.compaction.abort(*reason_);  // before fence(), because abort() may let apply go on
   parts_.applier.fence(code, parts_.snapshots.installed());
-  parts_.snapshots.fence();
+  // Data that is only old may be sent. The only voter that could take over may need it.
+  if (code == Errc::diverged) parts_.snapshots.fence();
 }
 
 void Healing::replace_damaged(const Error& damage) {

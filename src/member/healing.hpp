@@ -38,9 +38,9 @@ class Healing {
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   void begin(const Error& why, Index at_least);
-  /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
   /// Begins healing because of damaged pages, if another voter has a database to give.
   void replace_damaged(const Error& damage);
+  /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
   void end(const DigestAt& copy);

@@ -237,7 +237,7 @@ Result<DueTimers> Store::due_timers(
 // --- Copies
 
 Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_t reserve_bytes) {
-  if (const auto why = fenced()) return fail(Error(*why));
+  if (fenced() == Errc::diverged) return fail(Error(Errc::diverged));
   const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false);
   if (!copied) {
     static_cast<void>(parts_->options.files->remove(path));

@@ -154,8 +154,8 @@ class Store {
   /// fault like one of apply(). Open read transactions keep the old database until they end.
   [[nodiscard]] Result<void> adopt(Store& other, const std::function<Result<void>()>& publish);
 
-  /// Makes read() and copy() return `why`: `diverged` if the data of this member is wrong, or `unknown_command` if it is
-  /// old. Ends when install() replaces the database. Thread: apply.
+  /// Makes read() return `why`: `diverged` if the data of this member is wrong, or `unknown_command` if it is old. Wrong
+  /// data cannot be copied either. Ends when install() replaces the database. Thread: apply.
   void fence(Errc why);
   /// The reason of fence(); nullopt if the database is not fenced.
   std::optional<Errc> fenced() const;

@@ -75,6 +75,28 @@ TEST_CASE("a member whose program lacks a command of its log gets the database f
   members.check_equal();
 }
 
+TEST_CASE("a leader whose program lacks a command still sends its database to the only voter that can take over") {
+  Upgraded members;
+  members.upgrade();
+  members[2].kill();
+  for (int round = 0; members[0].status().first_index <= members[2].durable_end().second.next(); ++round) {
+    REQUIRE(round < 100);
+    members.write(0, 20);
+    members.scheduler.run_for(31s);  // takes a checkpoint
+  }
+  members.write(0);
+  members[0].kill();
+  members.lose_disk(1);
+  members[0].use_program(1);
+  members.start(0);
+  REQUIRE(members[0].status().applied_index < members[0].status().last_index);
+  members.start(2);
+  members.start(1);
+  members.await_whole();
+  members.write(0);
+  members.check_equal();
+}
+
 TEST_CASE("a one-member database whose program lacks a command of its log is refused, and nothing is lost") {
   Upgraded member(1);
   member.restart(0, 2);
