@@ -11,6 +11,7 @@
 //   std::map<std::string, std::string> cache;  // a copy of the table "users" that is always up to date
 //   std::promise<void> copied;
 //   const auto update = [&](const flotilla::News& news) {
+//     const bool was_empty = cache.empty();
 //     if (news.view != nullptr) {  // at first, and whenever changes were missed
 //       cache.clear();
 //       for (auto [key, value] : news.view->table("users").all()) cache.emplace(key, value);
@@ -20,7 +21,7 @@
 //       if (event.operation == flotilla::Write::Operation::remove) cache.erase(std::string(event.key));
 //       if (event.operation == flotilla::Write::Operation::clear) cache.clear();
 //     }
-//     if (!news.events.empty()) copied.set_value();
+//     if (was_empty && !cache.empty()) copied.set_value();  // the first view may already contain the row
 //   };
 //   const flotilla::Subscription subscription = db.subscribe({.table = "users"}, update).value();
 //   db.command("put", {"users", "alice", "admin"}).get().value();
