@@ -1,5 +1,5 @@
 // Flotilla with Boost.Asio: a stream that Asio and Beast can use, and calls of the database with any completion token
-// (a callback, use_future, use_awaitable). This header needs Boost, of the same version as the library was built with.
+// (a callback, use_future, use_awaitable). This header needs the same version of Boost that the library was built with.
 //
 //   #include <iostream>
 //   #include <flotilla/asio.hpp>
@@ -64,7 +64,7 @@ namespace detail {
 template <int Version>
 boost::asio::any_io_executor executor_of(const Stream& stream);
 
-/// Runs a completion handler on its executor, which keeps running until then. Only the first call counts.
+/// Runs a completion handler on its executor, which keeps running until then. Only the first call has an effect.
 template <class Handler, class Executor>
 class OnExecutor {
  public:
@@ -94,8 +94,8 @@ class OnExecutor {
   std::shared_ptr<State> state_;
 };
 
-/// Starts an operation that reports one `Value`, which is a Result. In a coroutine, Asio 1.74 ends the process if the start
-/// of an operation throws. This function therefore catches std::bad_alloc and reports it as an error.
+/// Starts an operation that reports one `Value`, which is a Result. In a coroutine, Asio 1.74 ends the process if the
+/// start of an operation throws. This function therefore catches std::bad_alloc and reports it as an error.
 template <class Value, class Start, class Token>
 auto initiate(Start start, Token&& token) {
   return boost::asio::async_initiate<Token, void(Value)>(
@@ -123,7 +123,7 @@ class AsioStream {
   using ErrorCode = boost::system::error_code;
 
   /// Completion handlers without an executor run on the thread that serves the stream. That thread ends with the mux or
-  /// the DB. What still waits there, for example for a timer, is then destroyed.
+  /// the DB. Handlers that are still waiting there, for example for a timer, are then destroyed.
   explicit AsioStream(Stream stream)
       : stream_(std::move(stream)), executor_(detail::executor_of<BOOST_ASIO_VERSION>(stream_)) {}
   /// Completion handlers without an executor run on this one.
@@ -202,12 +202,12 @@ class AsioStream {
 
 // --- The database
 //
-// A completion handler runs on its own executor. The io_context of that executor must live longer than the DB, because
-// DB::close() ends all operations that still wait: declare it first. Without an executor, a handler runs on Asio's system
-// executor, perhaps even after the end of the DB.
+// A completion handler runs on its own executor. The io_context of that executor must outlive the DB, because
+// DB::close() completes all pending operations. Declare the io_context first. Without an executor, a handler runs on
+// Asio's system executor, possibly even after the DB is destroyed.
 //
-// GCC 12 destroys temporary aggregates in a co_await expression twice. So write `Subscribe users{.table = "users"};` in a
-// line of its own.
+// GCC 12 destroys temporary aggregates in a co_await expression twice. To avoid this, write
+// `Subscribe users{.table = "users"};` on a line of its own.
 
 /// A call of a command: Call("put", "users", name, "admin").
 struct Call {
@@ -280,7 +280,7 @@ struct Changes {
 ///   AsioSubscription users(db, what);
 ///   while (Result<Changes> next = co_await users.async_next(asio::use_awaitable)) ...
 ///
-/// Must not live longer than the DB.
+/// It must not outlive the DB.
 class AsioSubscription {
  public:
   AsioSubscription(DB& db, Subscribe what) : db_(db), what_(std::move(what)) {}
@@ -289,8 +289,8 @@ class AsioSubscription {
   /// Ends a wait as close() does.
   ~AsioSubscription() { close(); }
 
-  /// Waits for the next changes, and completes with a Result<Changes>. The first one is a view, unless `what.from` says
-  /// where to continue. Later ones miss nothing. Requires: no other wait is in progress.
+  /// Waits for the next changes, and completes with a Result<Changes>. The first result is a view, unless `what.from`
+  /// says where to continue. Later results miss no changes. Requires: no other wait is in progress.
   template <class Token>
   auto async_next(Token&& token) {
     return detail::initiate<Result<Changes>>(
@@ -313,7 +313,7 @@ class AsioSubscription {
   }
 
  private:
-  /// Reports the first news. If there are none until the subscription ends, its destructor reports that.
+  /// Reports the first News. If the subscription ends before any arrives, the destructor reports Errc::closed.
   template <class Done>
   class Wait {
    public:

@@ -33,7 +33,7 @@ class Backup {
   ~Backup();
 
   std::uint64_t size() const noexcept;
-  /// Returns at most `count` bytes from `offset` on, which must be less than size(). Waits for the disk.
+  /// Returns at most `count` bytes, starting at `offset`. The offset must be less than size(). Waits for the disk.
   [[nodiscard]] Result<Bytes> read(std::uint64_t offset, std::size_t count) const;
 
   explicit Backup(std::shared_ptr<detail::BackupFile> file);  // made by DB::backup()

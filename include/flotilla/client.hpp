@@ -1,4 +1,4 @@
-// A client: uses a database from a program that is no member of the cluster.
+// A client uses a database from a program that is not a member of the cluster.
 //
 //   #include <iostream>
 //   #include <flotilla/client.hpp>
@@ -40,12 +40,12 @@ class RemoteFeed;
 }  // namespace detail
 
 struct ClientOptions {
-  /// Addresses of some members. One that answers is enough: the client learns the others from it. Required.
+  /// Addresses of some members. It is enough if one answers, because the client learns the others from it. Required.
   std::vector<Address> addresses = {};
-  /// True: the client talks only to the members in `addresses`. False: to any member of their cluster.
+  /// If true, the client talks only to the members in `addresses`. If false, it talks to any member of their cluster.
   bool only_these = false;
-  /// How a client proves that it may use the cluster: like a member, see Options. Without a secret and an authority, the
-  /// members accept every client.
+  /// A client authenticates in the same way as a member; see Options. If the members have neither a secret nor an
+  /// authority, they accept every client.
   std::filesystem::path secret_file = {};
   std::filesystem::path certificate_file = {};
   std::filesystem::path key_file = {};
@@ -71,7 +71,7 @@ struct Page {
   std::vector<std::pair<Bytes, Bytes>> rows;
   Index index;        ///< the view includes all log entries up to this one
   bool more = false;  ///< there are more pairs: `count_max` was reached, or the page has 1 MiB
-  Rows next = {};     ///< reads them, from a view of their own
+  Rows next = {};     ///< pass this to read() to get the next pairs, which come from a new view
 };
 
 /// A summary of the data of one member. Members with equal data have equal summaries.
@@ -89,12 +89,12 @@ struct Content {
   friend bool operator==(const Content&, const Content&) = default;
 };
 
-/// What a subscription of a client has to tell.
+/// The argument of a client's subscription handler.
 struct ClientNews {
   FeedPosition position;  ///< see News::position
-  /// Forget what you know. The content of the table follows as events, each of them a `put`, perhaps in several calls.
+  /// If true, discard your copy. The table's contents follow as `put` events, possibly in several calls.
   bool reset = false;
-  /// In log order. Nothing is missing, and nothing comes twice.
+  /// The changes, in log order. None is missing, and none is delivered twice.
   std::span<const Event> events;
 };
 using ClientFeedHandler = std::function<void(const ClientNews&)>;
@@ -105,22 +105,23 @@ class [[nodiscard]] ClientSubscription {
   explicit ClientSubscription(std::shared_ptr<detail::RemoteFeed> feed);  // made by Client::subscribe()
   ClientSubscription(ClientSubscription&&) noexcept = default;
   ClientSubscription& operator=(ClientSubscription&& other) noexcept;
-  /// Waits until the handler is not running, unless the handler itself is the caller. It is not called again.
+  /// Waits until the handler is not running, unless the handler itself is the caller. The handler is not called again.
   ~ClientSubscription();
 
-  /// Whether a member answers this subscription now. If not, what the handler knows may be old, and the error says what
-  /// became of each address. The subscription keeps trying. Thread: any.
+  /// Succeeds if a member currently serves this subscription. Otherwise the handler's data may be stale, and the error
+  /// says why each address failed. The subscription keeps trying. Any thread may call it.
   [[nodiscard]] Result<void> connected() const;
 
  private:
   std::shared_ptr<detail::RemoteFeed> feed_;
 };
 
-/// Talks to one member, and goes to another one if that member stops, is cut off, or knows no leader. Calls that have no
-/// answer yet are then repeated. Move-only. Any thread may call any function.
+/// Talks to one member, and fails over to another one if that member stops, is cut off, or knows no leader. Calls that
+/// have no answer yet are then repeated. Move-only. Any thread may call any function.
 ///
-/// Errors are those of the same functions of DB. If no member answers before the deadline, calls end with `no_leader`, and
-/// the message says what became of each address. A command whose outcome is not known ends with `outcome_unknown`.
+/// Each function has the same errors as its counterpart in DB. If no member answers before the deadline, calls end with
+/// `no_leader`, and the message says why each address failed. A command whose outcome is not known ends with
+/// `outcome_unknown`.
 class Client : public TypedCalls<Client> {
  public:
   using TypedCalls::command;
@@ -133,8 +134,8 @@ class Client : public TypedCalls<Client> {
   /// Ends all outstanding calls.
   ~Client();
 
-  /// Run a command as DB::command() does. It takes effect at most once, also if the client has to repeat it: without
-  /// CallOptions::request_id, the client gives the request a name of its own.
+  /// Run a command as DB::command() does. The command takes effect at most once, even if the client has to repeat it,
+  /// because the client generates a request id if CallOptions::request_id is empty.
   [[nodiscard]] std::future<Result<Bytes>> command(std::string_view name, std::initializer_list<std::string_view> args,
                                                    CallOptions call = CallOptions());
   [[nodiscard]] std::future<Result<Bytes>> command(std::string_view name, std::span<const std::string_view> args,
@@ -145,13 +146,13 @@ class Client : public TypedCalls<Client> {
     const std::vector<std::string_view> views(args.begin(), args.end());
     return command(name, std::span<const std::string_view>(views), std::move(call));
   }
-  /// `done` runs on a thread of the client, which must not wait for other calls of the client.
+  /// `done` runs on one of the client's threads, and must not wait for other calls on this client.
   void command(std::string_view name, std::initializer_list<std::string_view> args, Completion done,
                CallOptions call = CallOptions());
   void command(std::string_view name, std::span<const std::string_view> args, Completion done,
                CallOptions call = CallOptions());
 
-  /// Reads one value, as DB::get() does. `local`: what the member knows, which may be old.
+  /// Reads one value, as DB::get() does. With `local`, it returns what the member has applied, which may be stale.
   [[nodiscard]] Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,
                                                  Consistency consistency = Consistency::linearizable,
                                                  CallOptions call = CallOptions());
@@ -159,9 +160,10 @@ class Client : public TypedCalls<Client> {
   [[nodiscard]] Result<Page> read(std::string_view table, Rows rows = Rows(), CallOptions call = CallOptions());
   /// Returns the names of all tables.
   [[nodiscard]] Result<std::vector<std::string>> tables(CallOptions call = CallOptions());
-  /// Calls `handler` with what commands change, from any member. See DB::subscribe(). It continues on another member if
-  /// the present one is lost. The handler runs on a thread of the client. If it throws, the subscription continues with a
-  /// reset. This call does not wait for a member; see ClientSubscription::connected().
+  /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
+  /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
+  /// throws, the subscription continues with a reset. This call does not wait for a member; see
+  /// ClientSubscription::connected().
   [[nodiscard]] Result<ClientSubscription> subscribe(Subscribe what, ClientFeedHandler handler);
 
   // ---- The member that the client talks to. With `only_these` and one address, this is always the same one.
@@ -171,11 +173,11 @@ class Client : public TypedCalls<Client> {
   /// See DB. These wait for as long as the work takes, unless `call` has a timeout.
   [[nodiscard]] Result<void> compact(CallOptions call = CallOptions());
   [[nodiscard]] Result<void> checkpoint(CallOptions call = CallOptions());
-  /// Reads all data of the member, as of now, or as of exactly the entry `at`. So several members can be compared while
-  /// commands run: ask them all for the same entry, a little ahead of the newest one. Error: invalid_argument, if the
-  /// member has applied later entries already. Without a timeout in `call`, this waits for as long as it takes.
+  /// Reads all data of the member, as of now, or as of exactly the entry `at`. To compare several members while
+  /// commands run, ask them all for the same entry, a little ahead of the newest one. Error: invalid_argument, if the
+  /// member has already applied later entries. Without a timeout in `call`, this waits for as long as it takes.
   [[nodiscard]] Result<Content> content(Index at = Index(), CallOptions call = CallOptions());
-  /// Makes a backup on the member and copies it into the new file `path` of this machine. Calls `progress` with the
+  /// Makes a backup on the member and copies it into the new file `path` on this machine. Calls `progress` with the
   /// bytes that have arrived, and the size of the file.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {});

@@ -29,7 +29,7 @@
 namespace flotilla {
 
 class WriteTxn;
-// typed.hpp has these.
+// typed.hpp defines these.
 template <class Signature>
 class Command;
 template <class R>
@@ -71,15 +71,15 @@ class Args {
 ///
 /// If it returns a value, its writes are committed. If it returns an error or throws, its writes are rolled back, and
 /// the caller gets the message of the error, cut off after 4 KiB. The caller also gets the code, if it is
-/// invalid_argument, not_found or too_many_tables. All other codes become command_failed, because the caller would take
-/// them for errors of the library.
+/// invalid_argument, not_found or too_many_tables. All other codes become command_failed, because the caller would
+/// mistake them for errors from the library.
 ///
 /// Limits:
-/// - The result has at most 4 MiB. If it is larger, the command fails with command_failed. To return more, write it to
-///   a table and let the caller read it.
+/// - The result may be at most 4 MiB. If it is larger, the command fails with command_failed. To return more, write it
+///   to a table and let the caller read it.
 /// - The command must not need more than 256 MiB of memory. If it throws std::bad_alloc, it runs again. After three
-///   such runs it fails, if the member has 256 MiB of free memory. A member with less free memory waits until it has
-///   more, and applies no commands while it waits.
+///   such runs it fails, provided that the member has 256 MiB of free memory. A member with less free memory waits
+///   until it has more, and applies no commands while it waits.
 /// - It must not read or write through the DB. Such calls fail with `would_deadlock`.
 /// - It must not keep the transaction, a table, a cursor or a view after it has returned.
 /// - It should be fast, because all later commands wait until it returns.
@@ -91,7 +91,7 @@ struct CommandTypes {
   std::string result;
 };
 
-/// Describes a command to callers that learn only at run time what there is.
+/// Describes a command to callers that discover the commands at run time.
 struct CommandInfo {
   std::string name;
   std::optional<CommandTypes> types;  ///< nullopt: it takes any bytes, and returns bytes
@@ -107,13 +107,13 @@ struct CommandInfo {
 ///   commands.add("transfer", transfer);
 ///   commands.add("transfer", 2, transfer_with_fee);
 ///
-/// Then restart one member after the other with the new program. Callers still call "transfer". The cluster uses the
-/// newest version that all voters have, so it changes to version 2 when the last voter has restarted. A return to the
-/// old program works in the same way: the cluster uses version 1 again as soon as the first voter runs it.
+/// Then restart one member at a time with the new program. Callers still call "transfer". The cluster uses the newest
+/// version that all voters have, so it changes to version 2 when the last voter has restarted. Rolling back to the old
+/// program works in the same way: the cluster uses version 1 again as soon as the first voter runs it.
 ///
-/// A member that starts runs the newest commands in its log again, each in the version in which it first ran. So an old
-/// version must stay registered, and must give the same results, as long as the log of a member may contain it.
-/// Status::old_versions says how long that is.
+/// On startup, a member replays the newest commands in its log, each in the version in which it first ran. An old
+/// version must therefore stay registered, and must give the same results, as long as the log of a member may contain
+/// it. Status::old_versions says how long that is.
 class Commands {
  public:
   static constexpr std::size_t name_bytes_max = 128;
@@ -128,15 +128,15 @@ class Commands {
   Commands& operator=(Commands&& other) noexcept;
   ~Commands();
 
-  /// Registers `run` as version 1 of the command `name`, which has 1 to 128 bytes and does not end like "@2". If the
-  /// same version is registered twice, the last function is used. In this way, an application can replace a standard
-  /// command. DB::open() logs a warning about it. If the name or the version is invalid, or if `run` is empty,
-  /// DB::open() fails.
+  /// Registers `run` as version 1 of the command `name`, which must be 1 to 128 bytes long and must not end in a suffix
+  /// such as "@2". If the same version is registered twice, the last function is used. In this way, an application can
+  /// replace a standard command. DB::open() logs a warning about it. If the name or the version is invalid, or if `run`
+  /// is empty, DB::open() fails.
   Commands& add(std::string name, CommandFn run);
-  /// Registers one version of a command. Versions are numbered from 1 to version_max. All get the same arguments.
+  /// Registers one version of a command. Versions are numbered from 1 to version_max, and all take the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);
-  /// Registers a typed command (typed.hpp). `run` takes a WriteTxn& and the declared parameters, and returns the declared
-  /// result or a Result of it.
+  /// Registers a typed command (typed.hpp). `run` takes a WriteTxn& and the declared parameters, and returns the
+  /// declared result or a Result of it.
   template <class Signature, class F>
   Commands& add(const Command<Signature>& command, F run) {
     return add(command, 1, std::move(run));
@@ -146,7 +146,8 @@ class Commands {
     return insert(std::string(command.name()), version, {command.function(std::move(run)), false, command.types()});
   }
   /// Registers a command that only removes data, or writes nothing. Such commands are accepted even if the database has
-  /// no room for others (Errc::map_full, Options::state_bytes_max), so that an application can always make room.
+  /// no room for other commands (Errc::map_full, Options::state_bytes_max), so that an application can always make
+  /// room.
   Commands& add_removing(std::string name, CommandFn run);
   Commands& add_removing(std::string name, unsigned version, CommandFn run);
   template <class Signature, class F>

@@ -1,13 +1,14 @@
-// Turns C++ values into bytes and back, in the format msgpack (https://msgpack.org). typed.hpp uses this.
+// Turns C++ values into bytes and back, in the MessagePack format (https://msgpack.org). typed.hpp uses this.
 //
-// These are values: bool, integers, enumerations, float and double, std::string, std::string_view, times and durations
-// of std::chrono, plain structures (fields.hpp), std::optional, std::pair, std::tuple, std::array, and the containers of the
-// standard library that keep an order. They may contain each other. An unordered container is not one, because its
-// order may differ between members. Only parameters may contain a std::string_view; results and rows may not.
+// The supported types are bool, integers, enumerations, float and double, std::string, std::string_view, times and
+// durations of std::chrono, plain structures (fields.hpp), std::optional, std::pair, std::tuple, std::array, and the
+// containers of the standard library that keep an order. They may contain each other. Unordered containers are not
+// supported, because their order may differ between members. Only parameters may contain a std::string_view; results
+// and rows may not.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
-// std::optional and, in a list, at its end. Empty ones at the end are not written. So a structure can get new optional
-// fields at its end, and its bytes stay the same until one of them is set.
+// std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
+// gain new optional fields at its end, and its bytes stay the same until one of them is set.
 #pragma once
 
 #include <array>
@@ -39,16 +40,16 @@ class ValueWriter {
   void number(float value);
   void number(double value);
   void text(std::string_view bytes);
-  void list(std::size_t size);  ///< is followed by so many values
-  void map(std::size_t size);   ///< is followed by so many pairs of values
+  void list(std::size_t size);  ///< must be followed by `size` values
+  void map(std::size_t size);   ///< must be followed by `size` pairs of values
   Bytes take() { return std::move(bytes_); }
 
  private:
   Bytes bytes_;
 };
 
-/// Reads values one after the other. Each function returns false if the next value is of another type, and reads nothing
-/// then. Views are parts of the bytes.
+/// Reads values one after the other. If the next value has a different type, a function reads nothing and returns
+/// false. Views point into the input bytes.
 class ValueReader {
  public:
   static constexpr unsigned depth_max = 32;
@@ -62,7 +63,7 @@ class ValueReader {
   bool natural(std::uint64_t& value);
   bool number(double& value);  ///< also accepts an integer
   bool text(std::string_view& bytes);
-  /// Lists and maps within each other have at most depth_max levels. leave() ends one.
+  /// Lists and maps can be nested at most depth_max levels deep. leave() ends one level.
   bool list(std::size_t& size);
   bool map(std::size_t& size);
   void leave() { --depth_; }
@@ -261,7 +262,7 @@ bool decode_map(ValueReader& in, T& value) {
     typename T::key_type key{};
     typename T::mapped_type mapped{};
     if constexpr (std::is_integral_v<typename T::key_type> && !std::is_same_v<typename T::key_type, bool>) {
-      // JSON has no other keys than strings.
+      // JSON keys are always strings.
       std::string_view text;
       const bool known = in.text(text) ? integer_of(text, key) : decode(in, key);
       if (!known || !decode(in, mapped)) return false;
@@ -385,7 +386,7 @@ Bytes encode_value(const T& value) {
   return out.take();
 }
 
-/// Decodes one value. Returns false if the bytes are not exactly one T. Views in `value` are parts of `bytes`.
+/// Decodes one value. Returns false if the bytes are not exactly one T. Views in `value` point into `bytes`.
 template <class T>
 [[nodiscard]] bool decode_value(std::string_view bytes, T& value) {
   ValueReader in(bytes);

@@ -15,7 +15,7 @@
 //
 // Functions of this library throw in three cases only: if a command reads an argument that does not exist (Args), if a
 // transaction is used after its end or in a forked child (txn.hpp), and if some writes of a command are refused (see
-// WriteTable). Besides, std::bad_alloc may leave any function in the caller's thread.
+// WriteTable). In addition, any function may throw std::bad_alloc in the caller's thread.
 //
 // An exception in a command fails that command. An exception in a completion is logged as an error and has no other
 // effect.
@@ -29,8 +29,8 @@
 #include <system_error>
 #include <utility>
 
-// Makes the compiler warn of every ignored Result, also of one from a future or from a function of the application. Newer
-// versions of tl::expected do that by themselves.
+// Makes the compiler warn about every ignored Result, including one from a future or from the application's own
+// function. Newer versions of tl::expected do that by themselves.
 #ifndef TL_EXPECTED_HPP
 namespace tl {
 template <class T, class E>
@@ -79,7 +79,7 @@ enum class Errc {
 
   /// The command was sent, but its result did not arrive before the deadline, or before this member stopped. Repeat the
   /// call under the same CallOptions::request_id: the command then takes effect once, and you get its result. Without a
-  /// request id, a repeated call is another call.
+  /// request id, a repeated call counts as a new call.
   outcome_unknown = 20,
 
   // ---- Opening a database, reading, and the state of this member.
@@ -88,12 +88,12 @@ enum class Errc {
 
   /// Another process or another DB of this process has the data directory open. The message names the process.
   in_use = 30,
-  /// The operating system refused a file or network operation. The message has its reason.
+  /// The operating system refused a file or network operation. The message gives the reason.
   io_error = 31,
   /// The disk is full, or the system is short of memory or file descriptors. Nothing that was acknowledged is lost.
   disk_full = 32,
   /// Files of this member fail their checksums or contradict each other. The member does not start. In a cluster, move
-  /// its directory away and start it with an empty one. A database of one member must be restored from a backup.
+  /// its directory away and start it with an empty one. A one-member database must be restored from a backup.
   damaged = 33,
   /// Another program uses the address Options::listen.
   address_in_use = 34,
@@ -124,16 +124,18 @@ enum class Errc {
   /// This member was removed from its cluster, and its id is never used again. With an empty directory it can join
   /// again.
   removed = 46,
-  /// The command took effect, but its result is not known any more, because it had more than 64 KiB. This happens if a
-  /// request is repeated, or if this member received a copy of the database that already included the command.
+  /// The command took effect, but its result exceeded 64 KiB and was not kept. This happens if a request is repeated,
+  /// or if this member received a copy of the database that already included the command.
   already_applied = 47,
   /// This member's directory is an older copy of itself, or a copy of it runs elsewhere. It lacks entries that the
-  /// member acknowledged, so the member takes no part. Move the directory away and start the member with an empty one.
+  /// member acknowledged, so the member does not take part in the cluster. Move the directory away and start the member
+  /// with an empty one.
   rolled_back = 48,
-  /// The data of this member is wrong, because one of its commands did something else than on the other members, or
-  /// than before a restart. In a cluster, the member gets a copy of the data from the leader and then continues, so try
-  /// again later or read on another member. Status::diverged says since which entry. To find the cause, check that
-  /// commands depend only on their arguments and their transaction, and that all members run the same program.
+  /// The data of this member is wrong, because one of its commands behaved differently than it did on the other members
+  /// or before a restart. In a cluster, the member gets a copy of the data from the leader and then continues, so try
+  /// again later or read on another member. Status::diverged names the entry at which the difference begins. To find
+  /// the cause, check that commands depend only on their arguments and their transaction, and that all members run the
+  /// same program.
   diverged = 49,
 };
 
@@ -165,12 +167,12 @@ class Error {
   Error(std::error_code code, std::string message) : code_(code), message_(std::move(message)) {}
   explicit Error(Errc code) : Error(code, category().message(static_cast<int>(code))) {}
 
-  /// For a `switch`. An error of the operating system is io_error.
+  /// Returns the code as an Errc, for use in a `switch`. An error from the operating system becomes io_error.
   Errc errc() const noexcept {
     return code_.category() == category() ? static_cast<Errc>(code_.value()) : Errc::io_error;
   }
-  /// For the error of a call. It follows from the code alone: if a command function returns a code such as not_found,
-  /// the outcome is `refused`, and the command's writes were rolled back.
+  /// Returns the outcome of the call that ended with this error. The outcome follows from the code alone. If a command
+  /// function returns a code such as not_found, the outcome is `refused`, and the command's writes were rolled back.
   Outcome outcome() const noexcept {
     switch (errc()) {
       case Errc::outcome_unknown: return Outcome::unknown;
@@ -197,7 +199,7 @@ std::ostream& operator<<(std::ostream& out, const Error& error);
 template <class T>
 using Result = tl::expected<T, Error>;
 
-/// Makes an error to return from a function whose type is a Result: `return fail(Errc::invalid_argument, "...");`.
+/// Makes an error to return from a function that returns a Result: `return fail(Errc::invalid_argument, "...");`.
 [[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message) {
   return tl::unexpected<Error>(Error(code, std::move(message)));
 }

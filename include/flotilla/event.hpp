@@ -21,9 +21,9 @@ namespace flotilla {
 struct MemberEvent {
   enum class Kind : std::uint8_t {
     leader,              ///< `member` leads in `term`. If `member` is 0, this member no longer knows a leader.
-    members,             ///< The cluster has other members than before, or their roles or addresses have changed.
+    members,             ///< The members of the cluster, their roles or their addresses have changed.
     snapshot_sent,       ///< `member` has received a copy of the database from this one. It ends at `index`.
-    snapshot_installed,  ///< This member has replaced its database by a copy that ends at `index`.
+    snapshot_installed,  ///< This member has replaced its database with a copy that ends at `index`.
     refusing,            ///< This member refuses new commands. Status::refusing has the reason.
     accepting,           ///< It accepts them again.
     diverged,            ///< Members have different data. Status::diverged says which ones.
@@ -31,7 +31,7 @@ struct MemberEvent {
   };
   Kind kind = Kind::leader;
   std::string text;  ///< a description for people
-  // 0, unless the comment of the kind mentions them:
+  // These fields are 0, unless the comment on the kind mentions them.
   NodeId member;
   Term term;
   Index index;
@@ -40,12 +40,12 @@ struct MemberEvent {
 /// The name of the enumerator, such as "snapshot_sent".
 std::string_view to_string(MemberEvent::Kind kind) noexcept;
 
-/// Receives the events of a member, one call at a time and in their order. It runs on the thread that also runs the
-/// handlers of the change feed (feed.hpp). Those wait while it runs, but commands, reads and the member itself do not.
+/// Receives the events of a member, one call at a time and in order. It runs on the thread that also runs the handlers
+/// of the change feed (feed.hpp). Those handlers wait while it runs, but commands, reads and the member itself do not.
 ///
 /// It may use the database, and wait for the results of commands. It must not close the database. The first events may
 /// come before DB::open() has returned, and the last ones during DB::close(). If it throws, the exception is logged. If
-/// it is 1,000 events behind, further ones are left out; the log still has their text.
+/// it falls 1,000 events behind, further events are dropped, but their text is still logged.
 using EventHandler = std::function<void(const MemberEvent&)>;
 
 }  // namespace flotilla

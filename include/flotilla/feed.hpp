@@ -1,5 +1,5 @@
-// The change feed: what commands change, as this member applies it. For caches, watchers, notifications and indexes
-// outside the database.
+// The change feed reports the changes that commands make, as this member applies them. Use it for caches, watchers,
+// notifications and indexes outside the database.
 //
 //   #include <future>
 //   #include <iostream>
@@ -48,47 +48,49 @@ struct Event {
   Index index;  ///< log entry of the command
   LogTime time;
   Write::Operation operation = Write::Operation::put;
-  std::string_view table;  ///< of a message: its topic
+  std::string_view table;  ///< for a message, its topic
   std::string_view key;    ///< see Write
   std::string_view value;
 };
 
-/// How far a handler has got. The index alone is not enough: in a cluster that was restored from a backup, other entries
-/// have the same indexes.
+/// A handler's position in the feed. The index alone is not enough, because a cluster that was restored from a backup
+/// uses the same indexes for different entries.
 struct FeedPosition {
   ClusterId cluster_id;
   Index index;            ///< the newest log entry
-  std::uint64_t run = 0;  ///< the start of the member, if a power loss may undo commands (Options::durability)
+  std::uint64_t run = 0;  ///< identifies the member's run if a power loss may undo commands (Options::durability)
 
   friend bool operator==(const FeedPosition&, const FeedPosition&) = default;
 };
 
-/// What a handler gets. It has either a view or changes.
+/// The argument of a handler. It contains either a view or changes.
 struct News {
-  /// What the handler has heard of after this call. A later subscription can continue from here, on any member: see
-  /// Subscribe::from.
+  /// The position that the handler has reached after this call. A later subscription can continue from here, on any
+  /// member: see Subscribe::from.
   FeedPosition position;
-  /// Set in the first call, and whenever the changes since the last call are not known any more: because this member
-  /// has received a copy of the database, or because the handlers were too slow (Options::feed_bytes_max). Replace what
-  /// you know by what this transaction shows. It ends when the handler returns.
+  /// Set in the first call, and whenever the changes since the last call are no longer available. That happens if this
+  /// member has received a copy of the database, or if the handlers were too slow (Options::feed_bytes_max). Replace
+  /// your state with what this transaction shows. The transaction ends when the handler returns.
   const ReadTxn* view = nullptr;
-  /// In log order. Nothing is missing, and nothing comes twice.
+  /// The changes, in log order. None is missing, and none is delivered twice.
   std::span<const Event> events;
 };
 
 /// Runs on a thread that all subscriptions of a database share, one call at a time. While it runs, the others wait, but
 /// commands and reads do not. It may wait for the database, for example for the result of a command. If it throws, the
-/// exception is logged, and the subscription continues with a view. DB::close() ends the subscription without a last call.
+/// exception is logged, and the subscription continues with a view. DB::close() ends the subscription without a last
+/// call.
 using FeedHandler = std::function<void(const News&)>;
 
-/// What to hear about: changes to a table, messages on a topic, or both. Without a table and a topic: everything.
+/// Selects changes to a table, messages on a topic, or both. If neither a table nor a topic is set, it selects
+/// everything.
 struct Subscribe {
   std::string table = {};   ///< changes to this table
   std::string prefix = {};  ///< only with `table`: keys that begin with this, and `clear`
   std::string topic = {};   ///< messages on this topic
-  /// Continue from here: News::position of an earlier subscription, on this or another member. If this member does not
-  /// know the changes since then, or if it belongs to another cluster, the handler first gets a view. Default: begin with
-  /// a view.
+  /// The position to continue from, which is News::position of an earlier subscription on this or another member. If
+  /// this member does not know the changes since then, or if it belongs to another cluster, the handler first gets a
+  /// view. Default: begin with a view.
   std::optional<FeedPosition> from = {};
 };
 
@@ -102,12 +104,13 @@ class [[nodiscard]] Subscription {
   Subscription() = default;
   Subscription(Subscription&&) noexcept = default;
   Subscription& operator=(Subscription&& other) noexcept;
-  /// Waits until the handler is not running, unless the handler itself is the caller. It is not called again.
+  /// Waits until the handler is not running, unless the handler itself is the caller. The handler is not called again.
   ~Subscription();
 
-  /// Returns a log entry up to which the handler has heard of everything that it wants to hear. It also grows while only
-  /// other things change. So if News::position is older, continue from here (Subscribe::from): the member then still
-  /// knows the changes since. Returns 0 while the handler has to hear of something. Thread: any.
+  /// Returns a log index up to which the handler has received every change that it subscribed to. The index also
+  /// advances while only unrelated data changes. If News::position is older, continue from this index instead
+  /// (Subscribe::from), so that the member still has the changes that follow it. Returns 0 while the handler still has
+  /// something to receive. Any thread may call it.
   Index heard() const;
 
   explicit Subscription(std::shared_ptr<detail::Subscriber> subscriber);  // made by DB::subscribe()

@@ -1,5 +1,5 @@
-// Includes what most programs need. Others are typed.hpp (C++ values as arguments and rows), standard.hpp (ready-made commands),
-// client.hpp, asio.hpp, http.hpp, redis.hpp and testing.hpp.
+// Includes what most programs need. Optional headers include typed.hpp (C++ values as arguments and rows), standard.hpp
+// (ready-made commands), client.hpp, asio.hpp, http.hpp, redis.hpp and testing.hpp.
 #pragma once
 
 #include "flotilla/command.hpp"

@@ -1,4 +1,4 @@
-// What a member tells about itself, as JSON for programs.
+// A member's status and metrics, as JSON for programs.
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>
@@ -15,8 +15,8 @@
 
 namespace flotilla {
 
-/// Returns an object whose names are those of the fields. A duration has its unit in its name: `uptime_ms`, `p99_us`. The
-/// ids of members and clusters are hexadecimal strings, because JavaScript's numbers are too small for them.
+/// Returns a JSON object whose keys are the field names. A duration has its unit in its name: `uptime_ms`, `p99_us`.
+/// The ids of members and clusters are hexadecimal strings, because JavaScript's numbers are too small for them.
 std::string to_json(const Status& status);
 std::string to_json(const Metrics& metrics);
 

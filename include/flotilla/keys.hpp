@@ -1,8 +1,8 @@
 // Turns C++ values into keys that are sorted as the values are: numbers as numbers, and tuples and structures by their
 // first part, then by the second, and so on. typed.hpp uses this.
 //
-// Keys consist of bool, integers, enumerations, strings, and times and durations of std::chrono, alone or in tuples, pairs
-// and plain structures.
+// Keys consist of bool, integers, enumerations, strings, and times and durations of std::chrono, alone or in tuples,
+// pairs and plain structures.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,8 @@ class KeyWriter {
  public:
   /// Writes the lowest `bytes` bytes of a number.
   void number(std::uint64_t value, std::size_t bytes);
-  /// A text that is `last` is stored as it is. Another one gets an end that no longer text has.
+  /// Writes a string as it is if it is the `last` part. Any other string is escaped and gets a terminator that cannot
+  /// occur inside a string.
   void text(std::string_view bytes, bool last);
   Bytes take() { return std::move(key_); }
 
@@ -30,7 +31,7 @@ class KeyWriter {
   Bytes key_;
 };
 
-/// Reads them. The functions return false if the key does not have such a part.
+/// Reads the parts of a key. The functions return false if the key does not have such a part.
 class KeyReader {
  public:
   explicit KeyReader(std::string_view key) : rest_(key) {}

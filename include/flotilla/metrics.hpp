@@ -47,8 +47,8 @@ struct Sizes {
 struct Recent {
   std::chrono::milliseconds time{0};     ///< length of the period; 0 until the member has run for a second
   std::uint64_t commands = 0;            ///< commands called here that were applied
-  std::chrono::nanoseconds p50{0};       ///< of these commands, from the call until the result
-  std::chrono::nanoseconds p99{0};       ///< of these commands as well
+  std::chrono::nanoseconds p50{0};       ///< median latency of these commands, from the call to the result
+  std::chrono::nanoseconds p99{0};       ///< 99th percentile of the same latency
   std::uint64_t applied_entries = 0;     ///< log entries applied, whichever member was called
   std::uint64_t reads = 0;               ///< as in Metrics
   std::uint64_t linearizable_reads = 0;  ///< as in Metrics
@@ -60,9 +60,9 @@ struct FailedCalls {
   std::uint64_t count = 0;
 };
 
-/// First the stages of a command, in their order. Some stages handle many commands together, as a group, block or batch.
-/// Such a stage is measured once for all of them. The text before each colon says what is measured. All numbers count
-/// from DB::open().
+/// The first fields are the stages of a command, in order. Some stages handle many commands together, as a group, block
+/// or batch. Such a stage is measured once for all of them. The text before each colon says what is measured. All
+/// numbers count from DB::open().
 struct Metrics {
   Distribution queue;       ///< each command called here: from the call until the loop thread takes it
   Distribution log_wait;    ///< each group of log writes: how long its oldest write waited for the previous group
@@ -84,7 +84,7 @@ struct Metrics {
   std::vector<FailedCalls> failed_calls;
 
   Recent last_second;       ///< the last full second
-  Recent last_ten_seconds;  ///< less after a start
+  Recent last_ten_seconds;  ///< a shorter period right after a start
 };
 
 }  // namespace flotilla

@@ -1,5 +1,5 @@
-// Returns to an earlier moment: replay() makes the database as it was after an earlier log entry. explain() says what
-// one entry did.
+// Returns to an earlier moment: replay() rebuilds the database as it was after an earlier log entry. explain() says
+// what one entry did.
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>
@@ -22,7 +22,7 @@
 //   auto old = flotilla::DB::open(options, commands).value();
 //   std::cout << "alice had " << old.get("accounts", "alice").value().value() << "\n";
 //
-// Both functions read the log of a member that does not run, and run its commands again on an older database. The log
+// Both functions read the log of a stopped member, and run its commands again on an older database. The log
 // keeps only the newest entries (Options::trailing_entries). With a backup, you can return to every later entry that
 // the log still has.
 //
@@ -48,9 +48,9 @@
 namespace flotilla {
 
 struct ReplayOptions {
-  /// Data directory of a member that does not run, or a copy of it. It is never changed.
+  /// Data directory of a stopped member, or a copy of it. It is never changed.
   std::filesystem::path member_dir;
-  /// The backup to begin with (DB::backup()). It must be of the same cluster. Default: the last checkpoint of the
+  /// The backup to begin with (DB::backup()). It must come from the same cluster. Default: the last checkpoint of the
   /// database in `member_dir`. If that is too new, and the log still has entry 1, all commands run again on an empty
   /// database.
   std::filesystem::path backup;
@@ -66,7 +66,7 @@ struct ReplayOptions {
 
   // ---- As in Options.
 
-  /// Accepts that commands have a different effect than when they first ran. This shows what changed commands would
+  /// Accepts commands that have a different effect than when they first ran. This shows what changed commands would
   /// have done. It also helps if their old functions are lost.
   bool accept_changed_replay = false;
   std::size_t map_size = Options().map_size;
@@ -93,7 +93,7 @@ struct Replayed {
 struct CommandEffect {
   enum class Run : std::uint8_t {
     ran,               ///< the command ran
-    repeated_call,     ///< it did not run, because an earlier entry has the same call, which its member sent twice
+    repeated_call,     ///< it did not run, because its member sent the call twice and an earlier entry has it
     repeated_request,  ///< it did not run, because an earlier call had the same CallOptions::request_id
     refused,           ///< it did not run; `result` has the reason
   };
@@ -108,7 +108,7 @@ struct CommandEffect {
 struct Explanation {
   enum class Kind : std::uint8_t {
     command,        ///< a call of a command
-    configuration,  ///< a change of the members
+    configuration,  ///< a membership change
     session,        ///< a member registered its start, so that its calls take effect once
     new_leader,     ///< the first entry of a new leader; it changes nothing
   };
@@ -122,23 +122,23 @@ struct Explanation {
   std::vector<Bytes> args;  ///< as the caller passed them
   Bytes request_id;         ///< CallOptions::request_id; empty if the request had no name
   bool timer = false;       ///< a timer ran the command, and `request_id` names the timer
-  /// What the command did. If it could not run again, this is an error that says why. All other fields are right even
+  /// What the command did. If it could not run again, this is an error that says why. All other fields are valid even
   /// then, because they come from the log.
   Result<CommandEffect> effect = CommandEffect();
 
-  std::vector<MemberInfo> members;  ///< of a configuration: the members from this entry on
-  NodeId member;                    ///< of a session: the member that has started
+  std::vector<MemberInfo> members;  ///< for a configuration, the members from this entry on
+  NodeId member;                    ///< for a session, the member that has started
 };
 
-/// Says what the entry `index` is and what it did. To run its command again, this makes the database as it was before
-/// the entry, in a directory inside std::filesystem::temp_directory_path(). It removes that directory before it
+/// Says what the entry `index` is and what it did. To run its command again, this rebuilds the database as it was
+/// before the entry, in a directory inside std::filesystem::temp_directory_path(). It removes that directory before it
 /// returns.
 ///
 /// Errors: in_use if a member runs in `member_dir`; not_found if the log does not have the entry; damaged, io_error.
 [[nodiscard]] Result<Explanation> explain(const ReplayOptions& options, Index index, const Commands& commands);
 
 /// Runs the program `flotilla` with your commands. The installed program has only the built-in commands, so it cannot
-/// run yours again. This is a program that can:
+/// replay yours. The following program can:
 ///
 ///   int main(int count, char** words) { return flotilla::run_command_line(count, words, my_commands()); }
 ///

@@ -1,5 +1,5 @@
-// Describes C++ types to programs in other languages, by a JSON Schema (https://json-schema.org) of how they are encoded
-// (encoding.hpp). The HTTP server shows the schemas of typed commands.
+// Describes C++ types to programs in other languages, with a JSON Schema (https://json-schema.org) of how they are
+// encoded (encoding.hpp). The HTTP server shows the schemas of typed commands.
 //
 //   #include <iostream>
 //   #include <optional>
@@ -8,7 +8,7 @@
 //
 //   std::cout << "schema: " << flotilla::schema_of<std::vector<std::optional<bool>>>() << "\n";
 //
-// A string is described by a reference to `Text`, because it may hold bytes that are no text: see docs/http.md.
+// A string is described by a reference to `Text`, because it may hold bytes that are not text; see docs/http.md.
 #pragma once
 
 #include <cstddef>
@@ -22,7 +22,7 @@
 
 namespace flotilla {
 
-/// Returns the schema of T, which must be a value. `depth`: how many other types it is within.
+/// Returns the schema of T, which must be a type that encoding.hpp supports. `depth` is its nesting level.
 template <class T>
 std::string schema_of(unsigned depth = 0);
 
@@ -34,7 +34,7 @@ inline constexpr unsigned schema_depth_max = 5;
 /// Collects what a list or a structure consists of.
 struct SchemaParts {
   std::string schemas, names, needed;
-  std::size_t count = 0;  ///< of those that must be there
+  std::size_t count = 0;  ///< number of required parts
 
   /// Returns whether the part may be missing.
   template <class T>

@@ -32,7 +32,7 @@ struct MemberInfo {
   NodeId id;
   Address address;     ///< empty for a one-member database without a port
   bool voter = false;  ///< false: a learner, which holds all data but counts in no quorum
-  /// For a learner: the leader makes it a voter as soon as it has caught up.
+  /// True for a learner that the leader will make a voter as soon as it has caught up.
   bool joining = false;
 
   friend bool operator==(const MemberInfo&, const MemberInfo&) = default;
@@ -47,9 +47,10 @@ struct MemberProgress {
   /// no quorum. Restart it with an empty directory.
   bool rolled_back = false;
   std::chrono::milliseconds silent{0};  ///< time since the leader received something from the member
-  /// Why the member could not lead now: disk_full or map_full (its own Status::refusing). nullopt: it could.
+  /// Why the member could not lead now: disk_full or map_full (its own Status::refusing). nullopt if it could lead.
   std::optional<Errc> short_of;
-  /// For a learner whose program lacks a command of the voters: says which one. It cannot become a voter. Otherwise empty.
+  /// Names a command that the voters have and this learner's program lacks. Such a learner cannot become a voter. Empty
+  /// if it lacks no command.
   std::string lacks = {};
 };
 
@@ -67,10 +68,10 @@ struct SnapshotTransfer {
 struct Connections {
   unsigned open = 0;          ///< all that are open now
   unsigned members = 0;       ///< of these, the connections from other members; each member has several
-  std::uint64_t refused = 0;  ///< closed since the start, because of a limit or without the secret of the cluster
+  std::uint64_t refused = 0;  ///< closed since the start, because of a limit or a missing cluster secret
 };
 
-/// A version of a command that the cluster has replaced by a newer one (see Commands).
+/// A version of a command that the cluster has replaced with a newer one (see Commands).
 struct OldVersion {
   std::string command;
   unsigned version = 1;
@@ -95,14 +96,16 @@ struct Status {
   std::chrono::milliseconds leader_known_for{0};
   std::uint64_t leader_changes = 0;     ///< * elections whose winner this member has learned since its start
   std::chrono::milliseconds uptime{0};  ///< time since DB::open()
-  /// The members of the cluster, by the newest committed change that this member knows.
+  /// The members of the cluster, according to the newest committed change that this member knows.
   std::vector<MemberInfo> members;
-  /// * On the leader: the other members. Empty on all others.
+  /// * On the leader, the progress of the other members. Empty on all other members.
   std::vector<MemberProgress> progress;
-  /// * On the leader: which voters have not answered for a minute or longer, how many more failures the cluster
-  /// survives, and the call that removes a voter which is gone for good. Empty if all voters answer.
+  /// * On the leader, a message about voters that have not answered for a minute or longer. It names them, says how
+  /// many more failures the cluster survives, and gives the call that removes a voter that is gone for good. Empty if
+  /// all voters answer.
   std::string silent_voters;
-  /// * The commands that all voters have, but in no common version. Their calls fail. Only the leader knows them.
+  /// * The commands that all voters have, but with no version in common. Calls to them fail. Only the leader reports
+  /// them.
   std::vector<std::string> commands_without_version;
   /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
   /// its own cluster. Empty if there is none. Usually, one of the two clusters was formed by mistake.
@@ -130,12 +133,12 @@ struct Status {
   std::uint64_t log_bytes = 0;              ///< disk space of the log
   std::uint64_t state_bytes = 0;            ///< size of the database file
   std::uint64_t free_disk_bytes = 0;        ///< * free space on the disk of Options::data_dir
-  /// * When this disk will be full if it goes on to fill as in the last ten minutes. 0: it does not fill, or the member
-  /// has just started.
+  /// * Time until this disk is full if it keeps filling as it did in the last ten minutes. 0 if it is not filling, or
+  /// if the member has just started.
   std::chrono::milliseconds disk_full_in{0};
-  /// Memory of this process, as far as it is not in files.
+  /// Resident memory of this process, not counting mapped files.
   std::uint64_t memory_bytes = 0;
-  /// Pages of files that are in the memory of this process, above all of the database. The system can take them back.
+  /// Resident pages of the files that this process has mapped, mainly the database. The kernel can reclaim them.
   std::uint64_t mapped_bytes = 0;
   bool compacting = false;  ///< * the database file is being compacted
   unsigned readers = 0;     ///< open ReadTxns of this process
@@ -143,11 +146,11 @@ struct Status {
   /// Bytes of old data that cannot be reused or given back because open ReadTxns see them.
   std::uint64_t pinned_bytes = 0;
   /// * Why this member refuses new commands, or would refuse them if it were the leader: disk_full or map_full.
-  /// nullopt: it accepts them.
+  /// nullopt if it accepts them.
   std::optional<Error> refusing;
-  /// * Which members have other data than the rest, and since which entry of the log. The members compare about once
-  /// per second what their commands did. With `unknown_command`, this member itself has older data, because its program
-  /// lacks a command of the log. nullopt: all members agree, as far as this member knows.
+  /// * Which members have data that differs from the rest, and from which log entry on. The members compare the effects
+  /// of their commands about once per second. The code `unknown_command` means that this member itself has older data,
+  /// because its program lacks a command that is in the log. nullopt if all members agree, as far as this member knows.
   std::optional<Error> diverged;
   /// The old versions of commands in this program.
   std::vector<OldVersion> old_versions;

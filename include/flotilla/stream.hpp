@@ -15,10 +15,10 @@
 // - A *tagged* service owns one byte, its tag. dial() sends the tag, and the service does not see it. Tags are 0x00 to
 //   0x08, 0x0e to 0x15 and 0x80 to 0xff. On the port of a database, the tags up to 0x08 are reserved.
 // - A *peeked* service is for a protocol without a tag, such as HTTP. It owns the bytes with which the protocol can
-//   begin, 0x0a to 0x0d and 0x20 to 0x7f, and sees them.
+//   begin, and the first byte stays in the stream. It can own 0x0a to 0x0d and 0x20 to 0x7f.
 //
-// A connection is closed and counted if it does not send its first byte in time, or if no service owns that byte. A
-// default service gets them instead.
+// A connection is closed and counted if it does not send its first byte in time, or if no service owns that byte. If
+// there is a default service, it gets these connections instead.
 #pragma once
 
 #include <chrono>
@@ -47,7 +47,7 @@ using Tag = std::uint8_t;
 
 /// One connected byte stream. Move-only. The destructor closes it.
 ///
-/// Any thread may use it, but only one may read and one may write at the same time. Inside handlers and completions,
+/// Any thread may use it, but at most one thread may read and one may write at a time. Inside handlers and completions,
 /// the functions that block fail with `would_deadlock`. Use async_read() and async_write() there.
 ///
 /// All functions can fail with `closed`, after close() or the end of the mux, and with `io_error`, if the connection
@@ -69,8 +69,8 @@ class Stream {
   /// invalid_argument, if `max` is 0 or another read is outstanding.
   [[nodiscard]] Result<Bytes> read(std::size_t max = 65536,
                                    std::chrono::milliseconds deadline = std::chrono::hours(24));
-  /// Waits for exactly `count` bytes. Errors: as for read(); closed, if the peer finished before. After an error, the
-  /// next read returns the bytes that had arrived.
+  /// Waits for exactly `count` bytes. Errors: as for read(); closed, if the peer finished writing first. After an
+  /// error, the next read returns the bytes that had arrived.
   [[nodiscard]] Result<Bytes> read_exactly(std::size_t count,
                                            std::chrono::milliseconds deadline = std::chrono::hours(24));
   /// Blocks until the operating system has accepted all bytes. This does not mean that the peer has received them.
@@ -89,7 +89,7 @@ class Stream {
   void close();
   /// Address of the peer.
   Address remote() const;
-  /// False for a Stream that was default-constructed or moved from. A broken or closed one is not detected.
+  /// False for a Stream that was default-constructed or moved from. It does not detect a broken or closed connection.
   bool connected() const noexcept { return impl_ != nullptr; }
 
   explicit Stream(std::shared_ptr<detail::StreamImpl> impl);  // made by the mux
@@ -99,9 +99,9 @@ class Stream {
   std::shared_ptr<detail::StreamImpl> impl_;
 };
 
-/// Receives each new stream of a service, on the thread that will serve it. Use async_read() and async_write() there, or
-/// pass the stream to a thread of your own. The handler may wait for the database, but other streams of that thread then
-/// wait, too. If it or a completion throws, this stream is closed, and a log line says why. Other streams are not
+/// Receives each new stream of a service, on the thread that will serve it. Use async_read() and async_write() there,
+/// or pass the stream to a thread of your own. The handler may wait for the database, but other streams of that thread
+/// then wait, too. If it or a completion throws, this stream is closed, and a log line says why. Other streams are not
 /// affected.
 using StreamHandler = std::function<void(Stream)>;
 
@@ -124,7 +124,7 @@ class StreamListener {
 
 /// Options of a port without a database. Those with the same name in Options have the same meaning.
 struct StreamMuxOptions {
-  Address listen;  ///< "host:port"; port 0 picks a free one. Empty: the mux can only dial
+  Address listen;  ///< "host:port"; port 0 picks a free one. If empty, the mux can only dial
   unsigned unclassified_max = 256;
   std::chrono::milliseconds classify_timeout{2000};
   unsigned connections_max = 4096;
@@ -169,8 +169,8 @@ class StreamMux {
   /// Registers a handler for a protocol that begins with any byte of `first_bytes`. Errors: as for service().
   [[nodiscard]] Result<void> peeked_service(std::string_view first_bytes, StreamHandler handler);
   /// Registers a handler for the connections that no other service claims: those that begin with a byte that a peeked
-  /// service could claim, and those that send nothing within `classify_timeout`. So it suits protocols whose clients may
-  /// be silent at first, such as Redis with pooled connections. Errors: as for service().
+  /// service could claim, and those that send nothing within `classify_timeout`. It therefore suits protocols whose
+  /// clients may be silent at first, such as Redis with pooled connections. Errors: as for service().
   [[nodiscard]] Result<void> default_service(StreamHandler handler);
   /// Ends a service. Its open streams continue; new connections are closed. Its handler may still be running. To end a
   /// peeked service, pass any of its first bytes.
@@ -191,7 +191,7 @@ class StreamMux {
   Address address() const;
   StreamMuxStats stats() const;
   /// Stops listening and closes all streams. Waiting calls end with `closed`. Closing again has no effect. Do not call
-  /// it on the port of a database: DB::close() does.
+  /// it on the port of a database, because DB::close() closes that port.
   void close();
 
   explicit StreamMux(std::shared_ptr<detail::StreamMuxImpl> impl);

@@ -26,7 +26,7 @@ class HeldMemory {
     constexpr std::size_t unit = 4096;  // small requests do not touch the sum that all threads share
     if (const std::size_t rounded = bytes / unit * unit; account_ && rounded != bytes_) change(rounded);
   }
-  /// If this is true after set(), free the memory at once. The stream is closed only when its thread has time.
+  /// If this is true after set(), free the memory at once. The stream is closed later, on its own thread.
   bool is_expelled() const;
 
  private:
@@ -43,7 +43,7 @@ void limit_client_memory(StreamMux& port, std::size_t bytes_max);
 
 // Call these functions on the thread that serves the stream.
 
-/// A stranger is a client that has yet to show its credentials. The port expels strangers when it runs out of connections
+/// A stranger is a client that has not authenticated yet. The port expels strangers when it runs out of connections
 /// or memory.
 void set_stranger(const Stream& stream, bool stranger);
 /// `handler` runs on the same thread when the port has expelled the client.

@@ -29,8 +29,8 @@
 // example, the order of an unordered container may only change with another standard library.
 //
 // The members and your commands are the real ones; the threads, the network, the disks and the time are simulated. One
-// thread runs everything, so a run with the same seed is always the same if the commands are. LMDB's files are in the
-// directory for temporary files.
+// thread runs everything, so the same seed always gives the same run if the commands are deterministic. LMDB's files
+// are in the directory for temporary files.
 #pragma once
 
 #include <chrono>
@@ -75,19 +75,20 @@ class Scratch {
   [[nodiscard]] Result<R> call(const Command<R(P...)>& typed, const std::type_identity_t<P>&... args) {
     return typed.result(command(typed.name(), typed.arguments(args...)));
   }
-  /// What the last command changed, in order. Empty if it failed. After pass_time(): what the timers changed.
+  /// Returns the writes of the last command in order, or none if it failed. After pass_time(), it returns the writes of
+  /// the timers.
   const std::vector<Write>& writes() const;
-  /// Moves WriteTxn::time() forward, and runs the commands of timers that become due. The time starts at 2020-01-01 00:00
-  /// UTC, and also moves by 1 ms with each command. Returns the error of the first timer whose command failed or is not
-  /// registered.
+  /// Moves WriteTxn::time() forward, and runs the commands of timers that become due. The time starts at 2020-01-01
+  /// 00:00 UTC, and also moves by 1 ms with each command. Returns the error of the first timer whose command failed or
+  /// is not registered.
   [[nodiscard]] Result<void> pass_time(std::chrono::microseconds span);
 
   ReadTxn read() const;
   std::optional<Bytes> get(std::string_view table, std::string_view key) const;
 
-  /// Runs all commands again, in an empty database and in transactions of other sizes, and compares what each of them
-  /// does. Takes a second longer than that, so that a command that uses the clock sees another time. Error: diverged,
-  /// if a command did something else. The message names the first one and the difference.
+  /// Runs all commands again, in an empty database and in transactions of different sizes, and compares the effects of
+  /// each command. It also waits for a second, so that a command that uses the clock sees a different time. Error:
+  /// diverged, if a command behaved differently. The message names the first such command and the difference.
   [[nodiscard]] Result<void> run_again() const;
 
  private:
@@ -118,11 +119,11 @@ class Cluster {
   Cluster& operator=(const Cluster&) = delete;
 
   std::size_t size() const;
-  /// Whether the member runs. If it does not, calls to it fail with `closed`.
+  /// Returns whether the member is running. If it is not, calls to it fail with `closed`.
   bool is_running(std::size_t member) const;
   /// The member that leads, if any.
   std::optional<std::size_t> leader() const;
-  /// The member's DB::status(). Requires: it runs.
+  /// Returns the member's DB::status(). The member must be running.
   Status status(std::size_t member) const;
 
   // ---- calls
@@ -132,7 +133,7 @@ class Cluster {
                const CallOptions& call = {});
   void command(std::size_t member, std::string_view name, std::span<const std::string_view> args, Completion done,
                const CallOptions& call = {});
-  /// Calls a command, and lets time pass until its result is there.
+  /// Calls a command, and lets time pass until its result arrives.
   [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
                                       std::initializer_list<std::string_view> args);
   [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
@@ -147,7 +148,8 @@ class Cluster {
   ReadResult read(std::size_t member) const;
   [[nodiscard]] Result<std::optional<Bytes>> get(std::size_t member, std::string_view table,
                                                  std::string_view key) const;
-  /// Subscribes as DB::subscribe() does. The handler runs while time passes, until the member ends. Requires: it runs.
+  /// Subscribes as DB::subscribe() does. The handler runs while time passes, until the member stops. The member must be
+  /// running.
   Subscription subscribe(std::size_t member, Subscribe what, FeedHandler handler);
 
   // ---- time
@@ -155,26 +157,27 @@ class Cluster {
   /// The simulated time since the cluster was made.
   std::chrono::nanoseconds now() const;
   void run_for(std::chrono::nanoseconds span);
-  /// Lets time pass until `done` returns true, but at most `limit`. Returns whether it did.
+  /// Lets time pass until `done` returns true, but for at most `limit`. Returns whether `done` returned true.
   bool run_until(const std::function<bool()>& done, std::chrono::nanoseconds limit = std::chrono::minutes(1));
   /// Runs `task` after `delay`, while time passes.
   void after(std::chrono::nanoseconds delay, std::function<void()> task);
-  /// A random number that depends only on the seed and on what happened so far. Choose with it what your clients do.
+  /// Returns a random number that depends only on the seed and on what has happened so far. Use it to decide what your
+  /// clients do.
   std::uint64_t random();
 
   // ---- faults
 
   /// Ends the process of the member, as kill -9 does. The completions of calls that it has not answered never run.
   void kill(std::size_t member);
-  /// Ends the process and loses what was not synced to the disk, or any part of it.
+  /// Ends the process and loses some or all of the data that was not synced to the disk.
   void lose_power(std::size_t member);
   /// Closes the member as DB::close() does. This lets time pass.
   void close(std::size_t member);
-  /// Starts the member again, as DB::open() does. Requires: it does not run.
+  /// Starts the member again, as DB::open() does. The member must not be running.
   [[nodiscard]] Result<void> start(std::size_t member);
-  /// Gives the member another program from its next start on.
+  /// Sets the commands that the member will use from its next start.
   void set_program(std::size_t member, const Commands& commands);
-  /// Erases the disk of the member. Requires: it does not run.
+  /// Erases the member's disk. The member must not be running.
   void lose_disk(std::size_t member);
   /// Stops all threads of the member for `span`.
   void pause(std::size_t member, std::chrono::nanoseconds span);
@@ -184,16 +187,16 @@ class Cluster {
   void isolate(std::size_t member);
   /// Connects all members again.
   void reconnect();
-  /// Lets time pass while members crash, lose power, restart, stand still and lose each other. Members may still be down
-  /// or separated at the end.
+  /// Lets time pass while members crash, lose power, restart, pause and get disconnected from each other. Members may
+  /// still be down or separated at the end.
   void run_with_faults(std::chrono::nanoseconds span);
 
   /// Connects and starts all members, lets time pass until they have applied the same commands, and compares their
   /// tables. Errors:
-  /// - diverged: a command did something else on one member than on another, or when it ran again after a restart. The
+  /// - diverged: a command behaved differently on one member than on another, or when it ran again after a restart. The
   ///   message names the first such command and the difference.
-  /// - timeout: the members do not come to the same state within ten simulated minutes. The message says why.
-  /// - the error of a start.
+  /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why.
+  /// - any error from starting a member.
   [[nodiscard]] Result<void> settle();
 
  private:

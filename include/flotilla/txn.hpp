@@ -38,9 +38,9 @@
 //
 // A command must not keep its transaction, tables or cursors. If they are used after the command has returned, or in
 // another thread, functions that return a Result fail with `command_failed`, and all others throw std::logic_error. If
-// this happens inside a later command, that command fails as well. Only a reference to an old WriteTxn works there, and
-// stands for the transaction of the later command. Such mistakes can make members differ (Errc::diverged), because the
-// object exists only in the process that kept it.
+// this happens inside a later command, that command fails as well. The exception is a reference to an old WriteTxn,
+// which then refers to the transaction of the later command. Such mistakes can make members diverge (Errc::diverged),
+// because the object exists only in the process that kept it.
 #pragma once
 
 #include <chrono>
@@ -85,7 +85,7 @@ class CursorState;   // owns one LMDB cursor
 void release(ReadTxnState* state) noexcept;
 void release(CursorState* state) noexcept;
 
-/// Like std::unique_ptr, which would cost every source that includes this header 20 ms for each type.
+/// Replaces std::unique_ptr, which would add 20 ms of compile time per type to every source that includes this header.
 template <class State>
 class Owned {
  public:
@@ -117,11 +117,12 @@ using KeyValue = std::pair<std::string_view, std::string_view>;
 /// Moves through one table in both directions. Every move returns whether the cursor is then on a pair. If it is not,
 /// key() and value() are empty, and the next move must be first(), last(), seek() or find().
 ///
-/// A write does not move a cursor: key() and value() keep returning what its last move found, even if the pair was
-/// changed or removed since. next() and previous() continue from that pair's place in the table, with the pairs that
-/// are there now.
+/// A write does not move a cursor: key() and value() keep returning what its last move found, even if the pair has
+/// since been changed or removed. next() and previous() continue from that pair's place in the table, with the pairs
+/// that are there now.
 ///
-/// If a cursor is used after the end of its transaction, or after it was moved, its functions throw std::logic_error.
+/// If a cursor is used after the end of its transaction, or after it was moved from, its functions throw
+/// std::logic_error.
 class Cursor {
  public:
   Cursor(Cursor&&) noexcept;
@@ -201,12 +202,13 @@ class Range {
 /// Read access to one table in one transaction. A table that does not exist reads as empty. Copying a Table is cheap.
 ///
 /// If a Table is used after the end of its transaction, its functions throw std::logic_error. The same happens after
-/// `txn = db.read().value()`, which ends the transaction that `txn` held before. Take the table from the new one.
+/// `txn = db.read().value()`, which ends the transaction that `txn` held before. Get the table again from the new
+/// transaction.
 class Table {
  public:
   bool exists() const;
   TableKind kind() const noexcept;
-  /// Returns the value of a key; with sorted duplicates, the first one. nullopt: the key does not exist.
+  /// Returns the value of a key; with sorted duplicates, the first one. Returns nullopt if the key does not exist.
   std::optional<std::string_view> get(std::string_view key) const;
   bool contains(std::string_view key) const;
   /// Returns whether the key has this value, possibly among others.
@@ -245,7 +247,8 @@ class Table {
   bool in_command_;
 };
 
-/// What a write returns: the only Result that may be ignored without a warning, because its command fails by itself.
+/// The result of a write. It is the only Result that may be ignored without a warning, because a failed write fails its
+/// command automatically.
 class WriteResult : public Result<void> {
  public:
   WriteResult(Result<void> result) : Result<void>(std::move(result)) {}  // NOLINT: meant to be implicit
@@ -254,12 +257,12 @@ class WriteResult : public Result<void> {
 /// Write access to one table, inside a command.
 ///
 /// A command need not check whether its writes succeed. If a write is not allowed, the whole command fails with
-/// invalid_argument or too_many_tables and a message that says why, whatever the command returns afterwards. A write is
+/// invalid_argument or too_many_tables and a message that says why, regardless of what the command returns. A write is
 /// not allowed if a key is empty, if a key, a value or the table's name exceeds its limit, if the table has the other
 /// TableKind, or if there are too many tables.
 ///
 /// If this member cannot write, the result of the command is ignored as well. On a full disk or map, this member waits
-/// for space and then runs the command again. After other errors of the disk, this member stops.
+/// for space and then runs the command again. After other disk errors, this member stops.
 ///
 /// In all these cases, put() and clear() return the error. insert() and remove() throw it as a std::runtime_error,
 /// because `false` would say that the write was not necessary.
@@ -312,8 +315,8 @@ class ReadTxn {
   std::vector<std::string> tables() const;
   /// Returns the index of the newest log entry whose effects are visible.
   Index index() const;
-  /// Returns the first error (io_error, damaged) that a read of this transaction met, if any. All reads since then
-  /// found nothing.
+  /// Returns the first error (io_error, damaged) that a read in this transaction encountered, if any. All reads after
+  /// that error find nothing.
   const std::optional<Error>& error() const;
 
   explicit ReadTxn(detail::ReadTxnStateOwner state);  // made by DB::read()
@@ -337,7 +340,7 @@ class [[nodiscard]] ReadResult : public Result<ReadTxn> {
 /// it.
 ///
 /// Only the thread that runs the command may use it. Outside a command, its functions throw std::logic_error. If a
-/// command keeps a reference to its WriteTxn, and a later command uses it, the reference stands for the transaction of
+/// command keeps a reference to its WriteTxn, and a later command uses it, the reference refers to the transaction of
 /// the later command.
 class WriteTxn {
  public:
@@ -355,19 +358,19 @@ class WriteTxn {
   /// fails, it is not sent.
   void notify(std::string_view topic, std::string_view message);
 
-  /// Starts a timer, which runs a command once the time of the log has reached `time`:
+  /// Starts a timer, which runs a command once log time has reached `time`:
   ///
   ///   txn.schedule(txn.time() + std::chrono::minutes(10), "expire", {"sessions", id});
   ///
-  /// The command runs exactly once, as an entry of the log, whatever happens to the leader and to members in between.
-  /// If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database. If the command
-  /// that calls schedule() fails, there is no timer.
+  /// The command runs exactly once, as a log entry, regardless of what happens to the leader and the other members in
+  /// the meantime. If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database.
+  /// If the command that calls schedule() fails, there is no timer.
   ///
-  /// Nobody receives the result. If the command of the timer fails, its writes are rolled back, and Options::log_sink
-  /// gets a warning. It may start a new timer itself. As long as a voter lacks the command, the timer waits.
+  /// The result is discarded. If the timer's command fails, its writes are rolled back, and Options::log_sink gets a
+  /// warning. The command may start a new timer itself. As long as a voter lacks the command, the timer waits.
   ///
-  /// Returns the id of the timer. To cancel it in a later command, store the id in a table. If the arguments have more
-  /// than timer_bytes_max bytes together, this throws, and the command fails with invalid_argument.
+  /// Returns the id of the timer. To cancel it in a later command, store the id in a table. If the arguments exceed
+  /// timer_bytes_max bytes in total, this throws, and the command fails with invalid_argument.
   Bytes schedule(LogTime time, std::string_view command, std::initializer_list<std::string_view> args);
   Bytes schedule(LogTime time, std::string_view command, std::span<const std::string_view> args);
   /// Does the same for a typed command (typed.hpp): `txn.schedule(time, expire(id))`.
@@ -375,13 +378,13 @@ class WriteTxn {
   Bytes schedule(LogTime time, const CallOf<R>& call) {
     return schedule(time, call.name, call.views());
   }
-  /// Ends a timer. Returns false if its command has run, or if it was cancelled before.
+  /// Cancels a timer. Returns false if its command has run, or if the timer was already cancelled.
   bool cancel(std::string_view timer);
 
   /// Returns the time at which the leader accepted this command; see LogTime.
   LogTime time() const;
-  /// Returns 64 pseudo-random bits. Each call returns new ones, and every member gets the same. Do not use them as a
-  /// secret.
+  /// Returns 64 pseudo-random bits. Each call returns new ones, and every member gets the same bits. Do not use them as
+  /// a secret.
   std::uint64_t random();
   /// Returns the log index of this command.
   Index index() const;

@@ -1,5 +1,5 @@
-// Typed commands and tables: C++ values in place of bytes. One declaration serves those who call a command and those who
-// run it, and the compiler checks both.
+// Typed commands and tables: C++ values in place of bytes. The callers and the implementation of a command share one
+// declaration, and the compiler checks both.
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>
@@ -26,7 +26,7 @@
 //   const flotilla::ReadTxn txn = db.read().value();
 //   for (const auto& [number, order] : orders(txn).all()) std::cout << number << ": " << order.customer << "\n";
 //
-// encoding.hpp lists the types of parameters, results and rows, and keys.hpp those of keys.
+// encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
 #pragma once
 
 #include <chrono>
@@ -73,7 +73,8 @@ class Arguments {
 
 namespace detail {
 
-/// Whether T has a std::string_view at any level. `Outer` are the types around it, because a structure may contain itself.
+/// Whether T has a std::string_view at any level. `Outer` are the types around it, because a structure may contain
+/// itself.
 template <class T, class... Outer>
 constexpr bool has_view();
 
@@ -220,8 +221,8 @@ class Command<R(P...)> {
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
   static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>()}; }
-  /// Makes a command function of `run`. If a call has the wrong number of arguments, or one of another type, it fails with
-  /// invalid_argument on every member, and `run` is not called.
+  /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
+  /// it fails with invalid_argument on every member, and `run` is not called.
   template <class F>
   static CommandFn function(F run) {
     static_assert(
@@ -327,8 +328,9 @@ class RangeOf {
   Range range_;
 };
 
-/// A typed table in one transaction. `Base` is Table or WriteTable, whose functions have the same meaning. If a row is not
-/// of the declared types, reading it throws std::runtime_error. A command that does not catch this fails on every member.
+/// A typed table in one transaction. `Base` is Table or WriteTable, whose functions have the same meaning. If a row is
+/// not of the declared types, reading it throws std::runtime_error. A command that does not catch this fails on every
+/// member.
 template <class K, class V, class Base>
 class RowsOf {
  public:
@@ -364,7 +366,7 @@ class RowsOf {
   void put(const K& key, const V& value) {
     static_cast<void>(writable().put(encode_key(key), detail::encode_row_value(value)));  // the command fails by itself
   }
-  /// Returns whether the key is new. Otherwise, nothing changes.
+  /// Returns whether the key is new. If the key exists, nothing changes.
   bool insert(const K& key, const V& value) {
     return writable().insert(encode_key(key), detail::encode_row_value(value));
   }
@@ -401,7 +403,7 @@ class TableOf {
 
   RowsOf<K, V, WriteTable> operator()(WriteTxn& txn) const { return RowsOf<K, V, WriteTable>(txn.table(name_)); }
   RowsOf<K, V, Table> operator()(const ReadTxn& txn) const { return RowsOf<K, V, Table>(txn.table(name_)); }
-  /// The transaction would end before the table is read.
+  /// Deleted, because a temporary transaction would end before the table is read.
   void operator()(const ReadTxn&&) const = delete;
 
   /// For functions that take the name of any table, and bytes.

@@ -24,9 +24,9 @@ struct Write {
     remove,       ///< removes the key with all its values
     remove_pair,  ///< removes one value of the key
     clear,        ///< removes everything from the table
-    notify,       ///< changes nothing, but tells subscribers of the topic `table` the value (WriteTxn::notify())
+    notify,       ///< changes nothing, but sends `value` to subscribers of the topic `table` (WriteTxn::notify())
     schedule,     ///< starts the timer `key`, which runs the command `table` later (WriteTxn::schedule())
-    cancel,       ///< ends the timer `key` (WriteTxn::cancel())
+    cancel,       ///< cancels the timer `key` (WriteTxn::cancel())
   };
 
   Operation operation = Operation::put;
