@@ -53,7 +53,9 @@ Compaction::~Compaction() {
 }
 
 std::optional<Index> Compaction::first_needed() const {
-  return run_ ? std::optional(run_->needed) : std::nullopt;
+  const auto ending = ending_.lock();
+  if (!ending) return run_ ? std::optional(run_->needed) : std::nullopt;
+  return run_ ? std::min(run_->needed, *ending) : *ending;
 }
 
 /// Runs `work` on `executor`, then `then` on the loop. An error ends the run.
@@ -249,9 +251,14 @@ void Compaction::end(std::shared_ptr<Run> run, Result<void> result) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   FLOTILLA_ASSERT(run == run_);
   run->ended = true;
+  // Apply may be in the middle of the change-over. After it, a restart returns to the copy's checkpoint, which may be
+  // older than the one that the store still reports.
+  auto needed = std::make_shared<const Index>(*first_needed());
+  ending_ = needed;
   run_.reset();
-  parts_.apply.post([run, &applier = parts_.applier] {
+  parts_.apply.post([run, needed = std::move(needed), &applier = parts_.applier, &loop = parts_.loop]() mutable {
     if (run->paused && !run->fault) applier.go_on();
+    loop.post([needed = std::move(needed)] {});
   });
   // `replaced` may be read only after a success. Otherwise apply may still be running a change-over, which sets it.
   std::filesystem::path replaced = result ? std::exchange(run->replaced, {}) : std::filesystem::path();

@@ -53,7 +53,7 @@ class Compaction {
   /// Ends the running compaction with `why`. If the replacement of the database has already begun, it still completes.
   void abort(const Error& why);
   bool running() const { return run_ != nullptr; }
-  /// The log must keep this entry and all later ones. Returns nullopt if no compaction is running.
+  /// The log must keep this entry and all later ones. Returns nullopt if no compaction needs any.
   std::optional<Index> first_needed() const;
 
  private:
@@ -78,6 +78,8 @@ class Compaction {
   const Options& options_;
   const Events events_;
   std::shared_ptr<Run> run_;
+  /// What the last run needs. It expires when that run can no longer replace the database.
+  std::weak_ptr<const Index> ending_;
   std::uint64_t runs_ = 0;
 };
 

@@ -345,8 +345,11 @@ TEST_CASE("a compaction that is aborted at any step leaves exactly one database"
     CAPTURE(steps);
     Rig rig;
     ended = rig.step(steps);
+    const std::optional<Index> needed = rig.compaction.first_needed();
     rig.compaction.abort(Error(Errc::stopped, "enough"));
+    CHECK(rig.compaction.first_needed() == needed);  // apply may still switch to the copy
     rig.scheduler.run_for(1s);
+    CHECK_FALSE(rig.compaction.first_needed());
     REQUIRE(rig.done);
     CHECK(rig.done->has_value() == ended);
     CHECK(rig.databases() == std::vector{rig.database_in_use()});
