@@ -155,7 +155,13 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   if (found.needs_salvage) {
     if (auto replaced = replace_log(files, found); !replaced) return replaced;
   }
-  if (auto made = make_only_voter(surroundings, found.directory, *found.identity, found.last->time); !made) return made;
+  Identity identity = *found.identity;
+  // The recovery commits the whole log. If that removes this member, its id can never be used again.
+  if (!found.configuration.contains(identity.node_id)) {
+    identity.node_id = NodeId{surroundings.random | 1};
+    if (auto renamed = write_identity(files, identity_path(found.directory), identity); !renamed) return renamed;
+  }
+  if (auto made = make_only_voter(surroundings, found.directory, identity, found.last->time); !made) return made;
   const std::string decision = fmt::format(
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",
       found.last->index.value, found.last->term.value, hex(found.identity->cluster_id));

@@ -303,6 +303,32 @@ TEST_CASE("after a majority was lost, one member continues with everything that 
   for (std::size_t i = 0; i < 3; ++i) CHECK(hash_of(cluster[i]) == expected);
 }
 
+TEST_CASE("a survivor can continue although its log ends with its own removal, which was never committed") {
+  Cluster cluster(2);
+  put(cluster[0], 20);
+  const std::size_t left = cluster.follower();
+  const std::uint64_t expected = hash_of(cluster[left]);
+  const raft::Configuration without{.members = {cluster[left].leader().value()}};
+  const Path directory = cluster.options(left).data_dir;
+  cluster.stop(left);
+  cluster.stop(1 - left);
+  {
+    const Examination::Last last = examined({directory}).front().last.value();
+    raft::Entry entry{.term = last.term,
+                      .index = last.index.next(),
+                      .type = raft::EntryType::configuration,
+                      .time = last.time,
+                      .payload = SharedBytes(raft::encode(without))};
+    raft::seal(entry);
+    const auto log = log::Log::open(files::posix_file_system(), {.directory = member::log_path(directory)}).value();
+    const log::Log::Write write{std::nullopt, {&entry, 1}, last.index};
+    REQUIRE(log->append({&write, 1}));
+  }
+  REQUIRE(recover({directory}));
+  cluster.start(left);
+  CHECK(hash_of(cluster[left]) == expected);
+}
+
 TEST_CASE("lost members that come back never exchange data with the recovered one (I12)") {
   Cluster cluster(3);
   put(cluster[0], 5);
