@@ -1,14 +1,59 @@
 #include "member/lost_files.hpp"
 
+#include <stdlib.h>
+#include <unistd.h>
+
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "state/checkpoint.hpp"
+#include "state/loaded.hpp"
 
 namespace flotilla::member {
 namespace {
 
 bool is_missing(files::FileSystem& files, const std::string& path) {
   return !files.exists(path).value_or(true);
+}
+
+/// Whether the checkpoint in force is a copy of the database whose file is gone.
+Result<bool> lacks_copy(files::FileSystem& files, const state::Store& store, const Options& options) {
+  const std::string directory = state_path(options.data_dir);
+  const std::uint8_t known = store.last_checkpoint().copy;
+  if (known == 0) return false;
+  const auto exists = files.exists(state::pages_path(directory, known));
+  if (!exists || *exists) return exists.map([](bool) { return false; });
+  const auto is_gone = [&](std::uint8_t copy) {
+    return copy != 0 && is_missing(files, state::pages_path(directory, copy));
+  };
+  // A new checkpoint removes the previous copy. So the copy must be missing while the same checkpoint is on the disk.
+  const auto before = state::checkpoint_of(directory, files).value_or(std::nullopt);
+  if (!before || !is_gone(before->copy)) return false;
+  const auto after = state::checkpoint_of(directory, files).value_or(std::nullopt);
+  return after && after->index == before->index && after->copy == before->copy && is_gone(after->copy);
+}
+
+/// A deleted file keeps its space while it is open, so a full disk has no room for the copy. Without other members, the
+/// open file is the only one with the data. /var/tmp is often on another disk, and survives a reboot.
+bool save_elsewhere(Started& started, const Options& options) {
+  if (started.store->file_state() == state::FileState::in_place) return false;
+  if (started.store->applied().configuration.has_other_voters(started.identity.node_id)) return false;
+  if (started.saved_elsewhere) return true;
+  for (std::string directory : {"/var/tmp/flotilla-XXXXXX", "/tmp/flotilla-XXXXXX"}) {
+    if (::mkdtemp(directory.data()) == nullptr) continue;
+    if (!started.store->backup(directory + "/backup", started.identity.cluster_id, 0)) {
+      ::rmdir(directory.c_str());
+      continue;
+    }
+    log_line(
+        options.log_sink, LogLevel::error,
+        "the disk has no room to write the database again. It was saved as a backup, with all commands up to entry "
+        "{}. Make room, run `flotilla restore {}/backup NEW`, and start the member with the directory NEW",
+        started.store->applied_index().value, directory);
+    started.saved_elsewhere = true;
+    return true;
+  }
+  return false;
 }
 
 void write_database_again(files::FileSystem& files, Started& started, const Options& options) {
@@ -20,6 +65,7 @@ void write_database_again(files::FileSystem& files, Started& started, const Opti
         "the files of the database were written again, with all commands up to entry {}. Restart this member",
         started.store->applied_index().value);
   }
+  if (done.error() == Errc::disk_full && save_elsewhere(started, options)) return;
   log_line(options.log_sink, LogLevel::error,
            "the files of the database could not be written again: {}. If the cluster has other members, start this one "
            "with an empty directory. Otherwise, rebuild the database with `flotilla replay {} NEW`, from a backup if "
@@ -70,7 +116,11 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
   if (state == state::FileState::replaced) return std::nullopt;
   const auto has_checkpoint = files.exists(state_path(options.data_dir) + "/checkpoint");  // through the link
   if (!has_checkpoint) return fail(has_checkpoint.error());
-  if (*has_checkpoint && state == state::FileState::in_place) return std::nullopt;
+  if (*has_checkpoint && state == state::FileState::in_place) {
+    const auto lacks = lacks_copy(files, store, options);
+    if (!lacks) return fail(lacks.error());
+    if (!*lacks) return std::nullopt;
+  }
   return Error(
       Errc::io_error,
       fmt::format("{} or a file in it was removed or replaced while this member was running. The member still has "

@@ -14,6 +14,7 @@
 #include <limits>
 #include <memory>
 #include <optional>
+#include <utility>
 
 #include "base/executor.hpp"
 #include "files/file.hpp"
@@ -37,6 +38,8 @@ class Space {
   /// Records that `writer` waits for space because of `why` (disk_full or map_full), or, with nullopt, that it no
   /// longer waits.
   void set_full(Writer writer, const std::optional<Error>& why);
+  /// Records why the other voters keep this leader from committing, or, with nullopt, that they do not.
+  void set_blocked(std::optional<Error> why) { blocked_ = std::move(why); }
   /// Whether a writer waits and should try again now.
   bool retry_due();
   /// Returns the result of find_gone() at the last measurement.
@@ -54,6 +57,7 @@ class Space {
   /// be room after the next measurement. If `removes` returns true, the command needs no room in the database.
   template <class Removes>
   std::optional<Error> refuse(std::size_t bytes, const Removes& removes, const raft::Core& core) const {
+    if (blocked_) return blocked_;
     auto why = refuse(bytes, core);
     return why && !unwritable() && removes() ? std::nullopt : why;
   }
@@ -79,6 +83,7 @@ class Space {
   Findings found_;
   DiskForecast forecast_;
   std::array<std::optional<Error>, 2> full_;  ///< for each Writer, why it waits
+  std::optional<Error> blocked_;
   Duration retried_at_{};
   Duration retry_pause_{};
   Duration asked_at_{};

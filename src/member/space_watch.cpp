@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <chrono>
 
-#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "raft/quorum.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -67,6 +69,24 @@ void SpaceWatch::heard(NodeId member, std::optional<Errc> why) {
   others_[member] = why;
 }
 
+/// A follower reports disk_full while it can still store entries in its reserve. So commits must also have stopped.
+std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
+  const raft::Core& core = parts_.driver.core();
+  const bool waits = core.role() == Role::leader && core.commit_index() < core.last_index();
+  if (!waits || progress_.first != core.commit_index()) progress_ = {core.commit_index(), now};
+  if (now - progress_.second < options_.election_timeout / 2) return std::nullopt;
+  const auto has_space = [this](NodeId id) { return shortage(id) != Errc::disk_full; };
+  if (raft::quorum_value(core.configuration(), has_space) != 0) return std::nullopt;
+  std::vector<Address> full;
+  for (const MemberInfo& member : core.configuration().members) {
+    if (member.voter && !has_space(member.id)) full.push_back(member.address);
+  }
+  return Error(Errc::disk_full,
+               fmt::format("too few voters can store commands, because the disk is full at {}. The command was not "
+                           "written. Commands are accepted again once there is space",
+                           fmt::join(full, " and ")));
+}
+
 void SpaceWatch::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (parts_.space.tick()) parts_.driver.log_writer().check_files();
@@ -76,6 +96,7 @@ void SpaceWatch::tick() {
   const raft::Core& core = parts_.driver.core();
   const Duration now = parts_.loop.now();
   report_refusal(now);
+  parts_.space.set_blocked(blocked_by_others(now));
   if (!parts_.space.refusal()) transfer_pause_ = options_.election_timeout;
   if (!parts_.space.refusal() || core.role() != Role::leader) {
     transferred_at_ = now;

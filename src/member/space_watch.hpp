@@ -1,10 +1,12 @@
 // Reacts to a lack of space. Writes that wait are tried again, and a leader that must refuse commands transfers its
-// leadership to a member that may have more space.
+// leadership to a member that may have more space. A leader also refuses commands while followers with full disks keep
+// it from committing.
 #pragma once
 
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
@@ -46,6 +48,7 @@ class SpaceWatch {
   const Parts parts_;
   const Options& options_;
   void report_refusal(Duration now);
+  std::optional<Error> blocked_by_others(Duration now);
   void refuses(const Error& why, std::string text);
   void tell(MemberEvent event);
   std::map<NodeId, std::optional<Errc>> others_;
@@ -56,6 +59,7 @@ class SpaceWatch {
   Duration refused_at_{};                ///< when a refusal was last in force
   Duration transferred_at_{};            ///< when this member last tried a transfer or had no reason for one
   Duration transfer_pause_{};
+  std::pair<Index, Duration> progress_;  ///< the commit index, and when it last rose or had nothing to wait for
 };
 
 }  // namespace flotilla::member

@@ -187,9 +187,17 @@ Result<Environment::Pin> Environment::pin() const {
   return Pin(*this, txn);
 }
 
+std::string Environment::readable_path() const {
+  const std::filesystem::path path = directory_ / "data.mdb";
+  if (inode_of(path) != 0) return path;
+  mdb_filehandle_t descriptor = -1;
+  mdb_env_get_fd(env_.get(), &descriptor);
+  return fmt::format("/proc/self/fd/{}", descriptor);
+}
+
 Result<std::pair<Environment::Pin, MetaPage>> Environment::pin_with_meta() const {
   // Through the page cache. Otherwise, each read would wait for the disk, and commits would always be faster.
-  const auto data_file = files_.open(directory_ / "data.mdb", files::FileSystem::Mode::read);
+  const auto data_file = files_.open(readable_path(), files::FileSystem::Mode::read);
   if (!data_file) return fail(data_file.error());
   for (int attempt = 0; attempt < pin_attempts; ++attempt) {
     auto newest = pin();

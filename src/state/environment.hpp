@@ -66,6 +66,8 @@ class Environment {
 
   MDB_env* handle() const noexcept { return env_.get(); }
   const std::filesystem::path& directory() const noexcept { return directory_; }
+  /// Returns a name under which data.mdb can be read, even if another program has removed it.
+  std::string readable_path() const;
   /// The inode that the directory had when it was opened.
   std::optional<std::uint64_t> directory_inode() const noexcept { return directory_inode_; }
   /// The file system of the directory. LMDB itself writes past it.

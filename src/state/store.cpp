@@ -80,7 +80,7 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
   if (env.forked()) return fail(Error(Errc::forked));
   if (auto room = files::check_room(env.files(), path.parent_path(), env.live_bytes(), reserve_bytes); !room)
     return fail(room.error());
-  const auto data = env.files().open(env.directory() / "data.mdb", files::FileSystem::Mode::read_once);
+  const auto data = env.files().open(env.readable_path(), files::FileSystem::Mode::read_once);
   // A received snapshot may just have replaced the database.
   const auto pinned = env.pin_with_meta();
   if ((!data || !pinned) && databases.get() != database) {

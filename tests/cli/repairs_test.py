@@ -244,6 +244,19 @@ class Repairs(unittest.TestCase):
                 member.wait()
                 self.assertEqual(member.run('get', 't', 'key'), f'{theft} {closes}\n')
 
+    def test_a_member_whose_checkpoint_copy_is_deleted_stops_and_writes_it_again(self):
+        member = self.member('robbed')
+
+        def has_copy():
+            member.http('PUT', '/tables/t/large', 'x' * 100_000)
+            return list(member.directory.glob('state/checkpoint.*.mdb'))
+        wait_until('a checkpoint is a copy', has_copy)
+        subprocess.run('rm state/checkpoint.*.mdb', shell=True, cwd=member.directory, check=True)
+        wait_until('the member stops', lambda: member.process.poll() is not None)
+        member.start(self.program)
+        member.wait()
+        self.assertEqual(len(member.run('get', 't', 'large')), 100_001)
+
     def test_a_member_that_loses_its_log_and_its_database_file_saves_every_command(self):
         member = self.member('robbed')
         member.run('put', 't', 'key', 'value')

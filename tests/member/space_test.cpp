@@ -14,9 +14,11 @@
 #include <cstdio>
 #include <fstream>
 #include <map>
+#include <mutex>
 
 #include "db_fixture.hpp"
 #include "member/doctor.hpp"
+#include "member/restore.hpp"
 
 using namespace flotilla;
 using namespace flotilla::test;
@@ -249,6 +251,50 @@ TEST_CASE("a start that fails on a full disk says how much space it needs, and s
   CHECK(get(*db, "k") == "v");
 }
 
+TEST_CASE("doctor tells a disk without free inodes from one without free space") {
+  const TempDir dir;
+  const Mount disk("-t tmpfs -o size=64m,nr_inodes=64 none", dir / "disk");
+  REQUIRE(disk.mounted());
+  Options options = test_options(dir / "disk" / "data");
+  options.disk_reserve_bytes = 0;
+  REQUIRE(DB::open(options, test_commands())->command("put", {"k", "v"}).get());
+  for (int i = 0; i < 64; ++i) write_file((dir / "disk" / std::to_string(i)).c_str(), "");
+  CHECK(member::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
+}
+
+TEST_CASE("a database that is deleted from a full disk is saved as a backup among the temporary files") {
+  const TempDir dir;
+  const Mount disk("-t tmpfs -o size=32m none", dir / "disk");
+  REQUIRE(disk.mounted());
+  Options options = test_options(dir / "disk" / "data");
+  std::mutex mutex;
+  std::vector<std::filesystem::path> saved;
+  options.log_sink = [&](LogLevel, std::string_view line) {
+    constexpr std::string_view verb = "flotilla restore ";
+    if (line.find(verb) == std::string_view::npos) return;
+    line.remove_prefix(line.find(verb) + verb.size());
+    const std::lock_guard lock(mutex);
+    saved.emplace_back(line.substr(0, line.find(' ')));
+  };
+  options.disk_reserve_bytes = 0;
+  {
+    auto db = DB::open(options, test_commands()).value();
+    REQUIRE(db.command("put", {"k", "v"}).get());
+    const Ballast ballast(dir / "disk");
+    ballast.fill();
+    std::filesystem::remove(options.data_dir / "state" / "data.mdb");
+    eventually([&] { return db.status().fault.has_value(); });
+    static_cast<void>(db.close());
+  }
+  REQUIRE(saved.size() == 1);
+  CHECK(member::restore({files::posix_file_system(), 7}, saved[0], dir / "restored", [](auto...) {}));
+  std::filesystem::remove(saved[0]);
+  std::filesystem::remove(saved[0].parent_path());
+  auto db = DB::open(test_options(dir / "restored"), test_commands());
+  REQUIRE(db);
+  CHECK(get(*db, "k") == "v");
+}
+
 TEST_CASE("a member that lacks disk space because of its own unused pages makes room by itself") {
   const TempDir dir;
   const Mount disk("-t tmpfs -o size=96m none", dir / "disk");
@@ -362,6 +408,32 @@ TEST_CASE("a leader on a full disk transfers its leadership, and catches up once
   eventually([&] { return cluster[0].status().applied_index >= cluster[1].status().commit_index; });
   eventually([&] { return !cluster[0].status().refusing; });
   for (const std::string& key : acknowledged) CHECK(get(cluster[0], key) == value);
+  cluster.stop(0);
+  log.reset();
+}
+
+TEST_CASE("a leader refuses commands while full followers keep it from committing, and names them") {
+  std::size_t opened = 0;
+  std::unique_ptr<Mount> log;
+  Cluster cluster(2, [&](Options& options) {
+    options.segment_bytes = 256u << 10;
+    options.disk_reserve_bytes = 0;
+    if (opened++ == 0) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
+  });
+  eventually([&] { return cluster.leader() == 1 || cluster[1].transfer_leadership(cluster.id(1)).get(); });
+  REQUIRE(log->mounted());
+  const Ballast ballast(cluster.path() / "0" / "log");
+  ballast.fill();
+  const std::string value(value_bytes, 'x');
+  std::size_t puts = 0;
+  eventually([&] {
+    const auto done = cluster[1].command("put", {std::to_string(++puts), value}, CallOptions{.timeout = 300ms}).get();
+    return !done && done.error() == Errc::disk_full &&
+           done.error().message().find("the disk is full at " + cluster.options(0).listen) != std::string::npos;
+  });
+  ballast.release();
+  eventually([&] { return cluster[1].command("put", {"after", "1"}).get().has_value(); });
+  CHECK(get(cluster[1], std::to_string(puts)) == "(none)");
   cluster.stop(0);
   log.reset();
 }
