@@ -178,9 +178,11 @@ class Client : public TypedCalls<Client> {
   /// member has already applied later entries. Without a timeout in `call`, this waits for as long as it takes.
   [[nodiscard]] Result<Content> content(Index at = Index(), CallOptions call = CallOptions());
   /// Makes a backup on the member and copies it into the new file `path` on this machine. Calls `progress` with the
-  /// bytes that have arrived, and the size of the file.
+  /// bytes that have arrived, and the size of the file. By default, the backup contains every command that completed
+  /// before this call, so it needs a majority. With Consistency::local, it contains what the member has, however old.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
-                                    std::function<void(std::uint64_t, std::uint64_t)> progress = {});
+                                    std::function<void(std::uint64_t, std::uint64_t)> progress = {},
+                                    Consistency consistency = Consistency::linearizable);
 
   // ---- Members. See DB.
 

@@ -30,19 +30,18 @@ struct UpkeepWords {
 int run_backup(const UpkeepWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
-  // A member that was cut off from its cluster long ago would make an old backup.
-  if (const auto current = client->get("flotilla", "backup"); !current && !words.local) {
-    return refuse(Error(current.error().code(),
-                        current.error().message() + ". So the data may be old; --local makes a backup anyway"));
-  }
   const bool on_terminal = ::isatty(STDERR_FILENO) != 0;
   std::uint64_t size = 0;
   const auto progress = [&](std::uint64_t copied, std::uint64_t total) {
     size = total;
     if (on_terminal) print(stderr, fmt::format("\r{} of {}", size_of(copied), size_of(total)));
   };
-  const auto done = client->backup(words.file, progress);
+  const auto done = client->backup(words.file, progress, words.local ? Consistency::local : Consistency::linearizable);
   if (on_terminal && size > 0) print(stderr, "\n");
+  if (!done && !words.local && (done.error() == Errc::no_leader || done.error() == Errc::timeout)) {
+    return refuse(
+        Error(done.error().code(), done.error().message() + ". So the data may be old; --local makes a backup anyway"));
+  }
   if (!done) return refuse(done.error());
   print(stdout,
         fmt::format("{} holds a backup of {}. Check it: flotilla verify {}\n", words.file, size_of(size), words.file));

@@ -13,6 +13,7 @@
 
 #include "base/detached.hpp"
 #include "base/log_sink.hpp"
+#include "client/connector.hpp"
 #include "client/errands.hpp"
 #include "client/link.hpp"
 #include "client/protocol.hpp"
@@ -60,33 +61,6 @@ bool is_of_member(const Error& error) {
 
 }  // namespace
 
-/// Threads and connections of a client. It has one port for calls, and another for errands, which may wait for calls.
-class Connector {
- public:
-  Connector(const ClientOptions& options, std::shared_ptr<net::SecretFile> secrets)
-      : port_(net::Port::start(
-            {.service_threads = 1, .dial = options.dial, .log_sink = options.log_sink}, [](const Error&) {},
-            std::move(secrets), 0)),
-        mux_(net::make_stream_mux(port_, true, false)) {}
-
-  StreamMux& mux() { return mux_; }
-  bool is_own_thread() const { return port_->threads().is_current(); }
-  void every(milliseconds interval, std::function<bool()> task) {
-    port_->loop().post([this, interval, task = std::move(task)]() mutable { repeat(interval, std::move(task)); });
-  }
-  void close() { mux_.close(); }
-
- private:
-  void repeat(milliseconds interval, std::function<bool()> task) {
-    if (!task()) return;
-    port_->loop().after(interval,
-                        [this, interval, task = std::move(task)]() mutable { repeat(interval, std::move(task)); });
-  }
-
-  const std::shared_ptr<net::Port> port_;
-  StreamMux mux_;
-};
-
 /// Thread: any.
 class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
  public:
@@ -131,7 +105,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void command(std::string_view name, std::span<const std::string_view> args, Done done, CallOptions call) {
     const milliseconds timeout = call.timeout.value_or(options_.timeout);
     std::uint64_t memory = static_cast<std::uint64_t>(call.request_memory.value_or(milliseconds(0)).count());
-    if (call.request_id.empty()) {
+    const bool is_unnamed = call.request_id.empty();
+    if (is_unnamed) {
       call.request_id = fmt::format("{}-{}", name_, ++last_name_);
       memory =
           static_cast<std::uint64_t>((std::clamp(timeout, milliseconds(0), longest) + request_memory_beyond).count());
@@ -140,13 +115,13 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Encoder out(body);
     out.bytes(call.request_id).u64(memory).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
     for (const std::string_view arg : args) out.bytes(arg);
-    ask(Ask::command, std::move(body), std::move(done), timeout);
+    ask(Ask::command, std::move(body), std::move(done), timeout, is_unnamed ? memory * 1000 : 0);
   }
 
-  /// `body`: what follows the head of the request.
-  void ask(Ask kind, std::string body, Done done, milliseconds timeout) {
+  /// `body`: what follows the head of the request. `lifetime`: see Call.
+  void ask(Ask kind, std::string body, Done done, milliseconds timeout, std::uint64_t lifetime = 0) {
     timeout = std::clamp(timeout, milliseconds(0), longest);
-    Call call{kind, std::move(body), std::move(done), Clock::now() + timeout};
+    Call call{kind, std::move(body), std::move(done), Clock::now() + timeout, lifetime};
     std::uint64_t id = 0;
     bool first = false;
     {
@@ -205,6 +180,11 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     std::string body;
     Done done;
     Clock::time_point deadline;
+    /// A member that was paused may pass on its copy of a command long after the request was forgotten. So all copies
+    /// of a command that the application has not named expire at the same log time, `until`. That is `lifetime`
+    /// microseconds after the first copy was sent.
+    std::uint64_t lifetime = 0;
+    std::uint64_t until = 0;
     unsigned sent = 0;             ///< how often
     std::uint64_t connection = 0;  ///< on which it was sent last
   };
@@ -217,7 +197,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void send(std::uint64_t id) {
     client::RequestHead head{.id = id};
     const std::uint64_t bytes_max = link_->request_bytes_max();
-    bool too_large = false;
+    const std::uint64_t log_time = link_->log_time();
     Ask kind{};
     std::string body;
     {
@@ -225,15 +205,17 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const auto found = calls_.find(id);
       if (found == calls_.end() || !connected_ || found->second.connection == connections_) return;
       Call& call = found->second;
-      too_large = call.body.size() > bytes_max;
+      if (call.sent == 0 && call.lifetime != 0 && log_time != 0) call.until = log_time + call.lifetime;
       call.connection = connections_;
       ++call.sent;
       const auto left = std::chrono::duration_cast<milliseconds>(call.deadline - Clock::now()).count();
       head.timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(left, 0, UINT32_MAX - 1));
       kind = call.kind;
+      body.reserve(call.body.size() + sizeof call.until);
       body = call.body;
+      if (call.until != 0) Encoder(body).u64(call.until);
     }
-    if (too_large) {
+    if (body.size() > bytes_max) {
       return finish(id,
                     fail(Errc::entry_too_large,
                          fmt::format("the request has {} bytes, and the member accepts {}; nothing was sent",
@@ -270,6 +252,12 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
+    Call& call = found->second;
+    // The only copy has expired early, so the estimate of the log's time was wrong. The next greeting has a better one.
+    if (error == Errc::timeout && call.until != 0 && call.sent == 1 && Clock::now() + answer_time < call.deadline) {
+      call.sent = 0;
+      return true;
+    }
     return is_closing(error) || (is_of_member(error) && !(options_.only_these && options_.addresses.size() == 1));
   }
 
@@ -290,10 +278,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const bool is_command = call.kind == Ask::command;
     if ((is_command || call.kind == Ask::change) && !result && others && (!answered || was_refused(result.error()))) {
       result = fail(Errc::outcome_unknown,
-                    fmt::format("the {} was sent, but its result did not arrive ({}). It may still take effect. "
+                    fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
                                 "Repeat the call {}to learn its outcome",
-                                is_command ? "command" : "change", result.error().message(),
-                                is_command ? "under the same CallOptions::request_id " : ""));
+                                is_command ? "command" : "change", answered ? "a second attempt failed: " : "",
+                                result.error().message(), is_command ? "under the same CallOptions::request_id " : ""));
     }
     call.done(std::move(result));
   }
@@ -540,10 +528,10 @@ Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler h
 }
 
 Result<void> Client::backup(const std::filesystem::path& path,
-                            std::function<void(std::uint64_t, std::uint64_t)> progress) {
+                            std::function<void(std::uint64_t, std::uint64_t)> progress, Consistency consistency) {
   if (!impl_) return fail(moved_from());
   if (impl_->is_own_thread()) return fail(Error(Errc::would_deadlock));
-  const auto download = std::make_shared<detail::Download>(path, std::move(progress));
+  const auto download = std::make_shared<detail::Download>(path, std::move(progress), consistency);
   if (auto created = download->create(); !created) return created;
   auto result = download->result();
   if (auto started = impl_->start(download); !started) return started;

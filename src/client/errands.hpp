@@ -1,6 +1,7 @@
 // Subscriptions and backups of a client. Each has a connection of its own, so that it does not hold up calls.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <filesystem>
@@ -118,15 +119,26 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
 class Download final : public Errand, public std::enable_shared_from_this<Download> {
  public:
   using Progress = std::function<void(std::uint64_t, std::uint64_t)>;
-  Download(std::filesystem::path path, Progress progress)
-      : path_(std::move(path)), temporary_(path_.string() + ".unfinished"), progress_(std::move(progress)) {}
+  Download(std::filesystem::path path, Progress progress, Consistency consistency)
+      : path_(std::move(path)),
+        temporary_(path_.string() + ".unfinished"),
+        progress_(std::move(progress)),
+        consistency_(consistency) {}
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     give_up_ = std::chrono::steady_clock::now() + options.timeout;
+    client::Link::Options wanted = known;
+    wanted.needs_leader = consistency_ != Consistency::local;
+    wanted.stays = true;
+    const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
+    const auto ask = [self = shared_from_this(), timeout] {
+      self->link_->send(client::Ask::backup, {.id = 1, .timeout = timeout},
+                        std::string(1, static_cast<char>(self->consistency_)));
+    };
     link_ = std::make_shared<client::Link>(
-        mux, known,
+        mux, wanted,
         client::Link::Events{
-            .up = [self = shared_from_this()] { self->link_->send(client::Ask::backup, {.id = 1}, {}); },
+            .up = ask,
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
             .down = [self = shared_from_this()](const Error& error) { self->finish(fail(error)); }});
   }
@@ -189,6 +201,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   const std::filesystem::path path_;
   const std::filesystem::path temporary_;
   const Progress progress_;
+  const Consistency consistency_;
   std::unique_ptr<files::File> file_;
   std::chrono::steady_clock::time_point give_up_;
   std::uint64_t written_ = 0;

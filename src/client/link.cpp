@@ -88,6 +88,12 @@ std::uint64_t Link::request_bytes_max() const {
   return request_bytes_max_;
 }
 
+std::uint64_t Link::log_time() const {
+  const std::lock_guard lock(mutex_);
+  const auto [time, at] = log_time_;
+  return time == 0 ? 0 : time + static_cast<std::uint64_t>((Clock::now() - at) / std::chrono::microseconds(1));
+}
+
 bool Link::is_up() const {
   const std::lock_guard lock(mutex_);
   return state_ == State::up;
@@ -175,10 +181,11 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
     greeted_after_.pop_front();
   }
   request_bytes_max_ = greeting->request_bytes_max;
+  log_time_ = {greeting->time, heard_};
   learn(*greeting);
   const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
   const bool is_new = state_ != State::up;
-  if (!serves && (is_new ? !accept_any_ : heard_ - served_ > leaderless_max)) {
+  if (!serves && (is_new ? !accept_any_ : !options_.stays && heard_ - served_ > leaderless_max)) {
     accept_any_ = false;
     lock.unlock();
     return lost(attempt, Error(Errc::no_leader, "knows no leader"));

@@ -10,6 +10,7 @@
 #include <mutex>
 #include <optional>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "base/executor.hpp"
@@ -36,6 +37,7 @@ class Link : public std::enable_shared_from_this<Link> {
     bool only_these = false;
     bool needs_leader = true;   ///< prefer members that know a leader
     ClusterId cluster_id = {};  ///< zero: that of the first member that knows a leader
+    bool stays = false;         ///< with a member that loses its leader later
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -54,6 +56,8 @@ class Link : public std::enable_shared_from_this<Link> {
   Options known() const;
   /// A member disconnects those who send a longer request.
   std::uint64_t request_bytes_max() const;
+  /// Estimates the time of the log from the last greeting. Returns 0 if that had no time.
+  std::uint64_t log_time() const;
   /// What became of each address: "A: connection refused; B: knows no leader".
   std::string reasons() const;
 
@@ -90,7 +94,8 @@ class Link : public std::enable_shared_from_this<Link> {
   std::uint64_t sent_ = 0;
   std::deque<std::uint64_t> greeted_after_;
   std::uint64_t arrived_ = 0;
-  std::uint64_t request_bytes_max_ = UINT64_MAX;  ///< of the present member
+  std::uint64_t request_bytes_max_ = UINT64_MAX;          ///< of the present member
+  std::pair<std::uint64_t, Clock::time_point> log_time_;  ///< from the last greeting, and when that arrived
   std::map<Address, std::string> reasons_;
 };
 

@@ -44,6 +44,7 @@ struct Greeting {
   bool is_formed = false;                        ///< the cluster has committed its first entry, so its id is final
   std::uint64_t request_bytes_max = UINT64_MAX;  ///< without the head
   std::vector<std::string> addresses;            ///< of all members
+  std::uint64_t time = 0;                        ///< an estimate of the log time that an entry would get now
 };
 
 template <Is<Greeting> T, class Visit>
@@ -55,6 +56,7 @@ void visit_fields(T& greeting, Visit&& visit) {
   visit("is_formed", greeting.is_formed);
   visit("request_bytes_max", greeting.request_bytes_max);
   visit("addresses", greeting.addresses);
+  visit("time", greeting.time);
 }
 
 /// All requests begin with this.

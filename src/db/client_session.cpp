@@ -119,7 +119,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void read_on();
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
-  void backup(const Request& request);
+  void backup(const Request& request, Consistency consistency);
   void summarize(const Request& request, Index at);
 
   /// Thread: any.
@@ -189,7 +189,7 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     case Ask::compact: db_.compact(done); break;
     case Ask::checkpoint: db_.checkpoint(done); break;
     case Ask::subscribe: subscribe(request, in); break;
-    case Ask::backup: backup(request); break;
+    case Ask::backup: backup(request, in.done() ? Consistency::local : static_cast<Consistency>(in.u8())); break;
     case Ask::content: summarize(request, Index{in.u64()}); break;
     default:
       answer(request, fail(Errc::version_unsupported, "this member does not know the request; update it"));
@@ -210,6 +210,10 @@ void ClientSession::greet(const Request& request) {
                             .has_leader = status.leader.has_value() && !status.fault,
                             .is_formed = !status.members.empty(),
                             .request_bytes_max = request_bytes_max(db_)};
+  // The log's time follows the median of the members' clocks, but it never goes back.
+  const auto clocks = (std::chrono::system_clock::now() - status.clock_ahead).time_since_epoch();
+  greeting.time =
+      std::max<std::uint64_t>(std::max<std::int64_t>(clocks / std::chrono::microseconds(1), 1), db_.applied_time());
   for (const MemberInfo& member : status.members) greeting.addresses.push_back(member.address);
   if (status.members.empty()) greeting.addresses = db_.options().cluster;  // the cluster has not formed yet
   answer(request, client::encode_record(greeting));
@@ -222,11 +226,12 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
   const std::string_view name = in.bytes();
   std::vector<std::string_view> args;
   for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) args.push_back(in.bytes());
+  const std::uint64_t until = in.done() ? 0 : in.u64();
   if (!in.done()) return frames_->close();
   db_.command(name, args, member::Done(Completion([self = shared_from_this(), request](Result<Bytes> result) {
                 self->answer(request, result);
               })),
-              call);
+              call, until);
 }
 
 /// Runs `make` on the thread of the stream, because it may have to wait for the disk.
@@ -280,8 +285,17 @@ void ClientSession::subscribe(const Request& request, Decoder& in) {
   flow_->go_on();
 }
 
-void ClientSession::backup(const Request& request) {
-  if (flow_) return frames_->close();
+void ClientSession::backup(const Request& request, Consistency consistency) {
+  if (flow_ || !frames_->is_open()) return frames_->close();
+  // A member that was cut off from its cluster long ago would make an old backup.
+  if (consistency != Consistency::local) {
+    return db_.barrier(
+        [self = shared_from_this(), request](const Result<Index>& reached) {
+          if (!reached) return self->answer(request, fail(reached.error()));
+          self->frames_->post([self, request] { self->backup(request, Consistency::local); });
+        },
+        request.call);
+  }
   auto claim = db_.claim_copying();
   if (!claim) return answer(request, fail(claim.error()));
   const auto backup = std::make_shared<ClientBackup>(db_, frames_, request.id);

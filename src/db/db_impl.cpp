@@ -151,9 +151,9 @@ std::optional<Error> DbImpl::refuse() const {
 }
 
 void DbImpl::command(std::string_view name, std::span<const std::string_view> args, member::Done done,
-                     const CallOptions& call) {
+                     const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->command(name, args, std::move(done), call);
+  member_->command(name, args, std::move(done), call, until);
 }
 
 void DbImpl::barrier(IndexCompletion done, const CallOptions& call) {
@@ -164,6 +164,10 @@ void DbImpl::barrier(IndexCompletion done, const CallOptions& call) {
 Result<ReadTxn> DbImpl::read_local() {
   if (auto refused = refuse()) return fail(std::move(*refused));
   return member_->read();
+}
+
+std::uint64_t DbImpl::applied_time() {
+  return refuse() ? 0 : member_->applied_time();
 }
 
 Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {

@@ -26,9 +26,11 @@ class DbImpl {
   ~DbImpl();
 
   void command(std::string_view name, std::span<const std::string_view> args, member::Done done,
-               const CallOptions& call);
+               const CallOptions& call, std::uint64_t until = 0);
   void barrier(IndexCompletion done, const CallOptions& call);
   Result<ReadTxn> read_local();
+  /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
+  std::uint64_t applied_time();
   /// See member::Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { member_->read_at(index, std::move(done)); }
   Result<ReadTxn> read_after(Index at_least, const CallOptions& call);

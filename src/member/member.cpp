@@ -121,14 +121,14 @@ Duration Member::deadline(const CallOptions& call, Duration now) const {
   return now + std::clamp(call.timeout.value_or(options_.command_timeout), milliseconds(0), longest);
 }
 
-void Member::command(std::string_view name, std::span<const std::string_view> args, Done done,
-                     const CallOptions& call) {
+void Member::command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
+                     std::uint64_t until) {
   done.log_sink = &options_.log_sink;
   done.failures = &calls_.failures();
   constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 365 * 10);
   const std::chrono::microseconds remembered = std::clamp<std::chrono::milliseconds>(
       call.request_memory.value_or(options_.request_memory), std::chrono::seconds(1), longest);
-  const state::RequestName request{call.request_id, static_cast<std::uint64_t>(remembered.count())};
+  const state::RequestName request{call.request_id, static_cast<std::uint64_t>(remembered.count()), until};
   if (auto refused = refuse(name, args, request)) return done(fail(std::move(*refused)));
   const std::size_t bytes = state::encoded_command_bytes(name, args, request);
   const Duration now = loop_->now();

@@ -58,7 +58,9 @@ class Member {
   /// platform have ended.
   Last close();
 
-  void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call);
+  /// `until`: see state::RequestName.
+  void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
+               std::uint64_t until = 0);
   /// Waits until this member has applied `at_least`, or, if that is 0, everything that was committed before the call.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call);
@@ -70,6 +72,7 @@ class Member {
     return Subscription(subscriptions_->add(std::move(wanted), std::move(handler)));
   }
   [[nodiscard]] Result<ReadTxn> read() { return started_.store->read(); }
+  std::uint64_t applied_time() const { return started_.store->applied_time(); }
 
   /// See Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { assembly_->read_at(index, std::move(done)); }

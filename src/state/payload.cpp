@@ -28,6 +28,7 @@ std::size_t encoded_command_bytes(std::string_view name, std::span<const std::st
   std::size_t bytes = command_header_bytes + name.size();
   for (const std::string_view arg : args) bytes += length_bytes + arg.size();
   if (!request.id.empty()) bytes += length_bytes + request.id.size() + sizeof request.memory;
+  if (!request.id.empty() && request.until != 0) bytes += sizeof request.until;
   return bytes;
 }
 
@@ -41,6 +42,7 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
     encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
     encode_content(encoder, name, args);
     if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
+    if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
     FLOTILLA_ASSERT(out.end() == to + bytes);
   });
 }
@@ -76,6 +78,10 @@ bool decode_command(std::string_view payload, CommandPayload& command) {
   command.content = payload.substr(call_header_bytes, payload.size() - call_header_bytes - in.remaining());
   command.request.id = in.bytes();
   command.request.memory = in.u64();
+  if (in.ok() && !in.done()) {
+    command.request.until = in.u64();
+    if (command.request.until == 0 || command.request.is_timer()) return false;
+  }
   return in.done() && !command.request.id.empty() && command.request.id.size() <= request_id_bytes_max;
 }
 

@@ -27,6 +27,9 @@ struct CallId {
 struct RequestName {
   std::string_view id;       ///< empty: the request has no name
   std::uint64_t memory = 0;  ///< microseconds of log time for which the request is remembered; 0: it is a timer
+  /// If it is not 0, the command runs only in an entry with an earlier log time, and the request is remembered until
+  /// then. So a copy of the call cannot run again, however late it arrives.
+  std::uint64_t until = 0;
   bool is_timer() const noexcept { return !id.empty() && memory == 0; }
 };
 inline constexpr std::size_t request_id_bytes_max = 255;

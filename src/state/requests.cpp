@@ -60,7 +60,10 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
   FLOTILLA_ASSERT(!command.request.id.empty());
   auto before = read(rows, command.request.id);
   if (!before) return fail(before.error());
-  if (!*before || (*before)->expires <= time) return std::optional<Result<Bytes>>();
+  if (!*before || (*before)->expires <= time) {
+    if (command.request.until == 0 || time < command.request.until) return std::optional<Result<Bytes>>();
+    return std::optional<Result<Bytes>>(fail(Errc::timeout, "the command reached the log too late, and did not run"));
+  }
   if ((*before)->content != hash_of(command)) {
     return std::optional<Result<Bytes>>(fail(Errc::invalid_argument,
                                              "this request id was already used for another command or other arguments; "
@@ -72,7 +75,8 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
 int Requests::store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
                     const Result<Bytes>& result, bool replicated_text) {
   FLOTILLA_ASSERT(!command.request.id.empty());
-  const std::uint64_t expires = command.request.memory < never - time ? time + command.request.memory : never;
+  const std::uint64_t expires =
+      std::max(command.request.memory < never - time ? time + command.request.memory : never, command.request.until);
   const Request request{expires, index, hash_of(command), StoredResult::of(0, result, replicated_text)};
   // An expired row of the same id is replaced.
   std::string_view bytes;

@@ -40,8 +40,9 @@ class Requests {
   /// backlog always shrinks.
   static constexpr std::size_t removed_per_entry = 4;
 
-  /// Returns the result of an earlier call of the same request; nullopt if there was none, so that the command must
-  /// run. `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
+  /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
+  /// if the command must run.
+  /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
   static Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
   /// Remembers the result of the command. Returns LMDB's code. Requires: find() returned nullopt.
   int store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,

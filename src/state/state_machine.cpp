@@ -171,6 +171,7 @@ std::shared_ptr<const Nodes> StateMachine::nodes() const {
 
 void StateMachine::publish_applied() {
   next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
+  applied_time_.store(applied_.time, std::memory_order_relaxed);
   applied_index_.store(applied_.index.value, std::memory_order_release);
 }
 

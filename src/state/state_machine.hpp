@@ -53,6 +53,7 @@ class StateMachine {
   ReplayCheck& replay_check() noexcept { return replay_check_; }
   /// Thread: any.
   Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
+  std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
   /// See Store::next_timer(). Thread: any.
   std::uint64_t next_timer() const noexcept { return next_timer_.load(std::memory_order_relaxed); }
   /// See Store::remembered().
@@ -75,6 +76,7 @@ class StateMachine {
   Feed& feed_;
 
   Applied applied_;
+  std::atomic<std::uint64_t> applied_time_{0};
   std::atomic<std::uint64_t> applied_index_{0};  // of applied_, for other threads
   std::atomic<std::uint64_t> next_timer_{no_timer};
   Sessions sessions_;

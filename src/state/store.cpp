@@ -169,6 +169,10 @@ const Applied& Store::applied() const {
   return parts_->machine.applied();
 }
 
+std::uint64_t Store::applied_time() const {
+  return parts_->machine.applied_time();
+}
+
 Index Store::applied_index() const {
   return parts_->machine.applied_index();
 }

@@ -88,6 +88,8 @@ class Store {
   std::optional<RunningCommandName> running() const;
   /// The last entry that the newest committed transaction includes.
   Index applied_index() const;
+  /// The log time of that entry. Thread: any.
+  std::uint64_t applied_time() const;
   /// Set it before apply() runs entries that have run before. apply() then returns `diverged` if their commands do
   /// something else, and commits nothing of that batch. Thread: apply.
   ReplayCheck& replay_check();

@@ -329,6 +329,17 @@ TEST_CASE("a client receives a backup, and the member keeps no copy") {
   CHECK(client.backup(cluster.path() / "no directory" / "copy").error() == Errc::not_found);
 }
 
+TEST_CASE("a member that may have old data makes a backup only if the client accepts local data") {
+  Cluster cluster(2);
+  cluster.stop(1);
+  eventually([&] { return !cluster[0].leader(); });
+  ClientOptions options = all_of(cluster);
+  options.timeout = 1s;
+  Client client = open(options);
+  CHECK(client.backup(cluster.path() / "copy").error() == Errc::no_leader);
+  CHECK(client.backup(cluster.path() / "copy", {}, Consistency::local));
+}
+
 TEST_CASE("a backup that was never sent is removed at the next start") {
   Cluster cluster(1);
   const std::filesystem::path data = cluster.options(0).data_dir;
@@ -382,18 +393,6 @@ TEST_CASE("a command that is too large is refused at once, and does not disturb 
   const std::string large(2u << 20, 'x');
   CHECK(client.command("put", {"large", large}).get().error() == Errc::entry_too_large);
   CHECK(client.command("put", {"a", "c"}, {.timeout = 1s}).get().has_value());
-}
-
-TEST_CASE("a command with bytes after its arguments ends the connection") {
-  Cluster cluster(1);
-  std::string body = client::encode(client::RequestHead{1});
-  Encoder(body).bytes("id").u64(0).bytes("put").u32(0).raw("more");
-  StreamMux mux = StreamMux::open({}).value();
-  Stream stream = mux.dial(cluster.options(0).listen, net::clients_tag).value();
-  for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(client::Ask::command), body)))
-    REQUIRE(stream.write(part.view()));
-  const Result<Bytes> answer = stream.read(1, 60s);
-  CHECK((answer && answer->empty()));
 }
 
 TEST_CASE("a member answers no more than a client takes, and makes one copy at a time") {
@@ -547,12 +546,8 @@ TEST_CASE("a subscription of a client continues after its handler has thrown, an
   eventually([&] { return !subscription->connected(); });
 }
 
-TEST_CASE("a client stays with its cluster even if that had no leader when the client connected") {
-  Cluster cluster(2);
-  cluster.stop(1);
-  eventually([&] { return !cluster[0].leader(); });
-  Client client = open_for(cluster, 0);
-  REQUIRE(client.status());
+/// Starts an empty member in place of the first one. The client must not write to it.
+static void check_refuses_new_cluster(Cluster& cluster, Client& client) {
   cluster.stop(0);
   cluster.options(0).data_dir = cluster.path() / "other";
   cluster.start(0);
@@ -563,17 +558,19 @@ TEST_CASE("a client stays with its cluster even if that had no leader when the c
   });
 }
 
+TEST_CASE("a client stays with its cluster even if that had no leader when the client connected") {
+  Cluster cluster(2);
+  cluster.stop(1);
+  eventually([&] { return !cluster[0].leader(); });
+  Client client = open_for(cluster, 0);
+  REQUIRE(client.status());
+  check_refuses_new_cluster(cluster, client);
+}
+
 TEST_CASE("a client does not write into another cluster that takes over its address") {
   Cluster cluster(1);
   Client client = open(all_of(cluster));
   REQUIRE(client.command("put", {"a", "1"}).get());
-  cluster.stop(0);
-  cluster.options(0).data_dir = cluster.path() / "other";
-  cluster.start(0);
-  eventually([&] {
-    const auto result = client.command("put", {"a", "2"}, {.timeout = 100ms}).get();
-    REQUIRE_FALSE(result);
-    return result.error().message().find("open a new client") != std::string::npos;
-  });
+  check_refuses_new_cluster(cluster, client);
   CHECK(test::get(cluster[0], "a") == "(none)");
 }

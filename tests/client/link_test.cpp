@@ -24,7 +24,7 @@ using flotilla::test::eventually;
 
 namespace {
 
-enum class Reaction { answer, refuse, disconnect, hang };
+enum class Reaction { answer, refuse, expire, disconnect, hang };
 
 /// Greets clients. It answers commands with its address, but only while it knows a leader. It answers a read
 /// with the bytes of Rows::low.
@@ -39,6 +39,8 @@ class FakeMember {
   Address address() { return mux_.address(); }
   int greetings() const { return greetings_; }
   int commands() const { return commands_; }
+  /// When the last command expires. The log's time begins at one hour, and each command adds another.
+  std::uint64_t hour_of_expiry() const { return until_ / hour; }
   void find_leader() { has_leader_ = true; }
 
  private:
@@ -65,7 +67,7 @@ class FakeMember {
     };
     if (static_cast<client::Ask>(frame.type) == client::Ask::hello) {
       ++greetings_;
-      const client::Greeting greeting{.has_leader = has_leader_, .addresses = others_};
+      const client::Greeting greeting{.has_leader = has_leader_, .addresses = others_, .time = time_};
       return send(Errc{}, client::encode_record(greeting));
     }
     if (static_cast<client::Ask>(frame.type) == client::Ask::backup) {
@@ -77,16 +79,22 @@ class FakeMember {
     if (static_cast<client::Ask>(frame.type) == client::Ask::read)
       return send(Errc{}, client::decode_rows(in).rows.low);
     if (static_cast<client::Ask>(frame.type) == client::Ask::get) return send(Errc{}, "");
+    until_ = Decoder(frame.body.view().substr(frame.body.size() - 8)).u64();
+    time_ += hour;
     const auto number = static_cast<std::size_t>(commands_++);
     const Reaction reaction = number < script_.size() ? script_[number] : Reaction::answer;
     if (reaction == Reaction::answer && has_leader_) send(Errc{}, address());
     if (reaction == Reaction::refuse) send(Errc::overloaded, "too many calls");
+    if (reaction == Reaction::expire) send(Errc::timeout, "too late");
     if (reaction == Reaction::disconnect) frames.close();
     if (reaction == Reaction::hang) hangs_ = true;
   }
 
   const std::vector<Reaction> script_;
   const std::vector<Address> others_;
+  static constexpr std::uint64_t hour = 3'600'000'000;
+  std::atomic<std::uint64_t> time_ = hour;
+  std::atomic<std::uint64_t> until_ = 0;
   std::atomic<bool> hangs_ = false;
   std::atomic<bool> has_leader_ = false;
   std::atomic<int> commands_ = 0;
@@ -101,6 +109,22 @@ TEST_CASE("a client without calls keeps asking for the addresses of the members"
   const Client client = Client::open({.addresses = {member.address()}}).value();
   const std::function<bool()> asked_again = [&] { return member.greetings() > 1; };
   CHECK(eventually(asked_again));
+}
+
+TEST_CASE("all copies of a command expire at the same time, unless the only one has expired too early (P4)") {
+  const auto call = [](FakeMember& member) {
+    Client client = Client::open({.addresses = {member.address()}}).value();
+    return client.command("put", {"a", "b"}).get();
+  };
+  FakeMember repeats({Reaction::disconnect});
+  CHECK(call(repeats));
+  CHECK(repeats.hour_of_expiry() == 1);
+  FakeMember renews({Reaction::expire});
+  CHECK(call(renews));
+  CHECK(renews.hour_of_expiry() == 2);
+  FakeMember unknown({Reaction::disconnect, Reaction::expire});
+  CHECK(call(unknown).error() == Errc::outcome_unknown);
+  CHECK(unknown.commands() == 2);
 }
 
 TEST_CASE("a client keeps no file if what it receives is not a backup") {

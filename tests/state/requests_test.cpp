@@ -18,7 +18,7 @@ struct Named : Rig {
 
   Entry entry(std::string_view id, std::string_view name, std::vector<std::string_view> args, std::uint64_t after = 0,
               CallId call = {}) {
-    Entry made = command_entry(next_index() + after, name, std::move(args), call, 0, {id, memory});
+    Entry made = command_entry(next_index() + after, name, std::move(args), call, 0, {id, memory, until});
     made.time = time;
     return made;
   }
@@ -38,6 +38,7 @@ struct Named : Rig {
   }
 
   std::uint64_t time = 5'000'000;
+  std::uint64_t until = 0;
 };
 
 }  // namespace
@@ -153,6 +154,18 @@ TEST_CASE("a request is forgotten at its time in the log, whether or not its row
   CHECK(rig.count("order 1").value() == "2");
   CHECK(rig.rows("request/") == 1);
   CHECK(rig.rows("expiry/") == 1);
+}
+
+TEST_CASE("a copy of a request that expires never runs again, however late it arrives (P4)") {
+  Named rig;
+  rig.until = rig.time + 5 * memory;
+  CHECK(rig.count("late").value() == "1");
+  rig.time = rig.until - 1;
+  CHECK(rig.count("late").value() == "1");
+  rig.time = rig.until;
+  CHECK(rig.count("late").error() == Errc::timeout);
+  CHECK(rig.count("never seen").error() == Errc::timeout);
+  CHECK(rig.counted() == "1");
 }
 
 TEST_CASE("members forget the same requests, even if they apply the log in different batches") {
