@@ -17,6 +17,8 @@ using std::chrono::seconds;
 
 /// A leader hears from a member that works much more often than this.
 constexpr seconds silence_max{2};
+/// A member that still follows the leader is cut off only after this time, because heartbeats may be seconds apart.
+constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
 constexpr seconds time_ahead_max{1};
@@ -120,11 +122,26 @@ class Assessment {
     return found == best_.progress.end() ? nullptr : &*found;
   }
   bool is_in_another_cluster(const Status& other) const {
-    return other.cluster_id && other.cluster_id != best_.cluster_id;
+    // An empty member that is ready to form a cluster already has its id, but no members.
+    return other.cluster_id && other.cluster_id != best_.cluster_id && !other.members.empty();
   }
   bool leader_hears(const MemberInfo& info) const {
     const MemberProgress* known = progress(info.id);
     return info.id == best_.node_id || (known != nullptr && known->silent < silence_max);
+  }
+
+  /// Returns why a member that answers this program does not help the leader; empty if it helps.
+  std::string cut_off(const Status& member) const {
+    const MemberProgress* known = progress(member.node_id);
+    if (known == nullptr || !leads(best_)) return {};
+    const auto whole = [](auto time) { return std::chrono::duration_cast<seconds>(time).count(); };
+    if (known->silent >= (member.leader ? stall_max : silence_max)) {
+      return fmt::format("the leader has not heard from it for {} s", whole(known->silent));
+    }
+    const bool gets_snapshot = std::any_of(best_.snapshots.begin(), best_.snapshots.end(),
+                                           [&](const SnapshotTransfer& one) { return one.member == member.node_id; });
+    if (known->stalled < stall_max || gets_snapshot) return {};
+    return fmt::format("it has stored none of the leader's new entries for {} s", whole(known->stalled));
   }
 
   void add(const MemberInfo& info) {
@@ -134,7 +151,7 @@ class Assessment {
     if (answer != nullptr && answer->status && answer->status->node_id == info.id &&
         !is_in_another_cluster(*answer->status)) {
       member.status = *answer->status;
-      member.works = !member.status->fault && !has_full_disk(*member.status);
+      member.works = !member.status->fault && !has_full_disk(*member.status) && cut_off(*member.status).empty();
       const Index applied = member.status->applied_index;
       member.behind = best_.commit_index - std::min(applied, best_.commit_index);
     } else {
@@ -211,6 +228,11 @@ class Assessment {
       return report(fmt::format("{} has stopped: {}", name, sentence(*status.fault)),
                     keeps_directory ? "Repair the cause, then start it again."
                                     : "Move its data directory away, and start it again with an empty one.");
+    }
+    if (const std::string why = cut_off(status); !why.empty() && !has_full_disk(status)) {
+      return report(
+          fmt::format("{} runs, but {}.", name, why),
+          "Check the network between it and the leader, in both directions. Then check its disk and its log.");
     }
     if (status.refusing && !leads(status)) {
       const std::string_view effect =
@@ -346,7 +368,8 @@ std::string summary(const Health& health) {
 std::string_view role_of(const MemberHealth& member) noexcept {
   if (member.lost) return "data lost";
   if (!member.status) return "no answer";
-  if (!member.works) return member.status->fault ? "stopped" : "disk full";
+  if (member.status->fault) return "stopped";
+  if (!member.works) return has_full_disk(*member.status) ? "disk full" : "cut off";
   if (member.info.joining) return "joining";
   if (!member.info.voter) return "learner";
   const Role role = member.status->role;

@@ -52,6 +52,8 @@ struct MemberProgress {
   /// Names a command that the voters have and this learner's program lacks. Such a learner cannot become a voter. Empty
   /// if it lacks no command.
   std::string lacks = {};
+  /// For how long the member has stored no entry, although it lacks committed ones. 0 while it keeps up.
+  std::chrono::milliseconds stalled{0};
 };
 
 /// A copy of the database that is on its way from one member to another.
@@ -108,7 +110,7 @@ struct Status {
   /// them.
   std::vector<std::string> commands_without_version;
   /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
-  /// its own cluster. Empty if there is none. Usually, one of the two clusters was formed by mistake.
+  /// its own cluster. Normally empty. If it is set, one of the two clusters was probably formed by mistake.
   Address foreign_caller;
 
   // Positions in the log. On each member, applied_index <= commit_index.

@@ -49,7 +49,7 @@ struct MemberHealth {
   /// How many committed entries the member still has to apply. nullopt: not known.
   std::optional<std::uint64_t> behind;
   std::string lacks = {};  ///< see MemberProgress::lacks
-  bool works = false;      ///< the member answers, has no fault, and can store commands
+  bool works = false;      ///< the member answers, has no fault, and stores the leader's commands
   bool lost = false;       ///< another member answers at its address, so its data is lost
 };
 

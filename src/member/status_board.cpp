@@ -53,7 +53,7 @@ bool StatusBoard::publish(const raft::Core& core, const std::string& why_no_lead
   return has_changed;
 }
 
-std::vector<MemberProgress> StatusBoard::progress_of(const raft::Core& core, Duration tick_interval) {
+std::vector<MemberProgress> StatusBoard::progress_of(const raft::Core& core, Duration tick_interval) const {
   std::vector<MemberProgress> progress;
   if (core.role() != Role::leader) return progress;
   for (const MemberInfo& member : core.configuration().members) {
@@ -61,6 +61,12 @@ std::vector<MemberProgress> StatusBoard::progress_of(const raft::Core& core, Dur
     if (known == nullptr) continue;
     const auto silent = std::chrono::duration_cast<std::chrono::milliseconds>(known->silent_ticks * tick_interval);
     progress.push_back({member.id, known->match_index(), core.caught_up(member.id), known->rolled_back, silent});
+    if (known->match_index() >= core.commit_index()) continue;
+    // Only this thread writes status_, so it needs no lock to read what it published one tick ago.
+    for (const MemberProgress& before : status_.progress) {
+      if (before.id != member.id || before.match_index != known->match_index()) continue;
+      progress.back().stalled = before.stalled + std::chrono::duration_cast<std::chrono::milliseconds>(tick_interval);
+    }
   }
   return progress;
 }

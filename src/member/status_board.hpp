@@ -42,7 +42,7 @@ class StatusBoard {
   void end(const std::optional<Error>& fault);
 
  private:
-  static std::vector<MemberProgress> progress_of(const raft::Core& core, Duration tick_interval);
+  std::vector<MemberProgress> progress_of(const raft::Core& core, Duration tick_interval) const;
 
   mutable std::mutex mutex_;
   Status status_;  // guarded by mutex_

@@ -181,10 +181,18 @@ TEST_CASE("a member with an empty directory takes its old place, and no other ma
   says(health, "c is joining, and receives the data. Do not restart another member until it is a voter.");
 }
 
+TEST_CASE("an empty member that was ready to form a cluster does not count as a member of another one") {
+  Cluster cluster;
+  cluster.wipe(2);
+  cluster[2].cluster_id = {7, 7};
+  says(assess(cluster.answers), "c runs with an empty directory");
+}
+
 TEST_CASE("a member with the data of an older cluster is not taken for an empty one") {
   Cluster cluster;
   cluster.wipe(2);
   cluster[2].cluster_id = {7, 7};
+  cluster[2].members = {{.id = cluster[2].node_id, .address = "c"}};
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::degraded);
   says(health, "c belongs to another cluster");
@@ -277,6 +285,28 @@ TEST_CASE("members that this program cannot reach, but the leader can, do not ma
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::degraded);
   says(health, "The leader last heard from it 0 s ago. Start it again. If it runs, check the network.");
+}
+
+TEST_CASE("a member that answers this program, but does not help the leader, does not count as working") {
+  Cluster cluster;
+  MemberProgress& known = cluster[0].progress[1];
+  known.silent = known.stalled = 3s;
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  std::string why = "the leader has not heard from it for ";
+  SUBCASE("the network is cut") {
+    cluster[2].leader.reset();
+  }
+  SUBCASE("only its answers are lost") {
+    known.silent = 10s;
+  }
+  SUBCASE("it accepts no entries") {
+    known.stalled = 10s;
+    why = "it has stored none of the leader's new entries for 10 s";
+  }
+  const Health health = assess(cluster.answers);
+  CHECK(summary(health) == "degraded, 2 of 3 voters work, none may fail");
+  CHECK(role_of(health.members[2]) == "cut off");
+  says(health, "c runs, but " + why);
 }
 
 TEST_CASE("a member that is far behind is a warning, one that is a little behind is not") {

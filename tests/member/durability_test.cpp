@@ -24,6 +24,25 @@ TEST_CASE("an entry that only the leader's disk has is not committed (B24)") {
   CHECK(members.history.succeeded() == 1);
 }
 
+TEST_CASE("a leader reports for how long a follower has stored none of the committed entries") {
+  Members members;
+  SimMember* const leader = members.leader();
+  REQUIRE(leader != nullptr);
+  const auto longest = [&] {
+    std::chrono::milliseconds stalled{0};
+    for (const MemberProgress& one : leader->status().progress) stalled = std::max(stalled, one.stalled);
+    return stalled;
+  };
+  members.follower()->pause_disk(members.scheduler.now() + 12s);
+  members.scheduler.run_for(1s);
+  CHECK(longest() == 0s);
+  leader->append("list", false, 30s);
+  members.scheduler.run_for(10500ms);
+  CHECK(longest() >= 10s);
+  members.scheduler.run_for(2s);
+  CHECK(longest() == 0s);
+}
+
 TEST_CASE("an entry that only the followers' disks have is committed, but the leader does not apply it yet (B23)") {
   Members members;
   SimMember* const leader = members.leader();
