@@ -59,7 +59,8 @@ struct ServeWords {
   bool redis = false;
   std::string redis_password;
   unsigned connections = 10'000;
-  Options limits;  ///< only the fields that have a flag of the same name
+  Options limits;                     ///< only the fields that have a flag of the same name
+  std::vector<std::string> settings;  ///< NAME=VALUE
   std::string config;
 };
 
@@ -101,6 +102,19 @@ Options options_of(const ServeWords& words) {
   options.connections_per_address_max = words.connections;  // all clients may be on one machine, or behind a proxy
   options.log_sink = log_to_stderr;
   return options;
+}
+
+Result<void> apply_setting(Options& options, std::string_view setting) {
+  const std::size_t equals = setting.find('=');
+  if (equals == std::string_view::npos) return fail(Errc::invalid_argument, "it must have the form NAME=VALUE");
+  const std::string_view name = setting.substr(0, equals);
+  // What this program checks and prints depends on these.
+  for (const std::string_view own :
+       {"data_dir", "listen", "advertise", "cluster", "join", "join_as_learner", "bootstrap", "secret_file",
+        "certificate_file", "key_file", "authority_file", "connections_max"}) {
+    if (name == own) return fail(Errc::invalid_argument, fmt::format("other arguments decide {}", name));
+  }
+  return set_option(options, name, setting.substr(equals + 1));
 }
 
 /// Takes the options that the command line does not have from the file.
@@ -189,7 +203,10 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   const auto password = read_secret(words.redis_password, "password");
   if (!password) return refuse(password.error());
   allow_files(words.connections + 512);
-  const Options options = options_of(words);
+  Options options = options_of(words);
+  for (const std::string& setting : words.settings) {
+    if (const auto set = apply_setting(options, setting); !set) return refuse(set.error());
+  }
   auto db = DB::open(options, commands);
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
@@ -277,6 +294,18 @@ void add_serve(Program& program) {
   verb.add_option("--trailing-entries", words.limits.trailing_entries,
                   "how many entries the log keeps for slow members and for `flotilla replay`")
       ->option_text("N");
+  const auto check_setting = [](const std::string& setting) {
+    Options options;
+    const auto set = apply_setting(options, setting);
+    return set ? std::string() : set.error().message();
+  };
+  verb.add_option(
+          "--set", words.settings,
+          "set another field of Options, such as entry_bytes_max=16777216 or apply_interval_ms=5. Repeat it for "
+          "several fields. On the command line, it replaces all `set` entries of --config")
+      ->option_text("NAME=VALUE")
+      ->allow_extra_args(false)
+      ->check(check_setting);
   text("--config", words.config, "FILE", "a file with these options. Those of the command line are stronger");
   verb.parse_complete_callback([&verb = verb, &words = words] {
     if (!words.config.empty()) read_config(verb, words.config);

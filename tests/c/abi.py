@@ -24,8 +24,8 @@ for code in re.findall(r"(?m)^  (\w+ = \d+),", read("include/flotilla/error.hpp"
     if f"FLOTILLA_{code.upper()}" not in now:
         problems.append(f"flotilla.h lacks the code {code}")
 for kind, name in re.findall(r"(?m)^  ([\w:<>]+) (\w+)", read("include/flotilla/options.hpp").split("struct Options {")[1]):
-    if kind not in ("Dial", "LogSink", "EventHandler") and f"&Options::{name}>" not in read("lib/c/options.cpp"):
-        problems.append(f"lib/c/options.cpp lacks the option {name}")
+    if kind not in ("Dial", "LogSink", "EventHandler") and f"&Options::{name}>" not in read("src/db/option_names.cpp"):
+        problems.append(f"src/db/option_names.cpp lacks the option {name}")
 header = read("include/flotilla/version.h")
 version = ".".join(re.findall(r"(?:MAJOR|MINOR|PATCH) (\d+)", header))
 for path in ["include/flotilla/version.h", "meson.build", "lib/python/pyproject.toml"]:

@@ -379,6 +379,23 @@ class Repairs(unittest.TestCase):
         self.assertIn('is a link', self.program.attempt('serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}').stderr)
         self.assertEqual((self.files / 'other').read_text(), 'precious')
 
+    def test_serve_does_not_write_through_a_link_in_its_log(self):
+        member = self.member('linked')
+        member.close()
+        (self.files / 'other').write_text('precious' * 20)
+        (member.directory / 'log/synced').unlink()
+        (member.directory / 'log/synced').symlink_to(self.files / 'other')
+        self.assertIn('is a link', self.program.attempt('serve', member.directory, '--listen', member.address).stderr)
+        self.assertEqual((self.files / 'other').read_text(), 'precious' * 20)
+
+    def test_serve_sets_any_option_by_its_name(self):
+        (self.files / 'config').write_text('set = ["entry_bytes_max=5000", "apply_interval_ms=1"]')
+        for name, *how in ('line', '--set', 'entry_bytes_max=5000'), ('file', '--config', self.files / 'config'):
+            member = self.member(name, *how)
+            self.assertIn('entry_bytes_max is 5000', self.program.attempt('put', '-c', member.address, 't', 'k', 'v' * 6000).stderr)
+        for wrong in 'entry_bytes_max', 'entry_bytes_max=much', 'colour=red', 'listen=127.0.0.1:1':
+            self.assertEqual(self.program.attempt('serve', self.files / 'unused', '--set', wrong).returncode, 64)
+
     def test_the_memory_for_clients_is_an_option(self):
         with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:
             self.assertIn(str(2 << 20), str(client.ask('CONFIG', 'GET', 'client-memory-max-bytes')))
