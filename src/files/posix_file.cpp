@@ -156,6 +156,12 @@ class PosixFileSystem final : public FileSystem {
   Result<std::unique_ptr<File>> open(const std::string& path, Mode mode) override {
     const int descriptor = retry_interrupted([&] { return ::open(path.c_str(), flags_of(mode), 0600); });
     if (descriptor < 0 && errno == EINVAL && mode == Mode::read_once) return open(path, Mode::read);
+    if (descriptor < 0 && errno == ELOOP && mode == Mode::open) {
+      return fail(Errc::invalid_argument,
+                  path +
+                      " is a link, and Flotilla does not write through links. Put the file itself there. To use "
+                      "another disk, link or mount the whole directory");
+    }
     if (descriptor < 0) return fail(failure("open", path, errno));
     auto file = std::make_unique<PosixFile>(descriptor, path, mode == Mode::directory, mode == Mode::read_once);
     struct stat found {};
@@ -239,7 +245,7 @@ class PosixFileSystem final : public FileSystem {
  private:
   static int flags_of(Mode mode) {
     switch (mode) {
-      case Mode::open: return O_RDWR | O_CLOEXEC;
+      case Mode::open: return O_RDWR | O_CLOEXEC | O_NOFOLLOW;
       case Mode::create: return O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC;
       case Mode::read: return O_RDONLY | O_CLOEXEC | O_NONBLOCK;  // opening a pipe would wait for a writer
       case Mode::read_once: return O_RDONLY | O_DIRECT | O_CLOEXEC;
