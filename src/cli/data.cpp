@@ -18,7 +18,7 @@ namespace {
 
 constexpr auto data_details =
     R"(Bytes that are no printable text are shown as \xHH. With --raw, the output has exactly the bytes of the value.
-JSON writes each byte that is not printable ASCII as \u00XX.
+In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
 '[1,2]'. What is no JSON is text, so a text that looks like a number needs quotes: '"5"'.
@@ -31,6 +31,7 @@ struct DataWords {
   std::string key;  ///< `ls`: the prefix
   std::string value;
   std::vector<std::string> arguments;
+  std::string request_id;
   std::size_t count_max = 0;
   bool local = false;
   bool json = false;
@@ -39,9 +40,23 @@ struct DataWords {
   Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
 };
 
+/// Runs a command, and words its error for the command line.
+Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
+                          const std::vector<std::string>& arguments) {
+  auto result = client.command(name, arguments, {.request_id = words.request_id}).get();
+  constexpr std::string_view advice = "Repeat the call under the same CallOptions::request_id";
+  if (result || result.error().message().find(advice) == std::string::npos) return result;
+  const std::string& message = result.error().message();
+  return fail(Errc::outcome_unknown,
+              message.substr(0, message.find(advice)) +
+                  (words.request_id.empty()
+                       ? "Check the data before you repeat it. With --request-id, repeating a call is always safe."
+                       : "Repeat it with the same --request-id to learn its outcome."));
+}
+
 void print_value(const DataWords& words, std::string_view value) {
   if (words.raw) return print(stdout, value);
-  print(stdout, (words.json ? json_text(value) : text_or_escaped(value)) + "\n");
+  print(stdout, (words.json ? json_bytes(value) : text_or_escaped(value)) + "\n");
 }
 
 int run_call(const DataWords& words) {
@@ -53,7 +68,7 @@ int run_call(const DataWords& words) {
   const bool typed = std::find(all.begin(), all.end(), words.key) != all.end();
   std::vector<std::string> arguments = words.arguments;
   if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
-  const auto result = client->command(words.key, arguments).get();
+  const auto result = run_command(*client, words, words.key, arguments);
   if (!result) return refuse(result.error());
   if (typed && !words.raw && !result->empty()) {
     print(stdout, json_result(*result, true) + "\n");
@@ -66,7 +81,7 @@ int run_call(const DataWords& words) {
 int run_put(const DataWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
-  const auto put = client->command("put", {words.table, words.key, words.value}).get();
+  const auto put = run_command(*client, words, "put", {words.table, words.key, words.value});
   return put ? int{Exit::done} : refuse(put.error());
 }
 
@@ -87,7 +102,7 @@ int run_get(const DataWords& words) {
 int run_del(const DataWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
-  const auto removed = client->command("remove", {words.table, words.key}).get();
+  const auto removed = run_command(*client, words, "remove", {words.table, words.key});
   if (!removed) return refuse(removed.error());
   return *removed == std::string_view("\0", 1) ? missing(words) : int{Exit::done};
 }
@@ -95,7 +110,7 @@ int run_del(const DataWords& words) {
 int list_tables(const DataWords& words, Client& client) {
   const auto tables = client.tables();
   if (!tables) return refuse(tables.error());
-  if (words.json) print(stdout, list(*tables, [](const std::string& name) { return json_text(name); }) + "\n");
+  if (words.json) print(stdout, list(*tables, [](const std::string& name) { return json_bytes(name); }) + "\n");
   for (const std::string& name : *tables) {
     if (!words.json) print(stdout, text_or_escaped(name) + "\n");
   }
@@ -112,7 +127,7 @@ int run_ls(const DataWords& words) {
     const auto page = client->read(words.table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      print(stdout, words.json ? object({{"key", json_text(key)}, {"value", json_text(value)}}) + "\n"
+      print(stdout, words.json ? object({{"key", json_bytes(key)}, {"value", json_bytes(value)}}) + "\n"
                                : fmt::format("{}  {}\n", in_quotes(key), in_quotes(value)));
     }
     left -= std::min(left, page->rows.size());
@@ -149,7 +164,16 @@ void add_data(Program& program) {
     part.verb.add_option("KEY", part.words.key, "the key")->required();
   };
 
-  const Part call = add("call", "run a command, and print its result", run_call);
+  const auto add_writer = [&add](const char* name, const char* summary, int (*run)(const DataWords&)) {
+    const Part part = add(name, summary, run);
+    part.verb
+        .add_option("--request-id", part.words.request_id,
+                    "a name for this call. Calls with the same name take effect once")
+        ->option_text("ID");
+    return part;
+  };
+
+  const Part call = add_writer("call", "run a command, and print its result", run_call);
   call.verb.add_option("NAME", call.words.key, "the command. All words after it are its arguments")->required();
   call.verb.prefix_command();
   call.verb.parse_complete_callback([call] { call.words.arguments = call.verb.remaining(); });
@@ -160,11 +184,11 @@ void add_data(Program& program) {
   add_local(get);
   add_output(get);
 
-  const Part put = add("put", "store a value, with the standard command `put`", run_put);
+  const Part put = add_writer("put", "store a value, with the standard command `put`", run_put);
   add_key(put);
   put.verb.add_option("VALUE", put.words.value, "the value")->required();
 
-  add_key(add("del", "remove a key, with the standard command `remove`", run_del));
+  add_key(add_writer("del", "remove a key, with the standard command `remove`", run_del));
 
   const Part ls = add("ls", "list the tables, or the keys and values of a table", run_ls);
   ls.verb.add_option("TABLE", ls.words.table, "the table. Default: list all tables");

@@ -2,6 +2,9 @@
 
 #include <ctime>
 
+#include "client/json.hpp"
+#include "flotilla/call_json.hpp"
+
 namespace flotilla::cli {
 namespace {
 
@@ -69,18 +72,13 @@ std::string exact_time_text(LogTime time) {
   return text.insert(text.size() - 4, fmt::format(".{:06}", microseconds % 1'000'000));
 }
 
+std::string json_bytes(std::string_view bytes) {
+  return json_result(Bytes(bytes), false);
+}
+
 std::string json_text(std::string_view text) {
-  std::string out = "\"";
-  for (const char byte : text) {
-    if (byte == '"' || byte == '\\') {
-      out += fmt::format("\\{}", byte);
-    } else if (byte >= ' ' && byte <= '~') {
-      out += byte;
-    } else {
-      out += fmt::format("\\u{:04x}", static_cast<unsigned char>(byte));
-    }
-  }
-  return out + '"';
+  const std::string json = json_bytes(text);
+  return json.starts_with('"') ? json : client::json_string(text);
 }
 
 std::string object(std::initializer_list<std::pair<std::string_view, std::string>> fields) {

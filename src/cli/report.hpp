@@ -1,5 +1,5 @@
-// Text and JSON that several verbs print. In JSON, ids and hashes are strings of lower-case hexadecimal digits, and each
-// byte of a string that is not printable ASCII is written as \u00XX.
+// Text and JSON that several verbs print. In JSON, ids and hashes are strings of lower-case hexadecimal digits, and
+// text is UTF-8. Keys and values that are no text are written as over HTTP; see flotilla/call_json.hpp.
 #pragma once
 
 #include <chrono>
@@ -34,6 +34,8 @@ std::string exact_time_text(LogTime time);
 // --- JSON
 
 std::string json_text(std::string_view text);
+/// Returns a string, or {"base64": "..."} if the bytes are not UTF-8.
+std::string json_bytes(std::string_view bytes);
 inline std::string json(bool value) {
   return value ? "true" : "false";
 }

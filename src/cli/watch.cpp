@@ -43,9 +43,9 @@ void print_event(const Event& event, bool as_json) {
   if (as_json) {
     return print(stdout, object({{"index", json(event.index.value)},
                                  {"operation", json_text(name_of(event.operation))},
-                                 {"table", json_text(event.table)},
-                                 {"key", json_text(event.key)},
-                                 {"value", json_text(event.value)}}) +
+                                 {"table", json_bytes(event.table)},
+                                 {"key", json_bytes(event.key)},
+                                 {"value", json_bytes(event.value)}}) +
                              "\n");
   }
   print(stdout, write_text(event.operation, event.table, event.key, event.value, shown_bytes_max) + "\n");

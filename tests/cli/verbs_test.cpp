@@ -34,6 +34,20 @@ TEST_CASE("data goes in and comes out, also bytes that are no text") {
   CHECK(cluster.run("call", "no_such_command").status == 1);
 }
 
+TEST_CASE("JSON has text as it is, and other bytes in base64") {
+  const ServedCluster cluster;
+  REQUIRE(cluster.run("put", "t café \"$(printf '\\351')\"").status == 0);
+  CHECK(cluster.run("ls", "--json t").output == "{\"key\": \"café\", \"value\": {\"base64\":\"6Q==\"}}\n");
+}
+
+TEST_CASE("calls with the same request id take effect once") {
+  const ServedCluster cluster;
+  REQUIRE(cluster.run("put", "--request-id once t k first").status == 0);
+  REQUIRE(cluster.run("put", "t k second").status == 0);
+  CHECK(cluster.run("call", "--request-id once put t k first").status == 0);
+  CHECK(cluster.run("get", "t k").output == "second\n");
+}
+
 TEST_CASE("watch prints what is there, and then each change") {
   const ServedCluster cluster;
   REQUIRE(cluster.run("put", "users alice 90").status == 0);
