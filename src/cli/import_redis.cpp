@@ -23,6 +23,7 @@ change there in the meantime may be copied before or after the change. So copy o
 again with --delete: then both have the same data.
 
 Keys that exist here are replaced. An interrupted copy begins again, unless you use --continue. Connections are not encrypted.
+Function libraries are copied too, but ACL users and cached scripts are not.
 Streams need Redis 6 or newer. Keys of the types that modules add are left out, and counted at the end.
 
 Exit status: 0 done; 1 not complete, the output says why; 64 wrong usage.)";
@@ -50,6 +51,26 @@ constexpr int attempts_max = 20;
 std::int64_t now_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
       .count();
+}
+
+using Libraries = std::map<std::string, std::string>;
+
+/// Returns the code of all function libraries by their names. Before Redis 7, a server has none.
+Result<Libraries> libraries_of(RedisClient& server) {
+  const auto replies = server.ask(std::vector<Words>{{"FUNCTION", "LIST", "WITHCODE"}});
+  if (!replies) return fail(replies.error());
+  const RedisReply& all = replies->front();
+  if (all.kind == RedisReply::error && !all.bytes.starts_with("ERR unknown command")) {
+    return fail(Errc::command_failed, "the function libraries cannot be listed: " + all.bytes);
+  }
+  Libraries libraries;
+  for (const RedisReply& library : all.elements) {
+    std::map<std::string, std::string> fields;
+    const std::vector<RedisReply>& pairs = library.elements;
+    for (std::size_t i = 0; i + 1 < pairs.size(); i += 2) fields[pairs[i].bytes] = pairs[i + 1].bytes;
+    libraries[fields["library_name"]] = fields["library_code"];
+  }
+  return libraries;
 }
 
 class Import {
@@ -113,6 +134,26 @@ class Import {
       cursor = page->elements[0].bytes;
     } while (cursor != "0");
     return more;
+  }
+
+  /// Copies the function libraries. If `removes` is set, it also removes those that the source does not have.
+  Result<void> copy_functions(bool removes) {
+    const auto wanted = libraries_of(source_);
+    if (!wanted) return fail(wanted.error());
+    const auto known = removes ? libraries_of(target_) : Libraries();
+    if (!known) return fail(known.error());
+    // A function may have moved to another library, so changed libraries go first.
+    for (const auto& [name, code] : *known) {
+      if (wanted->contains(name) && wanted->at(name) == code) continue;
+      if (const auto done = target_.ask(Words{"FUNCTION", "DELETE", name}); !done) return fail(done.error());
+    }
+    for (const auto& [name, code] : *wanted) {
+      if (const auto done = target_.ask(Words{"FUNCTION", "LOAD", "REPLACE", code}); !done) {
+        return fail(Errc::command_failed,
+                    fmt::format("the function library {} was not copied: {}", name, done.error().message()));
+      }
+    }
+    return {};
   }
 
   std::uint64_t total() const { return total_; }
@@ -329,7 +370,9 @@ Result<std::string> import_all(const ImportWords& words) {
   if (more > 0)
     said += words.removes ? fmt::format("{} keys that only this cluster had were removed.\n", more)
                           : fmt::format("{} keys are only in this cluster. --delete removes them.\n", more);
-  if (import.refused_count() == 0) return said;
+  const auto functions = import.copy_functions(words.removes);
+  if (!functions) said += "However, " + functions.error().message() + "\n";
+  if (import.refused_count() == 0) return functions ? Result<std::string>(said) : fail(Errc::command_failed, said);
   said += fmt::format("{} keys were refused, and are missing or incomplete here:\n", import.refused_count());
   for (const std::string& key : import.refused()) said += "  " + key + "\n";
   return fail(Errc::command_failed, said);

@@ -38,9 +38,15 @@ import --continue
 redis-cli -p $to rpush more a >/dev/null
 redis-cli -p $from config set proto-max-bulk-len 20mb >/dev/null
 redis-cli -p $from setrange long 9000000 end >/dev/null
+library() { printf '#!lua name=%s\nredis.register_function("f", function() return %s end)' "$@"; }
+redis-cli -p $from function load "$(library old 1)" >/dev/null
 import | tee "$directory/said"
 grep -q '1 keys are only in this cluster' "$directory/said"
+[ "$(redis-cli -p $to fcall f 0)" = 1 ]
+redis-cli -p $from function flush >/dev/null
+redis-cli -p $from function load "$(library new 2)" >/dev/null
 import --delete | grep 'removed'
+[ "$(redis-cli -p $to fcall f 0)" = 2 ]
 [ "$(redis-cli -p $to strlen long)" = 9000003 ]
 head -c 9000000 /dev/zero | redis-cli -p $from -x hset large field >/dev/null
 ! import >"$directory/said" 2>&1
