@@ -70,7 +70,7 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, co
   if (!one_host || request.count(beast::field::origin) > 1) {
     return Objection{beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`"};
   }
-  if (!is_known(host, options.hosts)) {
+  if (!is_probe(request) && !is_known(host, options.hosts)) {
     return Objection{beast::status::misdirected_request,
                      "this member is not known under the name in `Host`; add it to HttpOptions::hosts or --http-hosts"};
   }

@@ -70,7 +70,7 @@ void header(std::string_view text) {
   const std::string host = field("Host");
   const std::string name = host.substr(0, host.find(':'));
   const bool is_address = name.starts_with('[') || name.find_first_not_of("0123456789.") == std::string::npos;
-  check(is_address || iequals(name, "localhost") || iequals(name, "db.example"));
+  check(!needs_token || is_address || iequals(name, "localhost") || iequals(name, "db.example"));
   const std::string origin = field("Origin");
   check(origin.empty() || iequals(origin.substr(origin.find("://")), "://" + host));
   check(field("Sec-Fetch-Site") != "cross-site" || field("Sec-Fetch-Dest") == "document");

@@ -383,6 +383,7 @@ TEST_CASE("only those who may use the server do") {
   CHECK(status_of(open.ask("GET", "/backup", "", "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Mode: no-cors\r\n")) == 403);
   CHECK(status_of(open.ask("GET", "/", "", "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n")) == 200);
   CHECK(status_of(open.raw("GET /status HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n\r\n")) == 421);
+  CHECK(status_of(open.raw("GET /healthz HTTP/1.1\r\nHost: pod.example\r\nConnection: close\r\n\r\n")) == 200);
   Server closed({.token = "open sesame", .hosts = {"db.example.com"}});
   CHECK(status_of(closed.ask("GET", "/tables")) == 401);
   CHECK(status_of(closed.ask("GET", "/tables", "", "Authorization: Bearer wrong\r\n")) == 401);
