@@ -7,6 +7,8 @@
 #include <thread>
 
 #include "flotilla/testing.hpp"
+#include "redis/call.hpp"
+#include "redis/catalogue.hpp"
 #include "support/eventually.hpp"
 
 using namespace flotilla;
@@ -40,6 +42,15 @@ TEST_CASE("the keys of a command are found, also if other words look like option
   CHECK(client.ask({"COMMAND", "GETKEYS", "ZUNIONSTORE", "to", "2", "a", "b", "WEIGHTS", "1", "2"}) == "[to a b]");
   CHECK(client.ask({"COMMAND", "GETKEYSANDFLAGS", "SET", "a", "GET"}) == "[[a [OW update]]]");
   CHECK(client.ask({"COMMAND", "GETKEYSANDFLAGS", "SET", "a", "1", "GET"}) == "[[a [RW access update]]]");
+}
+
+TEST_CASE("every command is in the catalogue, where ACLs find its keys") {
+  redis::Commands commands = redis::data_types();
+  REQUIRE(commands.table()->all().size() > 150);
+  for (const auto& command : commands.table()->all()) {
+    CAPTURE(command.first);
+    CHECK(redis::catalogue().contains(command.first));
+  }
 }
 
 TEST_CASE("large collections behave like small ones") {
