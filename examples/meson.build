@@ -1,6 +1,8 @@
 # Each example is built against the public headers alone, as an application would be. README.md describes them. They spend
 # their time in the library, so optimising them would only slow the build down.
 ladder = {}
+# clang 14 cannot compile Asio's coroutines with sanitizers.
+asio_dep = declare_dependency(dependencies: boost_dep, compile_args: cpp.get_supported_arguments('-fno-sanitize=all'))
 ladder_programs = [flotilla_program]
 foreach name, parts : {
   'hello': ['hello.cpp', []],
@@ -10,8 +12,8 @@ foreach name, parts : {
   'indexes': ['indexes.cpp', []],
   'job_queue': ['job_queue.cpp', []],
   'locks': ['locks.cpp', []],
-  'scores': ['scores.cpp', boost_dep],
-  'chat': ['chat.cpp', boost_dep],
+  'scores': ['scores.cpp', asio_dep],
+  'chat': ['chat.cpp', asio_dep],
   'protocol': ['protocol.cpp', []],
   'redis_bank': ['redis/bank.cpp', []],
   'web': ['web.cpp', boost_dep],
