@@ -93,7 +93,8 @@ enum class Errc {
   /// The disk is full, or the system is short of memory or file descriptors. Nothing that was acknowledged is lost.
   disk_full = 32,
   /// Files of this member fail their checksums or contradict each other. The member does not start. In a cluster, move
-  /// its directory away and start it with an empty one. A one-member database must be restored from a backup.
+  /// its directory away and start it with an empty one. Restore a one-member database from a backup, or save what is left
+  /// with `flotilla recover --salvage`.
   damaged = 33,
   /// Another program uses the address Options::listen.
   address_in_use = 34,

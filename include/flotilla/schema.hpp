@@ -34,7 +34,6 @@ inline constexpr unsigned schema_depth_max = 5;
 /// Collects what a list or a structure consists of.
 struct SchemaParts {
   std::string schemas, names, needed;
-  std::size_t count = 0;  ///< number of required parts
 
   /// Returns whether the part may be missing.
   template <class T>

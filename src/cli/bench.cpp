@@ -60,8 +60,8 @@ struct Verdict {
 
   std::string operator()(nanoseconds p99) const {
     if (p99 <= good) return "good";
-    return p99 <= bearable ? fmt::format("usable; below {} ms is good", good.count())
-                           : fmt::format("TOO SLOW; below {} ms is good", good.count());
+    return p99 <= bearable ? fmt::format("usable; a 99th percentile below {} ms is good", good.count())
+                           : fmt::format("TOO SLOW; a 99th percentile below {} ms is good", good.count());
   }
 };
 constexpr Verdict sync_verdict{milliseconds(5), milliseconds(50)};

@@ -31,7 +31,7 @@ class AbsentMembers {
 
   void tick(const raft::Configuration& configuration);
   void stop() { calls_.clear(); }
-  /// Returns one of the addresses at which a member of another cluster answers; an empty one if there is none.
+  /// Returns an address at which a member of another cluster answers, or an empty address.
   Address in_another_cluster() const;
 
  private:

@@ -22,6 +22,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
     command_sets_.registers(*session);
     return std::uint16_t{0};
   }
+  FLOTILLA_ASSERT(type == raft::EntryType::command);
   const std::string_view name = state::command_name(payload);
   const auto version = command_sets_.version(name);
   if (!version) return fail(version.error());

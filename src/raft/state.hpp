@@ -244,7 +244,7 @@ struct Core::State {
   unsigned election_timeout = 0;  ///< drawn again at each reset
   /// Whether the process of the leader has probably ended. It is false again if anything arrives from the leader.
   bool leader_ended = false;
-  bool reluctant = false;         ///< see Core::set_reluctant()
+  bool reluctant = false;  ///< see Core::set_reluctant()
 
   /// The highest index at which the leader of this term has proved, in this run, that the logs match. What the leader
   /// remembers from before a restart proves nothing, because this member's disk may have lost it.

@@ -14,7 +14,7 @@
 namespace flotilla::state {
 
 struct CompactCopyOptions {
-  /// Asked after each piece. If it returns true, a third of the time is left to others.
+  /// Asked after each piece. If it returns true, the copy pauses three times as long as the piece took, up to 40 ms.
   std::function<bool()> yields = [] { return false; };
   /// The copy stays in the page cache, because it will be used at once.
   bool stays_cached = false;
