@@ -171,6 +171,20 @@ def pattern(text):
     return re.compile(r"\s*".join(re.escape(token) for token in re.findall(r"\w+|[^\w\s]", text)))
 
 
+binding = {word: level for level, words in enumerate(
+    ["?", "||", "&&", "|", "^", "&", "== !=", "< <= > >=", "<< >>", "+ -", "* / %"]) for word in words.split()}
+
+
+def is_whole(text, begin, end):
+    """Whether no operator next to this place binds more tightly than one within it. Binary operators have spaces around them."""
+    old, count = text[begin:end], 1
+    while count:
+        old, count = re.subn(r'"[^"]*"|\([^()]*\)|\[[^][]*\]|\{[^{}]*\}', "", old)
+    loosest = min((binding[word] for word in old.split() if word in binding), default=len(binding))
+    beside = re.findall(r"\s(\S+)\s+\Z", text[max(begin - 200, 0):begin]) + re.findall(r"\A\s+(\S+)\s", text[end:end + 200])
+    return all(binding.get(word, 0) <= loosest for word in beside)
+
+
 def find(mutant, text):
     """None, or why it has no place."""
     begin = 0
@@ -183,6 +197,8 @@ def find(mutant, text):
     if not places or (len(places) > 1 and not mutant.after):
         return f"{len(places)} places match its old text"
     mutant.begin, mutant.end = places[0].span()
+    if mutant.kind == "expression" and not is_whole(text, mutant.begin, mutant.end):
+        return "its old text is not a whole expression, so parentheses around it change the code"
     return None
 
 
