@@ -53,6 +53,10 @@ Survey::Result Survey::ask() {
         }
         clients_.emplace(address, std::move(*client));
       }
+    }
+    // Only now, because these threads search clients_.
+    for (const Address& address : wanted) {
+      if (!clients_.contains(address)) continue;
       answers.push_back(std::async(std::launch::async, [this, &address] { return ask(address); }));
     }
     for (auto& answer : answers) {
