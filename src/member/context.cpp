@@ -19,8 +19,13 @@ net::Hello Context::hello() const {
 services::Context Context::services(net::Hello local) const {
   constexpr std::size_t headers_bytes_max = 64u << 10;
   net::FrameLimits limits;
-  limits.frame_bytes_max = options.entry_bytes_max + raft::CoreOptions().append_bytes_max + headers_bytes_max;
-  limits.unsent_bytes_max = std::max(limits.unsent_bytes_max, 2 * limits.frame_bytes_max);
+  const std::size_t rest = raft::CoreOptions().append_bytes_max + headers_bytes_max;
+  // A leader with a larger Options::entry_bytes_max may have appended an entry, so any valid one must pass. Only the
+  // memory for several frames depends on this member's option.
+  limits.frame_bytes_max = raft::payload_bytes_limit + rest;
+  const std::size_t usual = options.entry_bytes_max + rest;
+  limits.unsent_bytes_max = std::max(limits.frame_bytes_max + headers_bytes_max, 2 * usual);
+  limits.unfinished_bytes_max = std::max(limits.frame_bytes_max + usual, 8 * usual);
   limits.unacknowledged_max = 2 * options.election_timeout;
   return {.loop = platform.loop,
           .transport = platform.transport,

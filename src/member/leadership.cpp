@@ -53,7 +53,7 @@ std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint
   if (call.type == raft::EntryType::command) {
     if (call.payload.size() > options_.entry_bytes_max) {
       return Error(Errc::entry_too_large,
-                   "the command exceeds the leader's Options::entry_bytes_max, and was not applied. Use the same value "
+                   "the command exceeds the leader's Options::entry_bytes_max, and was not applied. Raise it "
                    "on all members");
     }
     if (!state::decode_command(call.payload.view())) return Error(Errc::invalid_argument, "the command is malformed");

@@ -360,7 +360,8 @@ class LinkServer::Impl final : public ChannelOwner {
   void on_unfinished(Channel&) override {
     std::size_t bytes = 0;
     for (const auto& [id, session] : sessions_) bytes += session.channel->unfinished_bytes();
-    if (bytes <= unfinished_frames_max * options_.limits.frame_bytes_max) return;
+    const FrameLimits& limits = options_.limits;
+    if (bytes <= std::min(unfinished_frames_max * limits.frame_bytes_max, limits.unfinished_bytes_max)) return;
     end_most_silent([](const Session& session) { return session.channel->unfinished_bytes() > 0; },
                     "too many unfinished frames on this service");
   }

@@ -21,6 +21,8 @@ namespace flotilla::net {
 struct FrameLimits {
   std::size_t frame_bytes_max = 64u << 20;   ///< a header that announces more closes the connection
   std::size_t unsent_bytes_max = 64u << 20;  ///< beyond it, send() refuses
+  /// Limits the unfinished frames of a service together, if that is less than eight frames of the largest size.
+  std::size_t unfinished_bytes_max = SIZE_MAX;
   Duration handshake_timeout = std::chrono::seconds(5);
   Duration idle_timeout =
       std::chrono::seconds(0);  ///< closes a connection on which nothing arrives for this long; 0: never

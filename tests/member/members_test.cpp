@@ -117,6 +117,20 @@ TEST_CASE("every member accepts each change, and knows its result when the call 
   }
 }
 
+TEST_CASE("members with different limits on the size of a command keep working") {
+  std::size_t opened = 0;
+  Cluster cluster(2, [&](Options& options) { options.entry_bytes_max = opened++ == 0 ? 8u << 20 : 4096; });
+  const std::string large(3u << 20, 'x');
+  const auto lead = [&](std::size_t i) {
+    eventually([&] { return cluster.leader() == i || cluster[i].transfer_leadership(cluster.id(i)).get(); });
+  };
+  lead(0);
+  REQUIRE(cluster[0].command("put", {"large", large}).get());
+  lead(1);
+  CHECK(cluster[0].command("put", {"large", large}).get().error() == Errc::entry_too_large);
+  CHECK(cluster[0].command("put", {"small", "1"}).get());
+}
+
 TEST_CASE("a removed member stops and cannot return under its old id") {
   Cluster cluster(3);
   const std::size_t follower = cluster.follower();
