@@ -108,7 +108,7 @@ class [[nodiscard]] ClientSubscription {
   /// Waits until the handler is not running, unless the handler itself is the caller. The handler is not called again.
   ~ClientSubscription();
 
-  /// Succeeds if a member currently serves this subscription. Otherwise the handler's data may be stale, and the error
+  /// Succeeds if a member that knows a leader serves this subscription. Otherwise the handler's data may be stale, and the error
   /// says why each address failed. The subscription keeps trying. Any thread may call it.
   [[nodiscard]] Result<void> connected() const;
 
@@ -180,6 +180,7 @@ class Client : public TypedCalls<Client> {
   /// Makes a backup on the member and copies it into the new file `path` on this machine. Calls `progress` with the
   /// bytes that have arrived, and the size of the file. By default, the backup contains every command that completed
   /// before this call, so it needs a majority. With Consistency::local, it contains what the member has, however old.
+  /// If the member is lost during the transfer, the call fails and leaves no file. It is not repeated.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},
                                     Consistency consistency = Consistency::linearizable);

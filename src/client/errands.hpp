@@ -59,7 +59,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   }
   Result<void> connected() const {
     if (ended_) return fail(Errc::shutting_down, "the client was closed");
-    if (link_->is_up() && restart_at_.load() == never) return {};
+    if (link_->has_leader() && restart_at_.load() == never) return {};
     return fail(Errc::no_leader,
                 fmt::format("the subscription gets no news now, and keeps trying ({})", link_->reasons()));
   }

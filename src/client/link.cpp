@@ -99,9 +99,14 @@ bool Link::is_up() const {
   return state_ == State::up;
 }
 
+bool Link::has_leader() const {
+  const std::lock_guard lock(mutex_);
+  return state_ == State::up && has_leader_;
+}
+
 Link::Options Link::known() const {
   const std::lock_guard lock(mutex_);
-  return {addresses_, options_.only_these, false, cluster_id_};
+  return {addresses_, options_.only_these, true, cluster_id_};
 }
 
 std::string Link::reasons() const {
@@ -111,9 +116,10 @@ std::string Link::reasons() const {
     const auto found = reasons_.find(address);
     const bool present = frames_ && address == addresses_[next_];
     text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
-                        present                   ? "is connected, but has not answered yet"
-                        : found == reasons_.end() ? "not tried yet"
-                                                  : found->second);
+                        present && state_ == State::up && !has_leader_ ? "is connected, but knows no leader"
+                        : present                                      ? "is connected, but has not answered yet"
+                        : found == reasons_.end()                      ? "not tried yet"
+                                                                       : found->second);
   }
   return text;
 }
@@ -182,6 +188,7 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   }
   request_bytes_max_ = greeting->request_bytes_max;
   log_time_ = {greeting->time, heard_};
+  has_leader_ = greeting->has_leader;
   learn(*greeting);
   const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
   const bool is_new = state_ != State::up;

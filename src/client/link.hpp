@@ -52,7 +52,9 @@ class Link : public std::enable_shared_from_this<Link> {
   /// No event runs afterwards, except one that is running.
   void close();
   bool is_up() const;
-  /// Options for a further link to the same cluster, with what this one has learned. It needs no leader.
+  /// Whether the link is up, and its member knew a leader at the last greeting.
+  bool has_leader() const;
+  /// Options for a further link to the same cluster, with what this one has learned.
   Options known() const;
   /// A member disconnects those who send a longer request.
   std::uint64_t request_bytes_max() const;
@@ -83,8 +85,9 @@ class Link : public std::enable_shared_from_this<Link> {
   std::shared_ptr<FrameStream> frames_;
   std::vector<Address> addresses_;
   ClusterId cluster_id_ = options_.cluster_id;
-  std::size_t next_ = 0;     ///< of addresses_
-  std::size_t tried_ = 0;    ///< addresses since the last one that served, or since the last pause
+  std::size_t next_ = 0;   ///< of addresses_
+  std::size_t tried_ = 0;  ///< addresses since the last one that served, or since the last pause
+  bool has_leader_ = false;
   bool accept_any_ = false;  ///< no member knows a leader, so one without is better than none
   Clock::time_point not_before_{};
   Clock::time_point heard_{};   ///< when the member last sent something

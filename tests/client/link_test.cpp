@@ -42,6 +42,7 @@ class FakeMember {
   /// When the last command expires. The log's time begins at one hour, and each command adds another.
   std::uint64_t hour_of_expiry() const { return until_ / hour; }
   void find_leader() { has_leader_ = true; }
+  void lose_leader() { has_leader_ = false; }
 
  private:
   void listen() {
@@ -134,6 +135,20 @@ TEST_CASE("a client keeps no file if what it receives is not a backup") {
   REQUIRE_FALSE(done);
   CHECK(done.error() == Errc::damaged);
   CHECK(std::filesystem::is_empty(directory.path()));
+}
+
+TEST_CASE("a subscription leaves a member that has lost its leader, and says so while no member has one") {
+  FakeMember members[2];
+  members[0].find_leader();
+  Client client = Client::open({.addresses = {members[0].address(), members[1].address()}}).value();
+  const auto subscription = client.subscribe({.table = "t"}, [](const ClientNews&) {}).value();
+  const std::function<bool()> connected = [&] { return subscription.connected().has_value(); };
+  const std::function<bool()> stale = [&] { return !connected(); };
+  REQUIRE(eventually(connected));
+  members[0].lose_leader();
+  REQUIRE(eventually(stale));
+  members[1].find_leader();
+  REQUIRE(eventually(connected));
 }
 
 TEST_CASE("a client leaves a member that stays without a leader") {
