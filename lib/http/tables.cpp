@@ -79,11 +79,12 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   std::string text = lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value);
   std::size_t count = 0;
   bool more = false;
+  std::string_view last;
   for (const auto& [key, value] : range) {
-    if (count == limit) {
-      more = true;
-      break;
-    }
+    // The next page begins at a key, so this one has all values of its last key.
+    more = count >= limit && key != last;
+    if (more) break;
+    last = key;
     text += fmt::format("{}{{\"key\":{},\"value\":", !lines && count > 0 ? "," : "", json(key));
     for (JsonPieces pieces(value); !pieces.done();) {
       pieces.append_to(text, piece_bytes);

@@ -110,6 +110,10 @@ class HttpServer {
       return std::tuple(what, known);
     });
     commands.add(nothing, [](WriteTxn&) -> Result<void> { return {}; });
+    commands.add("tag", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+      txn.duplicates_table("tags").put(args[0], args[1]);
+      return Bytes();
+    });
     commands.add("two", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
       txn.table("pairs").put("a", "1");
       txn.table("pairs").put("b", "2");

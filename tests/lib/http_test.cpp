@@ -186,6 +186,14 @@ TEST_CASE("ranges of a table come as JSON or line by line") {
   CHECK(has(server.ask("GET", "/tables/t?prefix=with+s"), R"("key":"with space")"));
 }
 
+TEST_CASE("a page has all values of its last key, because the next page begins at a key") {
+  Server server;
+  for (const std::string pair : {"a1", "a2", "b3"})
+    REQUIRE(server.db().command("tag", {pair.substr(0, 1), pair.substr(1)}).get());
+  CHECK(has(server.ask("GET", "/tables/tags?limit=1"),
+            R"([{"key":"a","value":"1"},{"key":"a","value":"2"}],"more":true})"));
+}
+
 TEST_CASE("reads are as current as the request asks for") {
   Server server;
   const std::string index = header_of(server.ask("PUT", "/tables/t/k", "1"), "Flotilla-Index");
