@@ -160,6 +160,17 @@ std::pair<K, V> decode_row(const KeyValue& row) {
   return {std::move(key), decode_row_value<V>(row.second)};
 }
 
+/// Converts a part of a key. A number that does not fit would select the rows of another one.
+template <class To, class From>
+To key_part(const From& given) {
+  if constexpr (std::is_integral_v<To> && std::is_integral_v<From>) {
+    if (static_cast<From>(static_cast<To>(given)) != given || (static_cast<To>(given) > To{}) != (given > From{})) {
+      throw std::out_of_range("a number in prefix() does not fit its part of the key");
+    }
+  }
+  return To(given);
+}
+
 /// Encodes the first parts of a key as if others followed.
 template <class... K, class... Parts>
 Bytes write_parts(std::type_identity<std::tuple<K...>>, const Parts&... parts) {
@@ -167,7 +178,7 @@ Bytes write_parts(std::type_identity<std::tuple<K...>>, const Parts&... parts) {
   KeyWriter out;
   [&]<std::size_t... I>(std::index_sequence<I...>) {
     const auto given = std::tie(parts...);
-    (write_key(out, std::tuple_element_t<I, std::tuple<K...>>(std::get<I>(given)), false), ...);
+    (write_key(out, key_part<std::tuple_element_t<I, std::tuple<K...>>>(std::get<I>(given)), false), ...);
   }
   (std::index_sequence_for<Parts...>());
   return out.take();
@@ -358,6 +369,7 @@ class RowsOf {
     return RangeOf<K, V>(table_.range(encode_key(low), encode_key(high)));
   }
   /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure with more parts, or a string.
+  /// Throws std::out_of_range if an integer does not fit its part.
   template <class... Parts>
   RangeOf<K, V> prefix(const Parts&... parts) const {
     return RangeOf<K, V>(table_.prefix(detail::key_prefix<K>(parts...)));

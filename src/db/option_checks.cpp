@@ -174,6 +174,8 @@ Result<void> limit_numbers(Options& options) {
     return outside("service_threads", std::to_string(options.service_threads),
                    fmt::format("1 to {}", service_threads_limit));
   }
+  if (options.unclassified_max == 0) return outside("unclassified_max", "0", "at least 1");
+  if (options.connections_per_address_max == 0) return outside("connections_per_address_max", "0", "at least 1");
   if (options.readers_max == 0 || options.readers_max > readers_limit) {
     return outside("readers_max", std::to_string(options.readers_max), fmt::format("1 to {}", readers_limit));
   }

@@ -13,6 +13,9 @@ namespace {
 // Each of these returns nullptr, or what the text should have been.
 
 const char* parse_option(std::string_view text, std::constructible_from<std::string_view> auto& value) {
+  // The remains of a line end would otherwise name another directory, with an empty database.
+  const auto is_blank = [](char one) { return static_cast<unsigned char>(one) <= ' '; };
+  if (!text.empty() && (is_blank(text.front()) || is_blank(text.back()))) return "text without white space around it";
   value = text;
   return nullptr;
 }
@@ -37,7 +40,7 @@ const char* parse_option(std::string_view text, std::chrono::milliseconds& value
 const char* parse_option(std::string_view text, std::vector<Address>& value) {
   while (!text.empty()) {
     const Address& address = value.emplace_back(text.substr(0, text.find(',')));
-    text.remove_prefix(std::min(address.size() + 1, text.size()));
+    text.remove_prefix(std::min(text.find_first_not_of(' ', address.size() + 1), text.size()));
   }
   return nullptr;
 }

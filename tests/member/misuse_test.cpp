@@ -204,6 +204,8 @@ TEST_CASE("an option at the end of its range either works or is refused by name"
       {"checkpoint_interval", [](Options& options) { options.checkpoint_interval = -1ms; }},
       {"sync_interval", [](Options& options) { options.sync_interval = 0ms; }},
       {"classify_timeout", [](Options& options) { options.classify_timeout = 0ms; }},
+      {"unclassified_max", [](Options& options) { options.unclassified_max = 0; }},
+      {"connections_per_address_max", [](Options& options) { options.connections_per_address_max = 0; }},
       {"entry_bytes_max", [](Options& options) { options.entry_bytes_max = largest; }},
       {"pending_bytes_max", [](Options& options) { options.pending_bytes_max = 0; }},
       {"pending_calls_max", [](Options& options) { options.pending_calls_max = 0; }},
@@ -432,6 +434,14 @@ TEST_CASE("a member warns if Options::cluster lists none of the members that its
   cluster.start(1);
   CHECK(warnings == 1);
   cluster.stop(1);
+}
+
+TEST_CASE("an option from a line of text is never set to something that only looks right") {
+  Options options;
+  CHECK(set_option(options, "data_dir", "data\r").error() == Errc::invalid_argument);
+  CHECK(options.data_dir.empty());
+  REQUIRE(set_option(options, "cluster", "a:1, b:2"));
+  CHECK(options.cluster == std::vector<Address>{"a:1", "b:2"});
 }
 
 TEST_CASE("a port without a database has the same defaults as that of a member") {

@@ -267,6 +267,10 @@ TEST_CASE("a typed table is read in order, by key, and by the first part of a ke
   order.clear();
   for (const auto& [key, point] : table.prefix("b")) order += point.label + " ";
   CHECK(order == "two three ");
+  const auto bins = TableOf<std::pair<std::uint16_t, std::string>, int>("bins")(txn);
+  CHECK_NOTHROW(bins.prefix(65'535));
+  CHECK_THROWS_AS(bins.prefix(70'000), std::out_of_range);
+  CHECK_THROWS_AS(bins.prefix(-1), std::out_of_range);
   order.clear();
   for (const auto& [key, point] : table.range({"b", 21}, {"bb", 1})) order += point.label + " ";
   CHECK(order == "three ");
