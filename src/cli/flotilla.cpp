@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "flotilla/replay.hpp"
@@ -89,7 +90,11 @@ int run(int count, char** words, const Commands& commands) {
     print(stderr, fmt::format("{}\n`flotilla{} --help` explains the usage.\n", why, verb));
     return Exit::wrong_usage;
   }
-  return program.run();
+  try {
+    return program.run();
+  } catch (const std::bad_alloc&) {
+    return refuse(Error(Errc::disk_full, "there is not enough memory, so this work is not complete"));
+  }
 }
 
 }  // namespace
@@ -100,7 +105,9 @@ CLI::Option* add_path(CLI::App& verb, const std::string& name, std::string& path
 }
 
 int refuse(const Error& error) {
-  print(stderr, error.message() + "\n");
+  // The message may quote a key, or another server.
+  std::istringstream lines(error.message());
+  for (std::string line; std::getline(lines, line);) print(stderr, printable(line) + "\n");
   return Exit::refused;
 }
 

@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "cli/connection.hpp"
 #include "cli/redis_client.hpp"
 #include "cli/redis_stream.hpp"
@@ -51,6 +52,17 @@ constexpr int attempts_max = 20;
 std::int64_t now_ms() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
       .count();
+}
+
+/// Asks questions whose answers decide what is copied or removed. An error, such as BUSY, must not count as an answer.
+Result<std::vector<RedisReply>> ask_about_keys(RedisClient& source, const std::vector<Words>& questions) {
+  auto answers = source.ask(questions);
+  for (std::size_t i = 0; answers && i < questions.size(); ++i) {
+    if ((*answers)[i].kind == RedisReply::text) continue;
+    return fail(Errc::command_failed, fmt::format("the Redis server refused {} {}: {}", questions[i][0],
+                                                  in_quotes(questions[i][1]), (*answers)[i].bytes));
+  }
+  return answers;
 }
 
 using Libraries = std::map<std::string, std::string>;
@@ -123,7 +135,7 @@ class Import {
       const std::vector<RedisReply>& keys = page->elements.at(1).elements;
       std::vector<Words> questions;
       for (const RedisReply& key : keys) questions.push_back({"EXISTS", key.bytes});
-      const auto answers = source_.ask(questions);
+      const auto answers = ask_about_keys(source_, questions);
       if (!answers) return fail(answers.error());
       for (std::size_t i = 0; i < keys.size(); ++i) {
         if ((*answers)[i].bytes != "0") continue;
@@ -180,7 +192,7 @@ class Import {
   /// Reads a key as a whole, so that the copy is as it was at one moment.
   Result<void> copy(const std::string& key) {
     for (int attempt = 0; attempt < attempts_max; ++attempt) {
-      const auto known = source_.ask(std::vector<Words>{{"TYPE", key}, {"PTTL", key}});
+      const auto known = ask_about_keys(source_, {{"TYPE", key}, {"PTTL", key}});
       if (!known) return fail(known.error());
       const std::string& type = (*known)[0].bytes;
       const std::string& time_left = (*known)[1].bytes;
@@ -191,7 +203,7 @@ class Import {
                              : type == "zset"   ? Words{"ZRANGE", key, "0", "-1", "WITHSCORES"}
                              : type == "stream" ? Words{"XINFO", "STREAM", key, "FULL", "COUNT", "0"}
                                                 : Words();
-      if (type == "none") return {};  // it has just been removed
+      if (type == "none" || time_left == "-2") return {};  // it has just been removed
       if (question.empty()) {
         ++total_;
         ++left_out_;
@@ -227,6 +239,9 @@ class Import {
       return {};
     }
     const char* const add = type == "list" ? "RPUSH" : type == "set" ? "SADD" : type == "hash" ? "HSET" : "ZADD";
+    if ((type == "hash" || type == "zset") && value.elements.size() % 2 != 0) {
+      return fail(Errc::invalid_argument, fmt::format("the Redis server sent only half a pair of {}", in_quotes(key)));
+    }
     std::size_t bytes = 0;
     Words adds;
     for (std::size_t i = 0; i < value.elements.size(); ++i) {
@@ -271,7 +286,7 @@ class Import {
                          reply.bytes.starts_with("OOM") || reply.bytes.starts_with("NOAUTH");
       if (stops) return fail(Errc::command_failed, "this cluster refused a write: " + reply.bytes);
       const std::string& key = writes[i][writes[i][0] == "XGROUP" ? 2 : 1];
-      if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", key, reply.bytes));
+      if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", printable(key), reply.bytes));
     }
     return {};
   }
@@ -299,7 +314,7 @@ Result<std::map<std::string, std::uint64_t>> databases(RedisClient& source) {
   for (std::size_t at = 0; (at = info->bytes.find("\ndb", at)) != std::string::npos; ++at) {
     const std::size_t colon = info->bytes.find(":keys=", at);
     if (colon == std::string::npos) break;
-    all[info->bytes.substr(at + 3, colon - at - 3)] = std::stoull(info->bytes.substr(colon + 6, 20));
+    all[info->bytes.substr(at + 3, colon - at - 3)] = std::strtoull(info->bytes.c_str() + colon + 6, nullptr, 10);
   }
   return all;
 }

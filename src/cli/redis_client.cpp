@@ -97,7 +97,9 @@ Result<std::string> RedisClient::read_line() {
   return line;
 }
 
-Result<RedisReply> RedisClient::read() {
+Result<RedisReply> RedisClient::read(unsigned depth) {
+  constexpr unsigned depth_max = 32;  // the reply to XINFO has the most levels, fewer than ten
+  if (depth > depth_max) return unknown();
   const auto line = read_line();
   if (!line) return fail(line.error());
   if (line->empty()) return unknown();
@@ -117,7 +119,7 @@ Result<RedisReply> RedisClient::read() {
   }
   RedisReply reply{.kind = RedisReply::list};
   for (std::size_t i = 0; i < count; ++i) {
-    auto element = read();
+    auto element = read(depth + 1);
     if (!element) return element;
     reply.elements.push_back(std::move(*element));
   }

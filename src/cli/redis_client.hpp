@@ -40,7 +40,7 @@ class RedisClient {
   Result<void> send(std::string_view bytes);
   Result<void> receive(std::size_t bytes);
   Result<std::string> read_line();
-  Result<RedisReply> read();
+  Result<RedisReply> read(unsigned depth = 0);
 
   std::string name_;
   int descriptor_;

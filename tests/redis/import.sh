@@ -49,11 +49,18 @@ import --delete | grep 'removed'
 [ "$(redis-cli -p $to fcall f 0)" = 2 ]
 [ "$(redis-cli -p $to strlen long)" = 9000003 ]
 head -c 9000000 /dev/zero | redis-cli -p $from -x hset large field >/dev/null
-! import >"$directory/said" 2>&1
+import >"$directory/said" 2>&1 && exit 1
 grep -q 'large: ' "$directory/said"
 redis-cli -p $from del large >/dev/null
+# An error of the source is no answer, so it neither removes nor skips keys.
+for command in pttl type exists; do
+  redis-cli -p $from acl setuser default -$command >/dev/null
+  import --delete >"$directory/said" 2>&1 && exit 1
+  grep -qi "refused $command" "$directory/said"
+  redis-cli -p $from acl setuser default +$command >/dev/null
+done
 # Exchanged addresses change nothing.
-! "$flotilla" import-redis 127.0.0.1:$to -c 127.0.0.1:$from 2>"$directory/said"
+"$flotilla" import-redis 127.0.0.1:$to -c 127.0.0.1:$from 2>"$directory/said" && exit 1
 grep -q 'Nothing was written' "$directory/said"
 digest() {  # everything that the server on this port has
   local port=$1
