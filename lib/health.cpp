@@ -127,7 +127,7 @@ class Assessment {
   }
   bool leader_hears(const MemberInfo& info) const {
     const MemberProgress* known = progress(info.id);
-    return info.id == best_.node_id || (known != nullptr && known->silent < silence_max);
+    return info.id == best_.node_id || (known != nullptr && known->silent < silence_max && known->stalled < stall_max);
   }
 
   /// Returns why a member that answers this program does not help the leader; empty if it helps.
@@ -248,6 +248,16 @@ class Assessment {
           "cluster, move their directories away, and start them with --join (Options::join). Keep the directories: "
           "writes that they have accepted are only there.");
     }
+    for (const MemberHealth& other : health_.members) {
+      if (!is_link_broken(member, other) || (is_link_broken(other, member) && other.info.id < member.info.id)) continue;
+      report(fmt::format("{} cannot connect to {}, so they may be unable to replace the leader.", name,
+                         other.info.address),
+             "Check the network between them. Do not restart or remove the leader until then.");
+    }
+    if (status.bad_credentials) {
+      report(fmt::format("{} still uses its previous credentials: {}", name, sentence(*status.bad_credentials)),
+             "Correct the file. Until then, the member cannot start again.");
+    }
     for (const std::string& command : status.commands_without_version) {
       report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),
              "Restart voters with programs that share a version.");
@@ -351,6 +361,15 @@ Health assess(const std::vector<MemberAnswer>& answers) {
     }
   }
   return health;
+}
+
+bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
+  // A member that has just started is still connecting.
+  const auto is_settled = [](const MemberHealth& one) {
+    return one.works && one.info.voter && one.status && !leads(*one.status) && one.status->uptime >= stall_max;
+  };
+  return is_settled(from) && is_settled(to) &&
+         std::count(from.status->unreachable.begin(), from.status->unreachable.end(), to.info.id) > 0;
 }
 
 std::string summary(const Health& health) {

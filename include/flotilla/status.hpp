@@ -52,7 +52,7 @@ struct MemberProgress {
   /// Names a command that the voters have and this learner's program lacks. Such a learner cannot become a voter. Empty
   /// if it lacks no command.
   std::string lacks = {};
-  /// For how long the member has stored no entry, although it lacks committed ones. 0 while it keeps up.
+  /// For how long the member has stored no entry, although it lacks some of the leader's. 0 while it keeps up.
   std::chrono::milliseconds stalled{0};
 };
 
@@ -112,6 +112,11 @@ struct Status {
   /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
   /// its own cluster. Normally empty. If it is set, one of the two clusters was probably formed by mistake.
   Address foreign_caller;
+  /// * The other members to which this one has no connection now.
+  std::vector<NodeId> unreachable;
+  /// Why the changed files with the secret or the certificates cannot be used. The member still uses their previous
+  /// contents, but could not start again.
+  std::optional<Error> bad_credentials;
 
   // Positions in the log. On each member, applied_index <= commit_index.
   Index commit_index;      ///< entries up to here are durable on a majority, as far as this member knows

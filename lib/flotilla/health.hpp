@@ -69,6 +69,9 @@ struct Health {
 /// Judges what the members have said. Ask all members of the cluster at about the same time.
 Health assess(const std::vector<MemberAnswer>& answers);
 
+/// Whether both members are working followers that vote, and `from` cannot connect to `to`.
+bool is_link_broken(const MemberHealth& from, const MemberHealth& to);
+
 /// One sentence, such as "healthy, 3 of 3 voters work, 1 may fail".
 std::string summary(const Health& health);
 std::string_view to_string(Condition condition) noexcept;

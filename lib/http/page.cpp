@@ -170,7 +170,8 @@ void Observer::compare(const Survey::Result& now, std::int64_t time_ms) {
     }
     const bool restarted = member.status && here.incarnation > before->second.incarnation;
     if (!here.works && before->second.works)
-      tell(time_ms, "silence", address + " does not answer.", address + " silent");
+      tell(time_ms, "silence", address + (member.status ? " does not work." : " does not answer."),
+           address + " silent");
     if (restarted) tell(time_ms, "restart", address + " has restarted.", address + " restarted");
     if (here.works && !before->second.works && !restarted) tell(time_ms, "other", address + " answers again.", {});
     if (here.snapshots_installed > before->second.snapshots_installed && !restarted) {

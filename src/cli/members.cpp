@@ -1,6 +1,8 @@
 // The verbs that change who is a member and who leads. Each first says what the change means for the cluster.
 #include <algorithm>
 #include <chrono>
+#include <cstdio>
+#include <cstdlib>
 #include <functional>
 #include <future>
 #include <optional>
@@ -33,6 +35,8 @@ struct MemberWords {
 
 /// How often a wait says what it waits for.
 constexpr seconds report_interval{5};
+/// A change is given up if the cluster is unavailable for this long.
+constexpr seconds unavailable_max{20};
 /// A new member may need this long to receive all data.
 constexpr std::chrono::hours change_timeout{24};
 
@@ -67,6 +71,16 @@ struct Quorum {
 
   std::size_t needed() const { return voters / 2 + 1; }
   std::size_t may_fail() const { return working - std::min(working, needed()); }
+  /// Whether some voter other than `gone` reaches enough others.
+  bool can_elect(const Health& health, NodeId gone) const {
+    const auto counts = [gone](const MemberHealth& one) { return one.works && one.info.voter && one.info.id != gone; };
+    return std::any_of(health.members.begin(), health.members.end(), [&](const MemberHealth& one) {
+      const auto reached = std::count_if(health.members.begin(), health.members.end(), [&](const MemberHealth& other) {
+        return counts(other) && !is_link_broken(one, other) && !is_link_broken(other, one);
+      });
+      return counts(one) && static_cast<std::size_t>(reached) >= needed();
+    });
+  }
   std::string text() const {
     if (voters == 0) return "no voter";
     const std::string all = fmt::format("{} {}", voters, voters == 1 ? "voter" : "voters");
@@ -82,8 +96,20 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
   if (!client) return refuse(client.error());
   auto result = std::async(std::launch::async, [&] { return change(*client, {.timeout = change_timeout}); });
   Survey survey(client_options(words));
-  while (result.wait_for(report_interval) != std::future_status::ready) {
+  for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
     const Health health = survey.ask().health;
+    unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
+    if (unavailable >= unavailable_max) {
+      // The call cannot be cancelled, and its future would wait for it.
+      std::fflush(stdout);
+      std::_Exit(refuse(Error(Errc::no_leader,
+                              "The change is not finished, because the cluster is unavailable. `flotilla status` says "
+                              "what to do. Then repeat this command.")));
+    }
+    if (unavailable > seconds(0)) {
+      print(stderr, fmt::format("waiting for the cluster: {}\n", summary(health)));
+      continue;
+    }
     const auto one = std::find_if(health.members.begin(), health.members.end(),
                                   [&](const MemberHealth& other) { return other.info.address == member; });
     if (one != health.members.end() && !one->lacks.empty()) {
@@ -204,10 +230,15 @@ int run_remove(const MemberWords& words) {
     const Quorum before{health->voters, health->working};
     const Quorum after{health->voters - 1, health->working - (member->works ? 1 : 0)};
     say(fmt::format("{} is a voter{}. Without it, the cluster has {}.", name_of(info),
-                    member->works ? "" : " that does not answer", after.text()));
+                    member->works ? "" : " that does not work", after.text()));
     if (after.working < after.needed()) {
       return refuse(Error(Errc::invalid_argument,
                           "The cluster would stop, so nothing was changed. First start or add other members."));
+    }
+    if (health->leader && health->leader->id == info.id && !after.can_elect(*health, info.id)) {
+      return refuse(Error(Errc::invalid_argument,
+                          "The other voters cannot reach each other, so they could elect no leader. Nothing was "
+                          "changed. `flotilla status` says more."));
     }
     if (after.may_fail() < before.may_fail() || !member->works) {
       say(fmt::format("Better, if you have another machine: flotilla replace {} NEW_ADDRESS", info.address));

@@ -70,6 +70,8 @@ void visit_fields(T& status, Visit&& visit) {
   visit("members", status.members);
   visit("progress", status.progress);
   visit("silent_voters", status.silent_voters);
+  visit("unreachable", status.unreachable);
+  visit("bad_credentials", status.bad_credentials);
   visit("commands_without_version", status.commands_without_version);
   visit("foreign_caller", status.foreign_caller);
   visit("commit_index", status.commit_index);

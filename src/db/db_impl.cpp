@@ -107,6 +107,7 @@ DbImpl::~DbImpl() {
 
 Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   const Options& options = member_->options();
+  secrets_ = secrets;
   db::remove_unsent_backups(options.data_dir);
   const auto failed = [this](const Error& error) { fail_stop(error); };
   port_ = net::Port::start({.unclassified_max = options.unclassified_max,
@@ -238,6 +239,7 @@ Status DbImpl::status() const {
     status = last_ ? last_->status : member_->status();
   }
   add_memory(status);
+  if (const auto secrets = secrets_.lock()) status.bad_credentials = secrets->problem();
   for (const CommandInfo& command : commands_) {
     if (command.types) status.typed_commands.push_back(command.name);
   }

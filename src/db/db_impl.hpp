@@ -90,6 +90,7 @@ class DbImpl {
   const std::vector<CommandInfo> commands_;
   std::unique_ptr<member::Member> member_;
   std::shared_ptr<net::Port> port_;
+  std::weak_ptr<const net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
   std::optional<StreamMux> streams_;
   std::mutex copying_mutex_;

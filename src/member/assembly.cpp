@@ -387,6 +387,7 @@ void Assembly::publish_slowly() {
     status.silent_voters = leadership_.silent_voters();
     status.foreign_caller = search_.foreign_caller();
     if (status.foreign_caller.empty()) status.foreign_caller = absent_members_.in_another_cluster();
+    if (consensus_) status.unreachable = consensus_->unconnected();
     status.commands_without_version = leadership_.commands_without_version();
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
     status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());

@@ -61,7 +61,7 @@ std::vector<MemberProgress> StatusBoard::progress_of(const raft::Core& core, Dur
     if (known == nullptr) continue;
     const auto silent = std::chrono::duration_cast<std::chrono::milliseconds>(known->silent_ticks * tick_interval);
     progress.push_back({member.id, known->match_index(), core.caught_up(member.id), known->rolled_back, silent});
-    if (known->match_index() >= core.commit_index()) continue;
+    if (known->match_index() >= core.last_index()) continue;
     // Only this thread writes status_, so it needs no lock to read what it published one tick ago.
     for (const MemberProgress& before : status_.progress) {
       if (before.id != member.id || before.match_index != known->match_index()) continue;

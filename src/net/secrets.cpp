@@ -244,6 +244,10 @@ void SecretFile::watch() {
 Credentials SecretFile::current() {
   const std::lock_guard lock(mutex_);
   const Reader::Changes changes = reader_->take();
+  if (changes.credentials || changes.error) {
+    const std::lock_guard problem_lock(problem_mutex_);
+    problem_ = changes.error;
+  }
   if (changes.credentials) {
     credentials_ = *changes.credentials;
     log_line(log_sink_, LogLevel::info, "port: the files with secrets and certificates were read again");
@@ -255,6 +259,11 @@ Credentials SecretFile::current() {
   }
   warn_of_expiry();
   return credentials_;
+}
+
+std::optional<Error> SecretFile::problem() const {
+  const std::lock_guard lock(problem_mutex_);
+  return problem_;
 }
 
 void SecretFile::warn_of_expiry() {

@@ -65,6 +65,8 @@ class SecretFile {
   /// Reads the files again if they have changed. If that fails, logs a warning, and what they said before still counts.
   /// Also warns of a certificate that expires soon.
   Credentials current();
+  /// Returns why the files could not be used when they last changed. Thread: any, even in the log sink.
+  std::optional<Error> problem() const;
 
  private:
   class Reader;
@@ -73,6 +75,8 @@ class SecretFile {
 
   const std::shared_ptr<Reader> reader_;  ///< shared, because a thread that is stuck outlives this object
   const LogSink log_sink_;
+  mutable std::mutex problem_mutex_;
+  std::optional<Error> problem_;
   std::mutex mutex_;  ///< guards the rest
   std::chrono::steady_clock::time_point next_warning_{};
   Credentials credentials_;

@@ -81,6 +81,14 @@ bool Consensus::all_connected() const {
   });
 }
 
+std::vector<NodeId> Consensus::unconnected() const {
+  std::vector<NodeId> ids;
+  for (const auto& [id, receiver] : receivers_) {
+    if (!receiver.unlisted && !receiver.link->up()) ids.push_back(id);
+  }
+  return ids;
+}
+
 bool Consensus::is_connected(NodeId id) const {
   return std::any_of(accepted_.begin(), accepted_.end(),
                      [id](const auto& accepted) { return accepted.second.node_id == id; });

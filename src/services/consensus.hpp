@@ -57,6 +57,8 @@ class Consensus final : public Service {
   void set_members(const std::vector<MemberInfo>& members);
   /// Whether this member is connected to each listed member, and each of them to this one.
   bool all_connected() const;
+  /// See Status::unreachable.
+  std::vector<NodeId> unconnected() const;
   /// See Status::foreign_caller.
   Address foreign_caller() const { return server_.foreign_caller(); }
   /// Another service got this hello. It may contain a new address of the member. Without this call, two members that

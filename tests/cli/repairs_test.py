@@ -9,6 +9,7 @@ import os
 import pathlib
 import re
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -395,6 +396,34 @@ class Repairs(unittest.TestCase):
             self.assertIn('entry_bytes_max is 5000', self.program.attempt('put', '-c', member.address, 't', 'k', 'v' * 6000).stderr)
         for wrong in 'entry_bytes_max', 'entry_bytes_max=much', 'colour=red', 'listen=127.0.0.1:1':
             self.assertEqual(self.program.attempt('serve', self.files / 'unused', '--set', wrong).returncode, 64)
+
+    def test_status_reports_a_changed_secret_that_cannot_be_used(self):
+        secret, copy = self.files / 'secret', self.files / 'copy'
+        self.program.run('secret', secret)
+        subprocess.run(['cp', '-p', secret, copy], check=True)
+        member = self.enterContext(Member(self.program, self.files / 'data', '--secret', secret))
+        status = lambda: self.program.attempt('status', '-c', member.address, '--secret', copy)
+        wait_until('it is healthy', lambda: status().returncode == 0)
+        secret.write_text('nonsense')
+        wait_until('it is reported', lambda: 'previous credentials' in ' '.join(status().stdout.split()))
+        secret.write_text(copy.read_text())
+        wait_until('it is healthy again', lambda: status().returncode == 0)
+
+    def test_the_name_of_a_table_cannot_forge_a_line_of_a_report(self):
+        member = self.member('forged')
+        member.run('put', 'x\x1b\nverdict', 'k', 'v')
+        member.run('backup', self.files / 'backup')
+        self.assertIn(r'x\x1b\x0averdict', self.program.run('verify', self.files / 'backup'))
+
+    def test_import_refuses_a_reply_that_is_nested_without_end(self):
+        member = self.member('target', '--redis')
+        with socket.create_server(('127.0.0.1', 0)) as source:
+            source.settimeout(60)
+            words = [self.program.path, 'import-redis', f'127.0.0.1:{source.getsockname()[1]}', '-c', member.address]
+            with subprocess.Popen(words, stderr=subprocess.DEVNULL) as copy, source.accept()[0] as connection:
+                with contextlib.suppress(OSError):
+                    connection.sendall(b'*1\r\n' * 300_000)
+                self.assertEqual(copy.wait(), 1)
 
     def test_the_memory_for_clients_is_an_option(self):
         with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:

@@ -309,6 +309,24 @@ TEST_CASE("a member that answers this program, but does not help the leader, doe
   says(health, "c runs, but " + why);
 }
 
+TEST_CASE("voters that answer, but store nothing, make no majority") {
+  Cluster cluster;
+  for (MemberProgress& known : cluster[0].progress) known.stalled = 10s;
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
+TEST_CASE("a broken link between two followers is reported once, unless one of them has just started") {
+  Cluster cluster;
+  cluster[1].unreachable = {NodeId{3}};
+  cluster[2].unreachable = {NodeId{2}};
+  cluster[1].uptime = 1h;
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  cluster[2].uptime = 1h;
+  const Health health = assess(cluster.answers);
+  CHECK(health.problems.size() == 1);
+  says(health, "b cannot connect to c");
+}
+
 TEST_CASE("a member that is far behind is a warning, one that is a little behind is not") {
   Cluster cluster;
   cluster[0].commit_index = Index{50'000};

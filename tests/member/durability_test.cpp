@@ -24,7 +24,7 @@ TEST_CASE("an entry that only the leader's disk has is not committed (B24)") {
   CHECK(members.history.succeeded() == 1);
 }
 
-TEST_CASE("a leader reports for how long a follower has stored none of the committed entries") {
+TEST_CASE("a leader reports for how long a follower has stored none of its entries") {
   Members members;
   SimMember* const leader = members.leader();
   REQUIRE(leader != nullptr);
@@ -41,6 +41,15 @@ TEST_CASE("a leader reports for how long a follower has stored none of the commi
   CHECK(longest() >= 10s);
   members.scheduler.run_for(2s);
   CHECK(longest() == 0s);
+}
+
+TEST_CASE("a member reports which others it cannot reach") {
+  Members members;
+  const auto unreachable = [&] { return members.all[1]->status().unreachable; };
+  CHECK(unreachable().empty());
+  members.network.partition(members.all[1]->host(), members.all[2]->host());
+  members.scheduler.run_for(20s);
+  CHECK(unreachable() == std::vector{members.all[2]->status().node_id});
 }
 
 TEST_CASE("an entry that only the followers' disks have is committed, but the leader does not apply it yet (B23)") {
