@@ -22,6 +22,7 @@ scratch = root / "build" / "mutants"
 source = scratch / "source"
 binary = source / "build" / "release"  # as in ./dev, so that precompiled.sh applies
 catalogd = "examples/catalog/catalogd"  # test_api starts it
+program = "src/cli/flotilla"  # test_doctor and repairs_test.py start it
 copied = ["src", "include", "lib", "examples", "tests", "packaging", "subprojects", "meson.build", "meson_options.txt",
           "docs", "README.md"]
 
@@ -62,8 +63,12 @@ class Check:
     """A program and the arguments of its runs. By default each test case is one run. `times`: how often a run must fail;
     one with deadlines on the wall clock may fail once because the machine was busy."""
 
-    def __init__(self, name, target, runs=None, times=1):
+    def __init__(self, name, target, runs=None, times=1, script=None):
         self.name, self.target, self.runs, self.times = name, target, runs, times
+        self.command = [binary / target]
+        if script:  # a test in Python, which gets the program as its argument
+            self.command.insert(0, source / script)
+            self.runs = [("-k", "*." + case) for case in re.findall(r"def (test_\w+)", (root / script).read_text())]
 
     def all_runs(self):
         said = self.runs or subprocess.run([binary / self.target, "--count"], capture_output=True, text=True).stdout
@@ -103,6 +108,8 @@ def checks(seeds):
         Check("member", "tests/member/test_member", times=2),
         Check("members", "tests/member/test_members", times=2),
         Check("recovery", "tests/member/test_recovery", times=2),
+        Check("doctor", "tests/member/test_doctor", times=2),
+        Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
         Check("misuse", "tests/member/test_misuse", times=2),
         Check("space", "tests/member/test_space", times=2),
         Check("shortage", "tests/member/test_shortage", times=2),
@@ -281,7 +288,7 @@ def build(wanted):
              "-Dunity=on", "-Dunity_size=8",
              "-Dtests=true", "-Dexamples=true", f"-Dcpp_args=-include {scratch / 'switch.hpp'} -w"],
             os.environ | {"CXX": compiler})
-    run_logged(["ninja", "-k", "0", "-C", binary, "-j", os.environ.get("JOBS") or str(os.cpu_count())] + [one.target for one in wanted] + [catalogd])
+    run_logged(["ninja", "-k", "0", "-C", binary, "-j", os.environ.get("JOBS") or str(os.cpu_count())] + [one.target for one in wanted] + [catalogd, program])
 
 
 # ---- running
@@ -297,7 +304,7 @@ def failure(run, limit, environment):
     """None if the run passes, else what it said."""
     temporary = tempfile.mkdtemp()
     process = subprocess.Popen(
-        [binary / run.check.target, *run.arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
+        [*run.check.command, *run.arguments], stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
         stderr=subprocess.STDOUT, env=os.environ | environment | {"TMPDIR": temporary}, start_new_session=True)
     try:
         output = process.communicate(timeout=limit)[0].decode(errors="replace")
@@ -383,6 +390,8 @@ def main():
     print(f"built with {len(mutants)} mutants in {time.monotonic() - begun:.0f} s", flush=True)
     limit()
     os.environ["FLOTILLA_CATALOGD"] = str(binary / catalogd)
+    os.environ["FLOTILLA_PROGRAM"] = str(binary / program)
+    os.environ["FLOTILLA_RECOVERY_PAGE"] = str(source / "docs/recovery.md")
     pool = concurrent.futures.ThreadPoolExecutor(arguments.jobs)
 
     def each(function, items, *more):
