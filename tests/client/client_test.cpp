@@ -153,6 +153,15 @@ TEST_CASE("a client reads a table page by page, also where a key has many values
   }
 }
 
+TEST_CASE("the next page does not repeat a key whose value has changed") {
+  Cluster cluster(1);
+  Client client = open(all_of(cluster));
+  for (const char* const key : {"a", "b"}) REQUIRE(client.command("put", {key, "1"}).get().has_value());
+  const Page first = client.read("t", {.count_max = 1}).value();
+  REQUIRE(client.command("put", {"a", "2"}).get().has_value());
+  CHECK(client.read("t", first.next).value().rows.at(0).first == "b");
+}
+
 TEST_CASE("a command that fails tells the client what the application said") {
   Cluster cluster(1);
   Client client = open(all_of(cluster));
@@ -450,6 +459,8 @@ TEST_CASE("without a majority, a client can only read locally") {
   REQUIRE(client.command("put", {"a", "b"}).get().has_value());
   cluster.stop(1);
   CHECK_FALSE(client.get("t", "a", Consistency::linearizable, {.timeout = 100ms}).has_value());
+  CHECK_FALSE(client.read("t", {}, {.timeout = 100ms}).has_value());
+  CHECK_FALSE(client.tables({.timeout = 100ms}).has_value());
   CHECK(client.get("t", "a", Consistency::local).value() == "b");
 }
 

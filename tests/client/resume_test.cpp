@@ -2,6 +2,7 @@
 #include <atomic>
 #include <future>
 #include <string>
+#include <utility>
 
 #include "db_fixture.hpp"
 #include "flotilla/client.hpp"
@@ -29,4 +30,18 @@ TEST_CASE("a client catches up with more changes than fit into the memory for cl
   const auto subscription =
       client.subscribe({.table = "t", .from = from}, [&](const ClientNews& news) { events += news.events.size(); });
   test::eventually([&] { return events == 40; });
+}
+
+TEST_CASE("the first news of a subscription to a prefix have only the keys with that prefix") {
+  test::Cluster cluster(1);
+  for (const char* const key : {"ann", "bob", "cid"}) REQUIRE(cluster[0].command("put", {key, "1"}).get());
+  std::promise<std::string> first;
+  Client client = Client::open(cluster[0].client_options()).value();
+  const auto subscription =
+      client.subscribe({.table = "t", .prefix = "b"}, [&, once = false](const ClientNews& news) mutable {
+        std::string keys;
+        for (const Event& event : news.events) keys += event.key;
+        if (!std::exchange(once, true)) first.set_value(keys);
+      });
+  CHECK(first.get_future().get() == "bob");
 }

@@ -1,11 +1,18 @@
-// A member gets commands that flotilla::Client would not send, or not at that time.
+// How a member receives the requests of a client, including some that flotilla::Client would not send.
 #include <chrono>
+#include <cstdint>
+#include <future>
+#include <memory>
 #include <string>
 
+#include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
 #include "db_fixture.hpp"
+#include "flotilla/client.hpp"
+#include "log/log.hpp"
 #include "net/frame.hpp"
 #include "net/mux.hpp"
+#include "state/payload.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -37,4 +44,45 @@ TEST_CASE("a command that a member receives after it has expired does not run (P
   CHECK(test::get(cluster[0], "a") == "(none)");
   CHECK_FALSE(put_with(cluster, std::string(8, '\x7f')).empty());
   CHECK(test::get(cluster[0], "a") == "value");
+}
+
+TEST_CASE("requests that arrive together are all passed on, even if the stream is held after each of them") {
+  std::shared_ptr<client::FrameStream> frames;
+  std::string received;
+  std::promise<void> closed;
+  StreamMux mux = StreamMux::open({.listen = "127.0.0.1:0"}).value();
+  constexpr Tag tag = 0x80;
+  StreamListener listener = mux.listen(tag).value();
+  Stream sender = mux.dial(mux.address(), tag).value();
+  const auto take_and_hold = [&](const net::ReceivedFrame& frame) {
+    received += frame.body.view();
+    frames->hold();
+    frames->post([&] { frames->release(); });
+  };
+  frames = client::FrameStream::start(listener.accept(60s).value(), 100,
+                                      {.frame = take_and_hold, .closed = [&](const Error&) { closed.set_value(); }});
+  Bytes burst;
+  for (const char* const body : {"a", "b", "c"}) {
+    for (const SharedBytes& part : net::to_wire(net::to_frame(1, body))) burst += part.view();
+  }
+  REQUIRE(sender.write(burst));
+  sender.finish_writing();
+  closed.get_future().get();
+  CHECK(received == "abc");
+}
+
+TEST_CASE("the log entry of a request says for how long its client wants it to be remembered") {
+  Cluster cluster(1);
+  Client client = Client::open(cluster[0].client_options()).value();
+  REQUIRE(client.command("put", {"a", "1"}, {.request_id = "order", .request_memory = 77s}).get());
+  cluster.stop(0);
+  const auto log =
+      log::Log::open(files::posix_file_system(), {.directory = cluster.options(0).data_dir / "log"}).value();
+  std::uint64_t microseconds = 0;
+  for (Index index{1}; index <= log->last_index(); index = index.next()) {
+    const raft::Entry entry = log->read(index, 1).value().at(0);
+    if (entry.type != raft::EntryType::command) continue;
+    microseconds = state::decode_command(entry.payload.view()).value().request.memory;
+  }
+  CHECK(microseconds == 77'000'000);
 }

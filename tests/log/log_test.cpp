@@ -557,4 +557,27 @@ TEST_CASE("a start removes all segments without a good block, so that the next s
   CHECK(read_all(*log) == entries(1, 2, 1));
 }
 
+TEST_CASE("a log that must not be created leaves an empty directory empty, and refuses all calls") {
+  MemoryFileSystem files;
+  LogOptions options = small_options();
+  options.creates = false;
+  const auto log = must_open(files, options);
+  CHECK_FALSE(append(*log, entries(1, 1, 1), vote(1)));
+  CHECK(files.list("log").value().empty());
+}
+
+TEST_CASE("a group that waits for space is not replaced by a later one") {
+  MemoryFileSystem memory;
+  FaultyFileSystem files(memory);
+  const auto log = must_open(files, small_options());
+  const std::vector<raft::Entry> waiting = entries(1, 3, 1);
+  files.set_fault({.at = 0, .error = Errc::disk_full});
+  REQUIRE_FALSE(append(*log, waiting, vote(1)));
+  const Result<void> later = append(*log, {});
+  REQUIRE_FALSE(later);
+  CHECK(later.error() == Errc::disk_full);
+  REQUIRE(log->resume());
+  CHECK(read_all(*log) == waiting);
+}
+
 TEST_SUITE_END();

@@ -248,4 +248,16 @@ TEST_CASE("a segment that a read misses first still counts as a lost file") {
   CHECK(log->check_files().error() == Errc::not_found);
 }
 
+TEST_CASE("a file `synced` that the log creates again names the newest durable block") {
+  const flotilla::test::TempDir directory;
+  LogOptions options = small_options();
+  options.directory = directory / "log";
+  const auto log = must_open(posix_file_system(), options);
+  REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
+  REQUIRE(log->note_durable());
+  REQUIRE(std::filesystem::remove(synced_position_path(options.directory)));
+  REQUIRE(log->check_files());
+  CHECK(read_synced_position(posix_file_system(), options.directory).value().number == 2);
+}
+
 TEST_SUITE_END();

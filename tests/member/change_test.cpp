@@ -93,6 +93,13 @@ TEST_CASE("the decoder refuses changes with invalid values") {
   CHECK_FALSE(decode_change(bytes(4, 2, 1, 1)));
 }
 
+TEST_CASE("a received change that adds a learner never adds a voter") {
+  const Change honest = Change::add_learner(learner.id, learner.address);
+  Change forged = honest;
+  forged.members.front().voter = true;
+  CHECK(decode_change(encode(forged)) == honest);
+}
+
 TEST_CASE("is_done() decides from the list of members whether a change has taken effect") {
   const auto done = [](const Change& change, std::vector<MemberInfo> members) { return is_done(change, members); };
   CHECK(done(Change::add_learner(NodeId{3}, "c:1"), {one, learner}));
@@ -122,6 +129,15 @@ TEST_CASE("a joining learner becomes a voter only once it has caught up (D11)") 
   leader.hear_from(joining.id);
   REQUIRE(wanted());
   CHECK(wanted()->members == std::vector{one, promoted});
+}
+
+TEST_CASE("a member that joins at the address of a learner replaces it, and stays a learner") {
+  Leader leader(learner);
+  Change change = Change::join({NodeId{4}, learner.address, false, true});
+  change.id = learner.id;
+  REQUIRE(leader.ask(change, Index{1}) == Verdict::appended);
+  const MemberInfo successor{NodeId{4}, learner.address, false, false};
+  CHECK(leader.core.configuration().members == std::vector{one, successor});
 }
 
 TEST_CASE("a dead learner that has all entries is reported as silent, not as behind") {

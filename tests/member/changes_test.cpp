@@ -304,7 +304,7 @@ TEST_CASE("a change that removes the calling member succeeds when the member is 
 }
 
 TEST_CASE("a transfer of the leadership succeeds when another member, or the requested one, leads a later term") {
-  World world(3);
+  World world(4);
   const auto led_by = [&](std::uint64_t leader, std::uint64_t term) {
     world.core.step(raft::Message{NodeId{leader}, NodeId{1}, Term{term}, raft::Heartbeat{}});
     world.work();
@@ -326,7 +326,10 @@ TEST_CASE("a transfer of the leadership succeeds when another member, or the req
     world.ask(Change::transfer(NodeId{3}));
     world.advance();
     CHECK_FALSE(world.result);
-    led_by(3, 3);
+    led_by(4, 3);
+    world.advance();
+    CHECK_FALSE(world.result);
+    led_by(3, 4);
     world.advance();
     REQUIRE(world.result);
     CHECK(world.result->has_value());

@@ -481,6 +481,7 @@ TEST_CASE("a barrier that has ended no longer counts towards pending_calls_max")
   options.pending_calls_max = 4;
   auto db = DB::open(options, test_commands()).value();
   for (int i = 0; i < 20; ++i) REQUIRE(db.barrier().get());
+  for (int i = 0; i < 5; ++i) CHECK(db.read(Index{1000}, {.timeout = 1ms}).error() == Errc::timeout);
 }
 
 TEST_CASE("with Durability::interval, the log is synced once sync_interval has passed") {

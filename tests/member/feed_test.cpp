@@ -368,6 +368,24 @@ TEST_CASE("a subscriber to a prefix that continues hears that its table was clea
   CHECK(after.heard == "clear");
 }
 
+TEST_CASE("a subscriber that continues does not hear of timers that were started or cancelled while it was away") {
+  Commands all = commands();
+  all.add("hesitate", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.cancel(txn.schedule(txn.time() + 1h, "clear", {"t"}));
+    txn.notify("room", "done");
+    return Bytes();
+  });
+  testing::Cluster cluster(all, {.members = 1});
+  Listener before, after;
+  Subscription subscription = cluster.subscribe(0, {}, before.handler());
+  cluster.run_for(1s);
+  subscription = {};
+  cluster.command(0, "hesitate", {}).value();
+  subscription = cluster.subscribe(0, {.from = before.position}, after.handler());
+  cluster.run_for(1s);
+  CHECK(after.heard == "room: done");
+}
+
 TEST_CASE("subscribers hear everything once, however many others subscribe after them") {
   testing::Cluster cluster(commands(), {.members = 1});
   Listener some, everything;

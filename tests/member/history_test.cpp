@@ -342,6 +342,14 @@ TEST_CASE("after an interrupted replay, no member starts until it is repeated") 
   CHECK(past.hash_at(options) == past.hashes.at(past.backup));
 }
 
+TEST_CASE("a replay does not read a directory whose recovery was interrupted") {
+  const Past past;
+  REQUIRE(member::begin_change(files::posix_file_system(), past.options.data_dir, "recover", "Run it again"));
+  const auto refused = replay(past.to(std::nullopt), test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(mentions(refused.error(), "`flotilla recover` was interrupted"));
+}
+
 TEST_CASE("a replay fails and names the command if a command has a different effect than when it first ran") {
   const Past past;
   const Index last = past.hashes.rbegin()->first;

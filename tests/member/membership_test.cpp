@@ -23,6 +23,7 @@ using flotilla::services::Joiner;
 namespace {
 
 const ClusterId cluster{1, 2};
+constexpr std::uint8_t any_bytes_frame = 98;  ///< the world answers this request, regardless of its body
 
 /// A member that receives requests and records them.
 struct World {
@@ -48,7 +49,8 @@ struct World {
        services::change_request([this](const Change& change) {
          changes.push_back(change);
          return ChangeAnswer{};
-       })}};
+       }),
+       {any_bytes_frame, [](const net::Hello&, std::string_view) { return std::optional(frame_of(1, "answer")); }}}};
 };
 
 /// Sends one frame to the world's member.
@@ -151,6 +153,25 @@ TEST_CASE("a new member requests to be a voter or a learner, and learns that it 
       CHECK(turned_away.has_value() == removed);
     }
   }
+}
+
+TEST_CASE("a new member tries its next address if the redirects of the first one never end") {
+  World world;
+  world.answer = {Error(Errc::not_leader), cluster, "far:1"};
+  std::string reasons;
+  const Joiner joiner(context_of(world.near, world.mux, {{}, NodeId{1}, 1, "near:1"}),
+                      {.addresses = {"far:1", "absent:1"}},
+                      {.refused = [&](std::string all) { reasons = std::move(all); }});
+  CHECK(world.scheduler.run_until([&] { return reasons.find("absent:1") != std::string::npos; }, 10s));
+}
+
+TEST_CASE("a request above 64 KiB does not reach its handler (H10)") {
+  World world;
+  const Client largest(world, {}, any_bytes_frame, std::string(64u << 10, 'x'));
+  CHECK(largest.answers == 1);
+  const Client too_large(world, {}, any_bytes_frame, std::string((64u << 10) + 1, 'x'));
+  CHECK(too_large.answers == 0);
+  CHECK(too_large.downs > 0);
 }
 
 TEST_SUITE_END();

@@ -7,6 +7,8 @@
 #include <map>
 
 #include "led_core.hpp"
+#include "net/support.hpp"
+#include "services/support.hpp"
 
 namespace proposals_test {
 
@@ -186,6 +188,42 @@ TEST_CASE("a call whose command is not allowed is refused, unless a copy of the 
   CHECK_FALSE(world.ended.contains(sent));
   world.proposals.tick(2s, true);
   CHECK(world.ended.at(sent).error() == Errc::outcome_unknown);
+}
+
+TEST_CASE("a call ends at its deadline, however many later calls have ended before it") {
+  World world;
+  const auto waiting = world.call(1s);
+  for (int i = 0; i < 2000; ++i) {
+    const auto answered = world.call(1h);
+    static_cast<void>(world.calls.take(answered));
+    world.proposals.forget({answered});
+  }
+  world.proposals.tick(1s, true);
+  CHECK(world.ended.contains(waiting));
+}
+
+TEST_CASE("a call that the link to the leader did not accept ends with timeout, because it was never sent") {
+  testing::SimScheduler scheduler;
+  testing::SimNetwork network(scheduler);
+  test::Host host(network, scheduler, "host");
+  net::Mux leader_port(host.loop, host.transport, {});
+  net::Mux follower_port(host.loop, host.transport, {});
+  const MemberInfo leader{NodeId{2}, "host:2", true};
+  REQUIRE(leader_port.listen(leader.address));
+  const services::Forwarding receiver(test::context_of(host, leader_port, {{1, 2}, leader.id, 1, leader.address}), {});
+  services::Context congested = test::context_of(host, follower_port, {{1, 2}, NodeId{1}, 1, "host:1"});
+  congested.limits.unsent_bytes_max = 1;
+  services::Forwarding forwarding(congested, {.link = [](bool) {}});
+  forwarding.set_leader(&leader);
+  REQUIRE(scheduler.run_until([&] { return forwarding.up(); }, 10s));
+
+  World world(3);
+  world.proposals.session_registered();
+  const auto call = world.call(1s);
+  world.proposals.forward(forwarding, 0s);
+  CHECK(world.proposals.has_undispatched());
+  world.proposals.tick(1s, true);
+  CHECK(world.ended.at(call).error() == Errc::timeout);
 }
 
 TEST_SUITE_END();

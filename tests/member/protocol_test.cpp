@@ -16,7 +16,8 @@ using namespace std::chrono_literals;
 TEST_SUITE_BEGIN("member.protocol");
 
 TEST_CASE("a leader refuses a forwarded call that is late, malformed or names an unknown command") {
-  Members members;
+  constexpr std::size_t bytes_max = 4096;
+  Members members([](MemberOptions& options) { options.entry_bytes_max = bytes_max; });
   SimMember* const leader = members.leader();
   REQUIRE(leader != nullptr);
   OutsideHost outside(members);
@@ -32,16 +33,21 @@ TEST_CASE("a leader refuses a forwarded call that is late, malformed or names an
   const std::string_view args[] = {"list", "1"};
   const SharedBytes good = state::encode_command({7, 1}, 0, "append", args);
   const SharedBytes unknown = state::encode_command({7, 1}, 0, "no_such_command", args);
+  const std::string long_key(bytes_max, 'k');
+  const std::string_view long_args[] = {long_key, "1"};
+  const SharedBytes large = state::encode_command({7, 1}, 0, "append", long_args);
   const Index last = leader->status().last_index;
   forwarding.send({{.sequence = 1, .attempt = 1, .remaining = 0ms, .payload = good},
                    {.sequence = 2, .attempt = 1, .remaining = 1s, .payload = SharedBytes("malformed")},
-                   {.sequence = 3, .attempt = 1, .remaining = 1s, .payload = unknown}});
+                   {.sequence = 3, .attempt = 1, .remaining = 1s, .payload = unknown},
+                   {.sequence = 4, .attempt = 1, .remaining = 1s, .payload = large}});
   members.scheduler.run_for(1s);
   CHECK(leader->status().last_index == last);
-  REQUIRE(refusals.size() == 3);
+  REQUIRE(refusals.size() == 4);
   CHECK(refusals[0].code == Errc::timeout);
   CHECK(refusals[1].code == Errc::invalid_argument);
   CHECK(refusals[2].code == Errc::unknown_command);
+  CHECK(refusals[3].code == Errc::entry_too_large);
 }
 
 TEST_CASE("a member cannot register a session for another member or for another run") {

@@ -72,6 +72,20 @@ TEST_CASE("a barrier that no leader confirmed is requested again under a new id 
   CHECK(ended.results[0].error() == Errc::no_leader);
 }
 
+TEST_CASE("a barrier that waits for the answer of the leader ends by its deadline") {
+  Reads reads(0);
+  raft::Core core = follower();
+  Ended ended;
+  reads.add({1s, ended.done()}, Index{5});
+  reads.request(core);
+  reads.tick(999ms, true);
+  CHECK(ended.results.empty());
+  reads.tick(1s, true);
+  REQUIRE(ended.results.size() == 1);
+  CHECK(ended.results[0].error() == Errc::timeout);
+  CHECK(reads.size() == 0);
+}
+
 TEST_CASE("a barrier that waits for apply ends by its deadline") {
   Reads reads(0);
   Ended ended;

@@ -2,14 +2,18 @@
 #include "member/recover.hpp"
 
 #include <fstream>
+#include <future>
 #include <map>
 #include <utility>
 
 #include <doctest/doctest.h>
 
+#include "base/codec.hpp"
+#include "base/crc32c.hpp"
 #include "db_fixture.hpp"
 #include "files/faulty_file.hpp"
 #include "files/memory_file.hpp"
+#include "log/format.hpp"
 #include "member/restore.hpp"
 #include "member/unfinished.hpp"
 #include "store_fixture.hpp"
@@ -220,6 +224,7 @@ TEST_CASE("a backup never replaces a file, and every changed or missing byte is 
   changed[changed.find("vvvv")] = 'w';
   std::ofstream(file, std::ios::binary) << changed;
   CHECK(restored(file, dir / "restored").error() == Errc::damaged);
+  CHECK(files::posix_file_system().list(dir / "restored").value() == std::vector<std::string>{"LOCK"});
   std::ofstream(file, std::ios::binary) << whole;
   CHECK(restored(file, dir / "restored"));
 }
@@ -400,6 +405,20 @@ TEST_CASE("a recovery takes a damaged log only if more of it is left than the ot
   CHECK(member::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
 }
 
+TEST_CASE("a recovery does not salvage a log that has a newer format") {
+  const TempDir dir;
+  opened(test_options(dir / "data"));
+  const Path segment = dir / "data" / "log" / log::segment_name(1);
+  std::string bytes = files::read_file(files::posix_file_system(), segment).value();
+  put_fixed(bytes.data() + 8, log::format_version + 1);
+  put_fixed(bytes.data() + log::block_header_bytes - 4, crc32c({bytes.data(), log::block_header_bytes - 4}));
+  std::ofstream(segment, std::ios::binary) << bytes;
+  const Examination found = member::examine(dir / "data", {.for_recovery = true});
+  CHECK_FALSE(found.needs_salvage);
+  REQUIRE(found.problems.size() == 1);
+  CHECK(found.problems.front().error == Errc::version_unsupported);
+}
+
 TEST_CASE("a member that loses its log takes a checkpoint without being closed") {
   const TempDir dir;
   DB db = opened(test_options(dir / "data"));
@@ -408,6 +427,16 @@ TEST_CASE("a member that loses its log takes a checkpoint without being closed")
   eventually([&] { return db.status().fault.has_value(); });
   CHECK(db.status().fault.value() == Errc::damaged);
   eventually([&] { return state::read_checkpoint(dir / "data" / "state").value().index == db.status().applied_index; });
+}
+
+TEST_CASE("the future of a backup fails with would_deadlock inside a completion") {
+  const TempDir dir;
+  std::promise<std::future<Result<Backup>>> begun;
+  DB db = opened(test_options(dir / "data"));
+  db.command("put", {"a", "1"}, [&](const Result<Bytes>&) { begun.set_value(db.backup()); });
+  const Result<Backup> backup = begun.get_future().get().get();
+  REQUIRE_FALSE(backup);
+  CHECK(backup.error() == Errc::would_deadlock);
 }
 
 TEST_CASE("a backup is refused inside the data directory, where a member may remove it") {

@@ -134,6 +134,49 @@ TEST_CASE("timers wait for a voter that lacks their command, and others run mean
   CHECK(size(cluster, 0, "new") == 1100);
 }
 
+TEST_CASE("a leader that is elected again runs a timer whose entry it has lost") {
+  const auto soon = [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.schedule(txn.time() + 200ms, "run", {"x", "0"});
+    return Bytes();
+  };
+  Commands current = timer_commands();
+  Commands old;
+  current.add("soon", soon);
+  old.add("soon", soon);
+  testing::Cluster cluster(current);
+  const std::size_t first = cluster.leader().value();
+  const std::size_t others[] = {(first + 1) % 3, (first + 2) % 3};
+  REQUIRE(cluster.command(first, "soon", {}));
+  const Index appended = cluster.status(first).last_index + 101;
+  cluster.isolate(first);
+  // These entries are lost as well, so the log will not reach the index of the timer's entry again.
+  for (int i = 0; i < 100; ++i) cluster.command(first, "plan", {"0"}, {}, {.timeout = 1s});
+  // The next leader must not run the timer, so the other members lack its command for a while.
+  const auto restart = [&](std::size_t member, const Commands& program) {
+    cluster.kill(member);
+    cluster.set_program(member, program);
+    REQUIRE(cluster.start(member));
+  };
+  for (const std::size_t member : others) restart(member, old);
+  cluster.run_for(10s);
+  REQUIRE(cluster.status(first).last_index == appended);
+  cluster.reconnect();
+  cluster.run_for(5s);
+  REQUIRE(cluster.status(first).last_index < appended);
+  for (int elections = 0; cluster.leader() != first; ++elections) {
+    REQUIRE(elections < 20);
+    cluster.pause(cluster.leader().value(), 4s);
+    cluster.run_for(5s);
+  }
+  REQUIRE(size(cluster, first, "late") == 0);
+  for (const std::size_t member : others) {
+    restart(member, current);
+    cluster.run_for(2s);
+  }
+  CHECK(cluster.leader() == first);
+  CHECK(size(cluster, first, "late") == 1);
+}
+
 TEST_CASE("an idle member that is alone ticks once per second, and its timers still run on time") {
   testing::Cluster cluster(timer_commands(), {.members = 1});
   const auto ticks_in = [&](std::chrono::milliseconds span) {

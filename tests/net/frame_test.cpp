@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
+#include "base/crc32c.hpp"
 #include "net/hello.hpp"
 #include "net/support.hpp"
 
@@ -220,6 +221,21 @@ TEST_CASE("a hello that announces too long a body is refused before its body is 
   Encoder(block).u16(2).u16(2).u32(0xffffffff).u32(0);
   std::string_view bytes = block;
   CHECK(reader.feed(bytes) == HelloReader::State::malformed);
+}
+
+TEST_CASE("a hello is refused if its address has more than 512 bytes") {
+  const auto state_with = [](std::size_t address_bytes) {
+    std::string body;
+    Encoder(body).u8(0).u64(1).u64(2).u64(3).u64(4).bytes(std::string(address_bytes, 'a')).u64(5).u32(0);
+    std::string block = "FLTL";
+    Encoder(block).u16(protocol_version_min).u16(protocol_version_max).u32(static_cast<std::uint32_t>(body.size()));
+    const std::uint32_t crc = crc32c(body, crc32c(block));
+    Encoder(block).u32(crc).raw(body);
+    std::string_view bytes = block;
+    return HelloReader().feed(bytes);
+  };
+  CHECK(state_with(512) == HelloReader::State::hello);
+  CHECK(state_with(513) == HelloReader::State::malformed);
 }
 
 TEST_SUITE_END();

@@ -279,6 +279,15 @@ TEST_CASE("a file that cannot be used any more is reported once, and an old cert
   CHECK(refused.error().message().find("certificate has expired") != std::string::npos);
 }
 
+TEST_CASE("the key of a certificate is refused if other users may read it") {
+  const TempDir directory;
+  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
+  std::filesystem::permissions(files.key, std::filesystem::perms::others_read, std::filesystem::perm_options::add);
+  const auto refused = SecretFile::open(files);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("chmod 600") != std::string::npos);
+}
+
 TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);

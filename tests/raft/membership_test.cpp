@@ -259,6 +259,13 @@ TEST_CASE("a leader that removes itself first commits that, and then transfers l
   CHECK(cluster.core(*cluster.leader()).term() == Term{2});
 }
 
+TEST_CASE("a leader that removes itself transfers leadership to a voter, even if a learner answers first (D9)") {
+  Cluster cluster(3, with_learners({1, 3}, {2}));
+  cluster.elect(1);
+  change(cluster, 1, with_learners({3}, {2}));
+  CHECK(cluster.leader() == 3);  // no time has passed
+}
+
 TEST_CASE("a leader that removes itself does not count its own log (D9)") {
   Cluster cluster(3);
   cluster.elect(1);

@@ -1,4 +1,5 @@
 #include "raft/cluster.hpp"
+#include "raft/state.hpp"
 
 using namespace flotilla;
 using namespace flotilla::raft;
@@ -215,6 +216,17 @@ TEST_CASE("every read is answered when its leader steps down (C1)") {
   cluster.settle();
   CHECK(reads(cluster, 1).size() == 5);
   CHECK(reads(cluster, 2).size() == 1);
+}
+
+TEST_CASE("a leader refuses a read while too many others wait for their confirmation") {
+  Cluster cluster(3);
+  cluster.elect(1);
+  for (std::uint64_t id = 1; id <= pending_reads_max + 1; ++id) cluster.core(1).request_read(id);
+  cluster.take(1);
+  const auto answered = reads(cluster, 1);
+  REQUIRE(answered.size() == 1);
+  CHECK(answered[0].id == pending_reads_max + 1);
+  CHECK_FALSE(answered[0].read_index);
 }
 
 TEST_SUITE_END();

@@ -161,6 +161,16 @@ TEST_CASE("a command that only cancels a timer and then fails leaves the timer")
   CHECK(due(rig, 100).size() == 1);
 }
 
+TEST_CASE("a command that only starts a timer and then fails leaves no timer") {
+  Rig rig;
+  const auto failed = rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    txn.schedule(at(50), "count", {"runs", "a"});
+    return flotilla::fail(Errc::not_found, "changed my mind");
+  });
+  CHECK_FALSE(failed);
+  CHECK(rig.store().next_timer() == no_timer);
+}
+
 TEST_CASE("a timer for a time before 1970 is due at once") {
   Rig rig;
   start(rig, -100, "a");

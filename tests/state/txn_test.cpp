@@ -511,4 +511,41 @@ TEST_CASE("a command that only clears a table and then fails changes nothing") {
   CHECK(rig.table("t")->get("k") == "1");
 }
 
+TEST_CASE("a command that only removes a pair and then fails changes nothing") {
+  Rig rig;
+  REQUIRE(rig.command("add", {"d", "k", "1"}));
+  const auto failed = rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    CHECK(txn.duplicates_table("d").remove("k", "1"));
+    return flotilla::fail(Errc::not_found, "changed my mind");
+  });
+  CHECK_FALSE(failed);
+  CHECK(rig.table("d")->contains("k", "1"));
+}
+
+TEST_CASE("the limit on writes applies to each command of a batch alone") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "v"}));
+  const std::string mebibyte(1u << 20, 'x');
+  rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
+    for (int i = 0; i < 600; ++i) CHECK_FALSE(txn.table("t").insert("k", mebibyte));  // counts, but writes nothing
+    return Bytes();
+  });
+  const auto outcomes = rig.apply({command_entry(2, "body", {}), command_entry(3, "body", {})}).value();
+  CHECK(outcomes.at(0).result);
+  CHECK(outcomes.at(1).result);
+}
+
+TEST_CASE("a cursor can search for a key or a value that is longer than any that a table can hold") {
+  Rig rig;
+  const std::string longest(511, 'k');
+  REQUIRE(rig.command("add", {"d", longest, "a"}));
+  REQUIRE(rig.command("add", {"d", longest, longest}));
+  REQUIRE(rig.command("add", {"d", "later", "z"}));
+  const ReadTxn txn = rig.read();
+  auto cursor = txn.table("d").cursor();
+  REQUIRE(cursor.seek(longest + "k"));
+  CHECK(cursor.key() == "later");
+  CHECK_FALSE(cursor.find(longest, longest + "k"));
+}
+
 TEST_SUITE_END();

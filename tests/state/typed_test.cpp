@@ -352,4 +352,18 @@ TEST_CASE("a ValueReader does not read a negative number as a natural one") {
   CHECK_FALSE(flotilla::ValueReader(encode_value(-1)).natural(value));
 }
 
+TEST_CASE("a ValueReader refuses maps that are nested too deeply (H8)") {
+  const std::string nested(1000, '\x81');  // each byte begins a map of one pair
+  flotilla::ValueReader reader(nested);
+  std::size_t size = 0;
+  for (unsigned depth = 0; depth < flotilla::ValueReader::depth_max; ++depth) REQUIRE(reader.map(size));
+  CHECK_FALSE(reader.map(size));
+}
+
+TEST_CASE("a key is refused if a text in it has an unknown byte after a zero") {
+  std::pair<std::string, std::string> key;
+  CHECK(decode_key(std::string_view("a\0\0b", 4), key));
+  CHECK_FALSE(decode_key(std::string_view("a\0\2b", 4), key));
+}
+
 TEST_SUITE_END();
