@@ -29,7 +29,8 @@ std::optional<Bytes> look_into(DB& db, unsigned database, Look look) try {
   const ReadResult txn = db.read();
   if (!txn) return error_reply(text_of(txn.error()));
   Space space(*txn, database);
-  return look(space, *txn);
+  std::optional<Bytes> reply = look(space, *txn);
+  return txn->error() ? error_reply(text_of(*txn->error())) : reply;
 } catch (const Refusal& refusal) {
   return error_reply(refusal.text);
 } catch (const std::exception& thrown) {

@@ -143,11 +143,16 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
 
 Result<Bytes> whole_replies(DB& db, Bytes result) {
   if (result.empty() || result[0] != in_table) return result;
+  // Any other code would tell the caller that the entry took no effect.
+  const auto unreadable = [](const Error& error) {
+    return tl::unexpected(Error(Errc::already_applied, "its large result cannot be read: " + error.message()));
+  };
   const ReadResult txn = db.read();
-  if (!txn) return tl::unexpected(txn.error());
+  if (!txn) return unreadable(txn.error());
   Bytes whole;
   const Table kept = txn->table(replies_table);
   for (auto [id, part] : kept.prefix(std::string_view(result).substr(1))) whole += part;
+  if (txn->error()) return unreadable(*txn->error());
   // The timer would do it, but much later.
   db.command("redis_forget", {std::string_view(result).substr(1)}, [](const Result<Bytes>&) {});
   if (whole.empty())

@@ -400,6 +400,12 @@ asio::awaitable<void> Session::run_reads(bool seen) {
         Context context{.table = *server_->table, .user = user_ ? &user_->rights : nullptr};
         Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
         run_read(group_.command(next), call);
+        // After an error, the transaction finds nothing. The next command gets a new one.
+        if (txn->error()) {
+          refuse(text_of(*txn->error()));
+          ++next;
+          break;
+        }
         met_due = space.met_due();
         yields = space.spent() > turn_bytes_max;
         const Clock::time_point end = Clock::now();
@@ -418,9 +424,9 @@ asio::awaitable<void> Session::run_reads(bool seen) {
 
 /// Returns whether they took effect.
 asio::awaitable<bool> Session::run_writes() {
-  if (const auto why =
-          server_->unable()) {  // the command would take effect, but this member would not learn its result
-    refuse(text_of(*why));
+  // The commands would take effect, but this member would not learn their results.
+  if (const auto why = server_->unable()) {
+    for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(*why));
     open_ = false;  // the client finds another member
     co_return false;
   }

@@ -425,6 +425,13 @@ class Repairs(unittest.TestCase):
                     connection.sendall(b'*1\r\n' * 300_000)
                 self.assertEqual(copy.wait(), 1)
 
+    def test_a_follower_without_space_refuses_each_write_of_a_pipeline(self):
+        first = self.member('first')
+        full = self.member('full', '--join', first.address, '--learner', '--redis', '--disk-reserve-bytes', '900000GiB')
+        with socket.create_connection(('127.0.0.1', full.port), timeout=60) as client:
+            client.sendall(b'set a 1\r\nsetnx lock me\r\nping\r\n')
+            self.assertEqual([line[:4] for line in client.makefile('rb')], [b'-OOM', b'-OOM', b'+PON'])
+
     def test_the_memory_for_clients_is_an_option(self):
         with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:
             self.assertIn(str(2 << 20), str(client.ask('CONFIG', 'GET', 'client-memory-max-bytes')))

@@ -360,6 +360,21 @@ TEST_CASE("a reply may be larger than the result of a command") {
   CHECK(client.ask({"EXISTS", "large"}) == "0");
 }
 
+TEST_CASE("writes do not run again if their large reply cannot be read") {
+  RedisServer server;
+  RedisClient client = server.client();
+  const std::string large(70'000, 'x');
+  REQUIRE(client.ask({"RPUSH", "jobs", large, large, large}) == "3");
+  std::vector<ReadTxn> readers;
+  for (auto txn = server.db().read(); txn; txn = server.db().read()) readers.push_back(std::move(txn).value());
+  client.send(RedisClient::encode({"INCR", "n"}) + RedisClient::encode({"LPOP", "jobs"}));
+  CHECK(client.read().starts_with("-UNKNOWN"));
+  CHECK(client.read().starts_with("-UNKNOWN"));
+  readers.clear();
+  CHECK(client.ask({"GET", "n"}) == "1");
+  CHECK(client.ask({"LLEN", "jobs"}) == "2");
+}
+
 TEST_CASE("clients choose the version of the protocol") {
   const RedisServer server;
   RedisClient client = server.client();
