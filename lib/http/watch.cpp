@@ -107,7 +107,8 @@ class News : public std::enable_shared_from_this<News> {
   std::string take_texts() {
     const std::lock_guard lock(mutex_);
     std::string all;
-    while (!texts_.empty() && all.size() < piece_bytes) {
+    // Content that has just arrived comes first, because these changes follow it.
+    while (!content_ && !texts_.empty() && all.size() < piece_bytes) {
       all += texts_.front();
       bytes_ -= texts_.front().size();
       texts_.pop_front();
@@ -163,6 +164,7 @@ asio::awaitable<void> send_content(Exchange& exchange, const ReadTxn& txn, const
     }
     text += "}\n\n";
   }
+  if (txn.error()) co_return;                                          // a part of the content is missing
   text += fmt::format("event: complete\nid: {}\ndata: {{}}\n\n", id);  // only now can the client continue from here
   co_await exchange.write(std::move(text));
 }
@@ -193,6 +195,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
       position.index = content->index();
       const std::string id = id_of(position);
       co_await send_content(exchange, *content, wanted.prefix, id);
+      if (content->error()) co_return exchange.client.close();
       continue;
     }
     const Index heard = subscription->heard();
