@@ -5,6 +5,7 @@ import queue
 import re
 import subprocess
 import sys
+import tempfile
 from datetime import timedelta
 from pathlib import Path
 
@@ -26,6 +27,21 @@ class DbTest(Case):
         db = self.open()
         self.assertEqual(dict(db.read().table("t").items()), values)
         self.assertEqual([db.get("t", key) for key in ("ä", "\0", "other")], [b"\0", b"", None])
+
+    def test_commands_that_run_again_at_a_start_see_nothing_of_the_main_thread(self):
+        program = """if True:
+            import decimal, os, sys, flotilla
+            decimal.getcontext().prec = 3
+            commands = flotilla.Commands()
+            commands.add(lambda txn: txn.table("t").__setitem__("k", str(decimal.Decimal(1) / 3)), name="third")
+            db = flotilla.DB(sys.argv[1], commands)
+            print(db.get("t", "k"), flush=True)
+            db.command("third")
+            os._exit(0)"""
+        with tempfile.TemporaryDirectory() as directory:
+            for _ in range(2):
+                ran = subprocess.run([sys.executable, "-c", program, directory + "/data"], stdout=subprocess.PIPE, check=True)
+        self.assertIn(b"0.33333", ran.stdout)
 
     def test_ranges_and_prefixes_agree_with_a_sorted_list(self):
         db = self.open()

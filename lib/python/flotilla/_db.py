@@ -1,6 +1,7 @@
 """A member of a cluster."""
 import json
 import os
+import threading
 from concurrent.futures import Future
 from ctypes import c_uint32
 
@@ -8,6 +9,28 @@ from . import _c, _exit, _feed
 from ._c import Error, library
 from ._commands import Commands
 from ._txn import ReadLease, ReadTxn
+
+
+def _on_new_thread(function, *args):
+    """Opening runs the commands of the log again. They must not see the caller's signals or thread-local state."""
+    ended, raised = threading.Event(), []
+
+    def run():
+        try:
+            function(*args)
+        except BaseException as exception:
+            raised.append(exception)
+        finally:
+            ended.set()
+
+    threading.Thread(target=run, name="flotilla-open").start()
+    while not ended.is_set():
+        try:
+            ended.wait()
+        except BaseException as interrupt:  # the caller can close the database only after this has ended
+            raised.append(interrupt)
+    if raised:
+        raise raised[0]
 
 
 class DB(_c.Uncopyable):
@@ -29,7 +52,7 @@ class DB(_c.Uncopyable):
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
             try:
-                self._open({"data_dir": data_dir, **options}, commands or Commands())
+                _on_new_thread(self._open, {"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:
                 self.close()
