@@ -67,7 +67,7 @@ class Check:
         self.name, self.target, self.runs, self.times = name, target, runs, times
         self.command = [binary / target]
         if script:  # a test in Python, which gets the program as its argument
-            self.command.insert(0, source / script)
+            self.command[:0] = [sys.executable, source / script]
             self.runs = [("-k", "*." + case) for case in re.findall(r"def (test_\w+)", (root / script).read_text())]
 
     def all_runs(self):
