@@ -185,8 +185,9 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     /// microseconds after the first copy was sent.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
-    unsigned sent = 0;             ///< how often
-    std::uint64_t connection = 0;  ///< on which it was sent last
+    std::optional<Clock::time_point> expired = {};  ///< see renew()
+    unsigned sent = 0;                              ///< how often
+    std::uint64_t connection = 0;                   ///< on which it was sent last
   };
 
   static bool works_anywhere(Ask kind) {
@@ -243,8 +244,23 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     if (!in.ok()) return;
     if (code == Errc{}) return finish(id, Bytes(in.rest()), true);
     Error error(code, std::string(in.rest()));
+    if (error == Errc::timeout && renew(id)) return;
     if (can_repeat(id, error)) return link_->leave(error);  // send_all() repeats it
     finish(id, fail(std::move(error)), true);
+  }
+
+  /// If the only copy of a command has expired early, the estimate of the log's time was wrong. tick() then sends the
+  /// command again after the next greeting, which has a better one.
+  bool renew(std::uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    const auto found = calls_.find(id);
+    if (found == calls_.end()) return false;
+    Call& call = found->second;
+    if (call.until == 0 || call.sent != 1 || Clock::now() + answer_time >= call.deadline) return false;
+    call.sent = 0;
+    call.connection = 0;
+    call.expired = Clock::now();
+    return true;
   }
 
   bool can_repeat(std::uint64_t id, const Error& error) {
@@ -252,12 +268,6 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
-    Call& call = found->second;
-    // The only copy has expired early, so the estimate of the log's time was wrong. The next greeting has a better one.
-    if (error == Errc::timeout && call.until != 0 && call.sent == 1 && Clock::now() + answer_time < call.deadline) {
-      call.sent = 0;
-      return true;
-    }
     return is_closing(error) || (is_of_member(error) && !(options_.only_these && options_.addresses.size() == 1));
   }
 
@@ -307,13 +317,16 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   /// Returns false if there is nothing to do any more.
   bool tick() {
     const auto now = Clock::now();
+    const auto greeted = link_->greeted_at();
     std::vector<std::uint64_t> late;
+    std::vector<std::uint64_t> renewed;
     {
       const std::lock_guard lock(mutex_);
       ticking_ = !calls_.empty() && !closed_;
       if (!ticking_) return false;
       for (const auto& [id, call] : calls_) {
         if (now > call.deadline + (call.sent > 0 ? answer_time : milliseconds(0))) late.push_back(id);
+        if (call.sent == 0 && call.expired && *call.expired < greeted) renewed.push_back(id);
       }
     }
     for (const std::uint64_t id : late) {
@@ -321,6 +334,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
              fail(Errc::no_leader, fmt::format("no member of the cluster has answered in time ({})", link_->reasons())),
              false);
     }
+    for (const std::uint64_t id : renewed) send(id);
     link_->tick(now);
     return true;
   }

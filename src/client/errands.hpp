@@ -78,6 +78,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
 
   void ask() {
     restart_at_ = never;
+    link_->stay(!wanted_.from);
     link_->send(client::Ask::subscribe, {.id = 1}, client::encode(wanted_));
   }
   /// The handler may have taken only a part of the news, so it gets the whole content again.
@@ -96,6 +97,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     if (ended_) return;
     if (news.position.index) wanted_.from = news.position;
     if (news.reset && !news.position.index) wanted_.from.reset();  // until the whole content has arrived
+    link_->stay(!wanted_.from);                                    // another member would begin the content again
     caller_ = std::this_thread::get_id();
     try {
       handler_({.position = news.position, .reset = news.reset, .events = news.events});
@@ -129,9 +131,9 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     give_up_ = std::chrono::steady_clock::now() + options.timeout;
     client::Link::Options wanted = known;
     wanted.needs_leader = consistency_ != Consistency::local;
-    wanted.stays = true;
     const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
     const auto ask = [self = shared_from_this(), timeout] {
+      self->link_->stay(true);
       self->link_->send(client::Ask::backup, {.id = 1, .timeout = timeout},
                         std::string(1, static_cast<char>(self->consistency_)));
     };

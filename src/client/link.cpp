@@ -94,6 +94,11 @@ std::uint64_t Link::log_time() const {
   return time == 0 ? 0 : time + static_cast<std::uint64_t>((Clock::now() - at) / std::chrono::microseconds(1));
 }
 
+std::chrono::steady_clock::time_point Link::greeted_at() const {
+  const std::lock_guard lock(mutex_);
+  return log_time_.second;
+}
+
 bool Link::is_up() const {
   const std::lock_guard lock(mutex_);
   return state_ == State::up;
@@ -192,7 +197,7 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   learn(*greeting);
   const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
   const bool is_new = state_ != State::up;
-  if (!serves && (is_new ? !accept_any_ : !options_.stays && heard_ - served_ > leaderless_max)) {
+  if (!serves && (is_new ? !accept_any_ : !stays_ && heard_ - served_ > leaderless_max)) {
     accept_any_ = false;
     lock.unlock();
     return lost(attempt, Error(Errc::no_leader, "knows no leader"));

@@ -1,6 +1,7 @@
 // The connection of a client to one member of the cluster, whichever answers.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <deque>
@@ -37,7 +38,6 @@ class Link : public std::enable_shared_from_this<Link> {
     bool only_these = false;
     bool needs_leader = true;   ///< prefer members that know a leader
     ClusterId cluster_id = {};  ///< zero: that of the first member that knows a leader
-    bool stays = false;         ///< with a member that loses its leader later
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -60,6 +60,9 @@ class Link : public std::enable_shared_from_this<Link> {
   std::uint64_t request_bytes_max() const;
   /// Estimates the time of the log from the last greeting. Returns 0 if that had no time.
   std::uint64_t log_time() const;
+  std::chrono::steady_clock::time_point greeted_at() const;
+  /// While this is set, the link does not leave a member only because that knows no leader.
+  void stay(bool stays) { stays_ = stays; }
   /// What became of each address: "A: connection refused; B: knows no leader".
   std::string reasons() const;
 
@@ -77,6 +80,7 @@ class Link : public std::enable_shared_from_this<Link> {
 
   StreamMux& mux_;
   const Options options_;
+  std::atomic<bool> stays_ = false;
 
   mutable std::mutex mutex_;
   Events events_;

@@ -123,6 +123,12 @@ TEST_CASE("all copies of a command expire at the same time, unless the only one 
   FakeMember renews({Reaction::expire});
   CHECK(call(renews));
   CHECK(renews.hour_of_expiry() == 2);
+  FakeMember burst({Reaction::expire, Reaction::expire});
+  Client client = Client::open({.addresses = {burst.address()}}).value();
+  auto first = client.command("put", {"a", "b"});
+  CHECK(client.command("put", {"c", "d"}).get());
+  CHECK(first.get());
+  CHECK(burst.hour_of_expiry() > 1);
   FakeMember unknown({Reaction::disconnect, Reaction::expire});
   CHECK(call(unknown).error() == Errc::outcome_unknown);
   CHECK(unknown.commands() == 2);
@@ -141,7 +147,8 @@ TEST_CASE("a subscription leaves a member that has lost its leader, and says so 
   FakeMember members[2];
   members[0].find_leader();
   Client client = Client::open({.addresses = {members[0].address(), members[1].address()}}).value();
-  const auto subscription = client.subscribe({.table = "t"}, [](const ClientNews&) {}).value();
+  const auto subscription =
+      client.subscribe({.table = "t", .from = FeedPosition{{1, 1}, Index{1}}}, [](const ClientNews&) {}).value();
   const std::function<bool()> connected = [&] { return subscription.connected().has_value(); };
   const std::function<bool()> stale = [&] { return !connected(); };
   REQUIRE(eventually(connected));
