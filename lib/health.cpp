@@ -17,7 +17,7 @@ using std::chrono::seconds;
 
 /// A leader hears from a member that works much more often than this.
 constexpr seconds silence_max{2};
-/// A member that still follows the leader is cut off only after this time, because heartbeats may be seconds apart.
+/// A member that still follows the leader is cut off only after this time.
 constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
@@ -135,7 +135,10 @@ class Assessment {
     const MemberProgress* known = progress(member.node_id);
     if (known == nullptr || !leads(best_)) return {};
     const auto whole = [](auto time) { return std::chrono::duration_cast<seconds>(time).count(); };
-    if (known->silent >= (member.leader ? stall_max : silence_max)) {
+    // Heartbeats may be far apart, but all members get them at the same time.
+    auto least = known->silent;
+    for (const MemberProgress& other : best_.progress) least = std::min(least, other.silent);
+    if (member.leader ? known->silent - least >= stall_max : known->silent >= silence_max) {
       return fmt::format("the leader has not heard from it for {} s", whole(known->silent));
     }
     const bool gets_snapshot = std::any_of(best_.snapshots.begin(), best_.snapshots.end(),

@@ -309,6 +309,12 @@ TEST_CASE("a member that answers this program, but does not help the leader, doe
   says(health, "c runs, but " + why);
 }
 
+TEST_CASE("members are not cut off between two heartbeats, however far apart these are") {
+  Cluster cluster;
+  for (MemberProgress& known : cluster[0].progress) known.silent = 15s;
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+}
+
 TEST_CASE("voters that answer, but store nothing, make no majority") {
   Cluster cluster;
   for (MemberProgress& known : cluster[0].progress) known.stalled = 10s;
