@@ -74,7 +74,7 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
   const raft::Core& core = parts_.driver.core();
   const bool waits = core.role() == Role::leader && core.commit_index() < core.last_index();
   if (!waits || progress_.first != core.commit_index()) progress_ = {core.commit_index(), now};
-  if (now - progress_.second < options_.election_timeout / 2) return std::nullopt;
+  if (now - progress_.second < options_.election_timeout) return std::nullopt;
   const auto has_space = [this](NodeId id) { return shortage(id) != Errc::disk_full; };
   if (raft::quorum_value(core.configuration(), has_space) != 0) return std::nullopt;
   std::vector<Address> full;
@@ -82,8 +82,8 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
     if (member.voter && !has_space(member.id)) full.push_back(member.address);
   }
   return Error(Errc::disk_full,
-               fmt::format("too few voters can store commands, because the disk is full at {}. The command was not "
-                           "written. Commands are accepted again once there is space",
+               fmt::format("the leader cannot commit, and disk space is short at {}. The command was not written. "
+                           "Commands are accepted again once a majority stores them",
                            fmt::join(full, " and ")));
 }
 

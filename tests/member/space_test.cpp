@@ -429,7 +429,7 @@ TEST_CASE("a leader refuses commands while full followers keep it from committin
   eventually([&] {
     const auto done = cluster[1].command("put", {std::to_string(++puts), value}, CallOptions{.timeout = 300ms}).get();
     return !done && done.error() == Errc::disk_full &&
-           done.error().message().find("the disk is full at " + cluster.options(0).listen) != std::string::npos;
+           done.error().message().find("disk space is short at " + cluster.options(0).listen) != std::string::npos;
   });
   ballast.release();
   eventually([&] { return cluster[1].command("put", {"after", "1"}).get().has_value(); });
