@@ -199,6 +199,7 @@ class Repairs(unittest.TestCase):
         third.kill()
         second.kill()
         self.assertIn('--join', self.program.run('recover', '--yes', second.directory))
+        second.options = ()  # so only the recovery has told it the address of the first member
         second.start(self.program)
         second.wait()
         self.check_that_it_stays_empty(first)

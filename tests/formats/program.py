@@ -33,7 +33,8 @@ def wait_until(what, condition):
 class Program:
     def __init__(self, path, environment=None):
         self.path = os.path.abspath(path)
-        self.environment = {name: value for name, value in os.environ.items() if not name.startswith('FLOTILLA')}
+        self.environment = {name: value for name, value in os.environ.items()
+                            if not name.startswith('FLOTILLA') or name in ('FLOTILLA_MUTANT', 'FLOTILLA_REACHED')}
         self.environment.update(environment or {})
 
     def at(self, moment, clock_library, directory):
