@@ -79,7 +79,7 @@ void Elements::Walk::previous() {
   charge();
 }
 void Elements::Walk::charge() const {
-  space_->spend(small_ != nullptr ? 0 : cursor_->key().size() + cursor_->value().size());
+  space_->spend(small_ != nullptr || !valid() ? 0 : cursor_->key().size() + cursor_->value().size());
 }
 
 Elements::Elements(Space& space, std::string_view key, Type type, const std::optional<Row>& row)

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -27,7 +28,7 @@ class List {
   std::uint64_t size() const { return elements_.size(); }
   bool empty() const { return elements_.empty(); }
   /// Requires: index < size().
-  std::string_view operator[](std::uint64_t index) const { return *elements_.get(sortable(begin() + index)); }
+  std::string_view operator[](std::uint64_t index) const { return at(begin() + index); }
   Elements::Walk walk(std::uint64_t index) const { return elements_.seek(sortable(begin() + index)); }
 
   void set(std::uint64_t index, std::string_view value) { elements_.put(sortable(begin() + index), value); }
@@ -41,10 +42,12 @@ class List {
 
  private:
   std::uint64_t begin() const;
+  std::string_view at(std::uint64_t position) const;
   /// Moves `count` elements from `from` on by one place.
   void shift(std::uint64_t from, std::uint64_t count, bool up);
 
   Elements elements_;
+  mutable std::optional<std::uint64_t> begin_;  ///< kept, because each search for it is charged with the first value
 };
 
 }  // namespace flotilla::redis

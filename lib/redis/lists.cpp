@@ -8,27 +8,41 @@
 namespace flotilla::redis {
 
 std::uint64_t List::begin() const {
-  const auto first = elements_.first();
-  return first.valid() ? unsortable(first.name()) : std::uint64_t{1} << 63;
+  if (empty()) {
+    begin_ = std::uint64_t{1} << 63;
+  } else if (!begin_) {
+    const auto first = elements_.first();
+    if (!first.valid()) throw_malformed();
+    begin_ = unsortable(first.name());
+  }
+  return *begin_;
+}
+
+std::string_view List::at(std::uint64_t position) const {
+  const auto value = elements_.get(sortable(position));
+  if (!value) throw_malformed();
+  return *value;
 }
 
 void List::push(End end, std::string_view value) {
   const std::uint64_t first = begin();
   elements_.put(sortable(end == End::left ? first - 1 : first + size()), value);
+  if (end == End::left) begin_ = first - 1;
 }
 
 std::string_view List::pop(End end) {
-  const std::string name = sortable(end == End::left ? begin() : begin() + size() - 1);
-  const std::string_view value = *elements_.get(name);
-  elements_.remove(name);
+  const std::uint64_t position = end == End::left ? begin() : begin() + size() - 1;
+  const std::string_view value = at(position);
+  elements_.remove(sortable(position));
+  if (end == End::left) begin_ = position + 1;
   return value;
 }
 
 void List::shift(std::uint64_t from, std::uint64_t count, bool up) {
   for (std::uint64_t i = 0; i < count; ++i) {
-    const std::uint64_t at = up ? from + count - 1 - i : from + i;
-    const std::string value(*elements_.get(sortable(at)));
-    elements_.put(sortable(up ? at + 1 : at - 1), value);
+    const std::uint64_t position = up ? from + count - 1 - i : from + i;
+    const std::string value(at(position));
+    elements_.put(sortable(up ? position + 1 : position - 1), value);
   }
 }
 
@@ -41,6 +55,7 @@ void List::insert(std::uint64_t index, std::string_view value) {
   } else {
     shift(first, index, false);
     elements_.put(sortable(first + index - 1), value);
+    begin_ = first - 1;
   }
 }
 
@@ -51,6 +66,7 @@ void List::remove(const std::vector<std::uint64_t>& indexes) {
   if (indexes.size() == 1 && indexes[0] < count / 2) {
     shift(first, indexes[0], true);
     elements_.remove(sortable(first));
+    begin_ = first + 1;
     return;
   }
   auto next = indexes.begin();
@@ -60,7 +76,7 @@ void List::remove(const std::vector<std::uint64_t>& indexes) {
       ++next;
       continue;
     }
-    const std::string value(*elements_.get(sortable(first + i)));
+    const std::string value(at(first + i));
     elements_.put(sortable(to++), value);
   }
   for (; to < first + count; ++to) elements_.remove(sortable(to));

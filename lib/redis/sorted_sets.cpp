@@ -160,9 +160,12 @@ void rank(Call& call, bool reverse) {
   const SortedSet set(call, call.key());
   const auto score = set.score(call.args[1]);
   if (!score) return call.out.null();
-  std::int64_t before = 0;
-  for (auto at = set.before(*score, sorted_name(call.args[1])); at.valid(); at.previous()) ++before;
-  call.out.integer(reverse ? static_cast<std::int64_t>(set.size()) - 1 - before : before);
+  // Walks in both directions, until it reaches the nearer end.
+  auto down = set.before(*score, sorted_name(call.args[1]));
+  auto up = set.seek(*score, sorted_name(call.args[1]));
+  std::int64_t steps = 0;
+  for (up.next(); down.valid() && up.valid(); down.previous(), up.next()) ++steps;
+  call.out.integer(down.valid() == reverse ? steps : static_cast<std::int64_t>(set.size()) - 1 - steps);
 }
 
 // --- Taking the first or the last members

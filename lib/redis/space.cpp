@@ -162,7 +162,10 @@ std::string Space::table_name() const {
 }
 
 std::uint64_t Space::new_id() {
-  return (write_->index().value << 20) + ids_++;  // a command has far fewer than 2^20 new collections
+  // Further ids belong to the next entry.
+  if (ids_ == 1u << 20)
+    throw std::length_error("a write or transaction may create at most 1,048,576 large collections");
+  return (write_->index().value << 20) + ids_++;
 }
 
 std::string Space::row_name(std::string_view key) {

@@ -103,8 +103,9 @@ std::vector<StreamEntry> StoredStream::entries(const IdRange& range, bool revers
 }
 
 StreamId StoredStream::first_id() const {
+  if (first_) return *first_;
   const auto first = entries({.count = 1});
-  return first.empty() ? StreamId() : first[0].id;
+  return first.empty() ? StreamId() : first_.emplace(first[0].id);
 }
 
 void StoredStream::add(StreamId id, std::span<const std::string_view> words) {
@@ -118,6 +119,7 @@ void StoredStream::add(StreamId id, std::span<const std::string_view> words) {
 
 bool StoredStream::remove(StreamId id) {
   if (!elements_.remove(entry_mark + id.bytes())) return false;
+  if (first_ == id) first_.reset();
   --size_;
   return true;
 }

@@ -123,7 +123,8 @@ class StoredStream {
 
   Elements elements_;
   std::uint64_t size_ = 0;
-  std::uint64_t numbers_ = 0;  ///< the last number that a group or a consumer got
+  mutable std::optional<StreamId> first_;  ///< kept, because each search for it is charged with the first entry
+  std::uint64_t numbers_ = 0;              ///< the last number that a group or a consumer got
 };
 
 void write_entries(Writer& out, const std::vector<StreamEntry>& entries);

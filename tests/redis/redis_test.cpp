@@ -79,6 +79,26 @@ TEST_CASE("large collections behave like small ones") {
   CHECK(client.ask({"KEYS", "*"}) == "[copy]");
 }
 
+TEST_CASE("a command is not charged again and again for a large value that it does not use") {
+  const RedisServer server;
+  RedisClient client = server.client();
+  const std::string large(4'000'000, 'x');
+  const auto repeat = [&](std::string_view call, int times = 300) {
+    return client.ask(
+        {"EVAL", "for i = 1, " + std::to_string(times) + " do redis.call(" + std::string(call) + ") end", "0"});
+  };
+  REQUIRE(repeat("'zadd', 'scores', i, i") == "nil");
+  REQUIRE(client.ask({"RPUSH", "list", large}) == "1");
+  CHECK(repeat("'zrange', 'scores', -1, -1") == "nil");  // the next row belongs to the list
+  CHECK(client.ask({"EVAL", "local t = {} for i = 1, 300 do t[i] = i end return redis.call('rpush', 'list', unpack(t))",
+                    "0"}) == "301");
+  CHECK(client.ask({"LTRIM", "list", "0", "0"}) == "OK");
+  REQUIRE(repeat("'zadd', 'scores', i, i", 20'000) == "nil");
+  CHECK(repeat("'zrevrank', 'scores', 20000", 1000) == "nil");
+  CHECK(client.ask({"ZREVRANK", "scores", "19999"}) == "1");
+  CHECK(client.ask({"ZRANK", "scores", "19999"}) == "19998");
+}
+
 TEST_CASE("a pipeline is answered in order, and a read sees the writes before it") {
   const RedisServer server;
   RedisClient client = server.client();
