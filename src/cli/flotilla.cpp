@@ -91,7 +91,10 @@ int run(int count, char** words, const Commands& commands) {
     return Exit::wrong_usage;
   }
   try {
-    return program.run();
+    const int status = program.run();
+    if (std::ferror(stdout) == 0) return status;
+    return refuse(
+        Error(Errc::io_error, "the output could not be written, so it is incomplete. Changes still took effect"));
   } catch (const std::bad_alloc&) {
     return refuse(Error(Errc::disk_full, "there is not enough memory, so this work is not complete"));
   }

@@ -94,11 +94,14 @@ std::string consequences(const member::Examination& found) {
         "What is left of the old log moves to {}.\n",
         found.directory.string(), found.last->index.value, member::damaged_log_path(found));
   }
+  // The later entries of this log may be those of a leader that the others had replaced.
+  const Index certain =
+      std::max(found.log ? found.log->commit_index : Index{}, found.checkpoint ? found.checkpoint->index : Index{});
   return fmt::format(
       "\nThe member of {} becomes the only voter of a new cluster, with all of its entries.\n"
       "Commands after entry {} that only the lost members had stored are lost, even if they were\n"
       "reported successful. Do not start the lost members again.\n",
-      found.directory.string(), found.last->index.value);
+      found.directory.string(), certain.value);
 }
 
 int run_recover(const RecoverWords& words) {

@@ -226,6 +226,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (options.cluster.size() == 1) wait_for_own_cluster(*db);
   const Status status = db->status();
   print(stdout, greeting(words, status, commands));
+  std::clearerr(stdout);  // a member needs no output
   warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     print(stderr,

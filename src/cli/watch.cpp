@@ -14,7 +14,8 @@ namespace {
 
 constexpr auto watch_details =
     R"(It first prints what is there, and then each change, until you end it with Ctrl-C. If a member is lost, it goes on with
-another one. Nothing is missing, and nothing comes twice. While no member answers, it says so on standard error. After a
+another one. If that member no longer knows all changes since then, it prints everything again: discard what you have. With
+--json, the line {"operation": "reset"} comes before the whole content. While no member answers, it says so on standard error. After a
 recovery or a restore, start it again.
 
 Exit status: 1 refused; 64 wrong usage.)";
@@ -57,18 +58,20 @@ int run_watch(const WatchWords& words) {
   // A subscription waits for a member for ever, so a wrong address would look like silence.
   if (const auto status = client->status(); !status) return refuse(status.error());
   const auto tell = [&words](const ClientNews& news) {
-    if (news.reset) print(stderr, "What is there now:\n");
+    if (news.reset && words.json) print(stdout, object({{"operation", json_text("reset")}}) + "\n");
+    if (news.reset && !words.json) print(stderr, "What is there now:\n");
     for (const Event& event : news.events) print_event(event, words.json);
   };
   const auto subscription = client->subscribe({.table = words.table, .prefix = words.prefix}, tell);
   if (!subscription) return refuse(subscription.error());
   // Runs until a signal ends the process. Silence must mean that nothing changes.
   constexpr int failover_seconds = 3;
-  for (int away = 0;; ::sleep(1)) {
+  for (int away = 0; std::ferror(stdout) == 0; ::sleep(1)) {
     const auto connected = subscription->connected();
     if (connected && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
     if (!connected && ++away % 10 == failover_seconds) print(stderr, connected.error().message() + "\n");
   }
+  return Exit::refused;
 }
 
 }  // namespace

@@ -58,6 +58,21 @@ TEST_CASE("watch prints what is there, and then each change") {
   CHECK(watch.prints("\"users\": remove \"alice\"\n"));
 }
 
+TEST_CASE("watch --json says when its reader must discard what it has") {
+  const ServedCluster cluster;
+  Background watch({"watch", "--json", "-c", cluster.address(1), "users"}, cluster.files() / "watch.log");
+  watch.start();
+  CHECK(watch.prints("{\"operation\": \"reset\"}\n"));
+}
+
+TEST_CASE("a verb fails if its output cannot be written") {
+  const ServedCluster cluster;
+  REQUIRE(cluster.run("put", "t k v").status == 0);
+  for (const char* verb : {"get t k", "ls --json t", "watch t"}) {
+    CHECK(run(flotilla_path() + " " + verb + " -c " + cluster.address(0) + " >/dev/full 2>&1").status == 1);
+  }
+}
+
 TEST_CASE("a change of the members says what it means, and asks") {
   const ServedCluster cluster;
   const std::string fourth = catalog::free_loopback_address().value();
