@@ -180,9 +180,9 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     std::string body;
     Done done;
     Clock::time_point deadline;
-    /// A member that was paused may pass on its copy of a command long after the request was forgotten. So all copies
-    /// of a command that the application has not named expire at the same log time, `until`. That is `lifetime`
-    /// microseconds after the first copy was sent.
+    /// A paused member may forward its copy of a command after the cluster has forgotten the request id. To prevent a
+    /// second run, all copies expire at the log time `until`, which is `lifetime` microseconds after the first send.
+    /// Both are 0 if the application chose the request id.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
     std::optional<Clock::time_point> expired = {};  ///< see renew()

@@ -20,7 +20,8 @@ using flotilla::test::Cluster;
 
 namespace {
 
-/// Sends a put of the key "a" that ends with `rest`. Returns the first byte of the answer, or nothing if there is none.
+/// Sends a request to put the key "a", with `rest` appended to it. Returns the first byte of the answer. The result is
+/// empty if the member closes the connection instead.
 Bytes put_with(Cluster& cluster, std::string_view rest) {
   std::string body = client::encode(client::RequestHead{1});
   Encoder(body).bytes("id").u64(0).bytes("put").u32(2).bytes("a").bytes("value").raw(rest);
