@@ -343,10 +343,12 @@ void Assembly::tick() {
   // Ticks that were missed while this process was blocked are not made up for, because they do not show that the leader
   // was silent.
   tick_after(std::max(tick_interval(options_), rest_.tick(is_idle()) ? Rest::interval : Duration{}));
-  driver_.core().tick();
+  raft::Core& core = driver_.core();
+  if (consensus_ && consensus_->is_receiving(core.leader_id(), options_.heartbeat_interval)) core.leader_is_sending();
+  core.tick();
   requests_.tick(search_.why_no_leader());
   search_.tick(consensus_ ? consensus_->foreign_caller() : Address());
-  absent_members_.tick(driver_.core().configuration());
+  absent_members_.tick(core.configuration());
   if (timekeeper_.tick() && consensus_) consensus_->tell_clock();
   if (const auto marks = agreement_.tick(); consensus_) consensus_->tell(marks);
   leadership_.tick();
@@ -356,7 +358,7 @@ void Assembly::tick() {
   healing_.tick();
   checkpoints_.tick();
   state::Store& store = *storage_.started.store;
-  apply_queue_.tick(store.reads(), driver_.core().role() != Role::follower || store.feed().recording());
+  apply_queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
   const bool disk_is_short = space_.refusal() && *space_.refusal() == Errc::disk_full;
   if (idle_compaction_.due(disk_is_short) && !compaction_.running()) compact([](const Result<void>&) {});
   log_upkeep_.tick();

@@ -252,6 +252,13 @@ class LinkServer::Impl final : public ChannelOwner {
     const auto up = [](const auto& entry) { return entry.second.up; };
     return static_cast<std::size_t>(std::count_if(sessions_.begin(), sessions_.end(), up));
   }
+  bool is_receiving(ConnectionId id, Duration since) const {
+    FLOTILLA_ASSERT_ON(loop_);
+    const auto at = sessions_.find(id);
+    if (at == sessions_.end()) return false;
+    const Channel& channel = *at->second.channel;
+    return channel.unfinished_bytes() > 0 && channel.last_received() >= since;
+  }
 
  private:
   struct Session {
@@ -423,6 +430,11 @@ void LinkServer::set_local(const Hello& local) {
 std::size_t LinkServer::connections() const {
   return impl_->connections();
 }
+
+bool LinkServer::is_receiving(ConnectionId connection, Duration since) const {
+  return impl_->is_receiving(connection, since);
+}
+
 Address LinkServer::foreign_caller() const {
   return impl_->foreign_caller();
 }

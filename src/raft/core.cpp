@@ -413,6 +413,9 @@ void Core::snapshot_refused() {
 void Core::unreachable(NodeId member, bool ended) {
   state_->unreachable(member, ended);
 }
+void Core::leader_is_sending() {
+  state_->leader_is_sending();
+}
 bool Core::has_ready() const {
   return state_->has_ready();
 }

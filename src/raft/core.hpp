@@ -134,6 +134,9 @@ class Core {
   /// The connection to `member` broke. Messages that were sent may be lost, so the leader probes again. `ended`: nothing
   /// listens at the address of that member any more, so its process has probably ended.
   void unreachable(NodeId member, bool ended = false);
+  /// More bytes of an unfinished message from the leader have arrived. Its heartbeats wait behind that message, so these
+  /// bytes count as one.
+  void leader_is_sending();
 
   /// True if take_ready() has something to return. In rare cases that Ready is empty, because a leader finds only then
   /// that it may not send. An empty Ready is handled like any other.

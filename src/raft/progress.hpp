@@ -70,7 +70,7 @@ class Progress {
   bool leaving = false;                  ///< no longer a member; it is told so and then forgotten
   unsigned leaving_ticks = 0;            ///< since it was removed
   unsigned silent_ticks = 0;             ///< since the last message from it
-  unsigned stalled_ticks = 0;            ///< since match_index rose, or the follower had everything
+  unsigned stalled_ticks = 0;            ///< since match_index rose, the follower had everything, or it was asked
   Index commit_sent;                     ///< the highest commit index that was sent to it
   std::uint64_t read_round = 0;          ///< the newest heartbeat round that it answered
   std::optional<SnapshotMeta> snapshot;  ///< in snapshot mode: the snapshot that it received and may install

@@ -195,6 +195,12 @@ void Core::State::handle(const Message& envelope, const Heartbeat& heartbeat) {
   send(envelope.from, HeartbeatReply{.read_round = heartbeat.read_round});
 }
 
+/// The answer keeps the leader from stepping down. It names no read round, so it confirms no read.
+void Core::State::leader_is_sending() {
+  if (election_ticks < options.heartbeat_ticks || !leader_id || !hear_leader(leader_id)) return;
+  send(leader_id, HeartbeatReply{});
+}
+
 // --- The leader's view of its followers
 
 Progress* Core::State::progress_of(NodeId id) {
@@ -369,6 +375,9 @@ void Core::State::send_entries(Progress& to, Term prev_term, std::vector<Entry> 
   FLOTILLA_ASSERT(through <= last_index());
   std::size_t bytes = 0;
   for (const Entry& entry : entries) bytes += record_bytes(entry);
+  // The follower may not know this leader yet. Until it does, the bytes of a large probe count for nothing there.
+  constexpr std::size_t large_bytes = 16u << 10;
+  if (to.mode() == ProgressMode::probe && bytes > large_bytes) send_heartbeat(to);
   send(to.id(), AppendRequest{prev, prev_term, commit_index, std::move(entries)});
   to.commit_sent = std::max(to.commit_sent, std::min(commit_index, through));
   to.appended(through, bytes);
@@ -436,8 +445,18 @@ void Core::State::tick_progress(Progress& to) {
   const bool outstanding = to.mode() == ProgressMode::snapshot || to.match_index().next() < to.next_index();
   to.stalled_ticks = outstanding ? to.stalled_ticks + 1 : 0;
   if (to.stalled_ticks < options.election_ticks) return;
-  if (to.mode() == ProgressMode::replicate) to.probe_again();
+  if (to.mode() == ProgressMode::replicate) ask_about_inflight(to);
   if (to.mode() == ProgressMode::snapshot && to.snapshot.has_value()) announce_snapshot(to);
+}
+
+/// The appends in flight may be lost, or still on their way over a slow network. Sending them again would make such a
+/// network even slower. So an empty append follows them, which the follower rejects if they are lost.
+void Core::State::ask_about_inflight(Progress& to) {
+  const Index sent = to.next_index().previous();
+  const std::optional<Term> sent_term = tail.term_at(sent);
+  if (to.silent_ticks >= options.election_ticks || !sent_term.has_value()) return to.probe_again();
+  to.stalled_ticks = 0;
+  send(to.id(), AppendRequest{sent, *sent_term, commit_index, {}});
 }
 
 bool Core::State::quorum_is_silent() const {

@@ -165,10 +165,12 @@ struct Core::State {
   void broadcast_heartbeat();
   void tick_leader();
   void tick_progress(Progress& follower);
+  void ask_about_inflight(Progress& follower);
   bool quorum_is_silent() const;
   bool storage_stalls();
   bool quorum_alone() const;
   void unreachable(NodeId member, bool ended);
+  void leader_is_sending();
 
   // read_index.cpp
   void request_read(std::uint64_t id);

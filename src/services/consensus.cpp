@@ -89,6 +89,12 @@ std::vector<NodeId> Consensus::unconnected() const {
   return ids;
 }
 
+bool Consensus::is_receiving(NodeId from, Duration span) const {
+  return std::any_of(accepted_.begin(), accepted_.end(), [&](const auto& accepted) {
+    return accepted.second.node_id == from && server_.is_receiving(accepted.first, context_.loop.now() - span);
+  });
+}
+
 bool Consensus::is_connected(NodeId id) const {
   return std::any_of(accepted_.begin(), accepted_.end(),
                      [id](const auto& accepted) { return accepted.second.node_id == id; });

@@ -59,6 +59,8 @@ class Consensus final : public Service {
   bool all_connected() const;
   /// See Status::unreachable.
   std::vector<NodeId> unconnected() const;
+  /// Whether a message from this member is unfinished, and some of it has arrived within the last `span`.
+  bool is_receiving(NodeId from, Duration span) const;
   /// See Status::foreign_caller.
   Address foreign_caller() const { return server_.foreign_caller(); }
   /// Another service got this hello. It may contain a new address of the member. Without this call, two members that

@@ -1,4 +1,4 @@
-// How soon members communicate again after a restart or a network outage.
+// How members communicate over a slow network, and after a restart or a network outage.
 #include <doctest/doctest.h>
 
 #include "sim_members.hpp"
@@ -45,6 +45,77 @@ TEST_CASE("two of three members elect a leader, even if one of them restarted at
   members.all[1]->move_to("10.0.0.9");
   for (SimMember* const member : {members.all[0].get(), members.all[1].get()}) REQUIRE(member->start().has_value());
   CHECK(members.scheduler.run_until([&] { return members.leader() != nullptr; }, 20s));
+}
+
+namespace {
+
+constexpr std::size_t large_bytes = 1u << 20;
+
+/// Makes the network carry about 160 kB/s on each connection.
+void slow_down(Members& members) {
+  members.network.weather.window_bytes = 8u << 10;
+  members.network.weather.latency_min = members.network.weather.latency_max = 50ms;
+}
+
+/// Sends a command that needs over 6 s on that network.
+SimMember& send_slowly(Members& members) {
+  SimMember* const leader = members.leader();
+  REQUIRE(leader != nullptr);
+  slow_down(members);
+  leader->pad_commands(large_bytes);
+  leader->append("list", false, 60s);
+  return *leader;
+}
+
+}  // namespace
+
+TEST_CASE(
+    "a command that takes several election timeouts to reach the followers is sent once, and causes no election") {
+  Members members;
+  std::size_t sent = 0;
+  members.network.tap = [&sent](std::uint64_t, std::string_view bytes) { sent += bytes.size(); };
+  const Status before = members.leader()->status();
+  const SimMember& leader = send_slowly(members);
+  members.scheduler.run_for(5s);
+  REQUIRE(leader.status().commit_index == before.commit_index);
+  members.scheduler.run_for(25s);
+  CHECK(sent < 3 * large_bytes);
+  for (const auto& member : members.all) {
+    CHECK(member->status().term == before.term);
+    CHECK(member->status().applied_index > before.last_index);
+  }
+}
+
+TEST_CASE("a leader that falls silent in the middle of a large command is replaced") {
+  Members members;
+  const SimMember& leader = send_slowly(members);
+  const Term term = leader.status().term;
+  members.scheduler.run_for(2s);
+  members.cut_off(leader);
+  const auto replaced = [&] { return members.leader() != nullptr && members.leader()->status().term > term; };
+  CHECK(members.scheduler.run_until(replaced, 5s));
+}
+
+TEST_CASE("a new leader stays in office although its first append is large and the network is slow") {
+  Members members;
+  SimMember* const old = members.leader();
+  const Term term = old->status().term;
+  slow_down(members);
+  members.cut_off(*old);
+  members.scheduler.run_for(100ms);
+  for (const auto& member : members.all) {
+    if (member.get() == old) continue;
+    member->pad_commands(large_bytes * 3 / 4);
+    member->append("list", false, 60s);
+  }
+  const auto elected = [&] { return members.leader() != nullptr && members.leader()->status().term > term; };
+  REQUIRE(members.scheduler.run_until(elected, 10s));
+  const SimMember& leader = *members.leader();
+  const Term won = leader.status().term;
+  members.scheduler.run_for(40s);
+  CHECK(leader.status().role == Role::leader);
+  CHECK(leader.status().term == won);
+  CHECK(leader.pending_calls() == 0);
 }
 
 TEST_SUITE_END();

@@ -229,4 +229,18 @@ TEST_CASE("a leader refuses a read while too many others wait for their confirma
   CHECK_FALSE(answered[0].read_index);
 }
 
+TEST_CASE("the bytes of an unfinished message keep the leader in office, but confirm no read") {
+  Cluster cluster(3);
+  cluster.elect(1);
+  cluster.filter = [](const Message& message) { return message.from != node_id(1); };
+  cluster.core(1).request_read(7);
+  for (int i = 0; i < 40; ++i) {
+    for (const std::uint64_t id : {1, 2, 3}) cluster.core(id).leader_is_sending();
+    cluster.tick_all(1);
+  }
+  CHECK(cluster.core(1).role() == Role::leader);
+  CHECK(cluster.core(2).leader_id() == node_id(1));
+  CHECK(cluster.member(1).reads.empty());
+}
+
 TEST_SUITE_END();

@@ -383,6 +383,24 @@ TEST_CASE("a leader resumes sending to a follower after all unanswered appends w
   CHECK(cluster.core(3).commit_index() == Index{6});
 }
 
+TEST_CASE("entries that are still on their way are not sent again, and a lost acknowledgement is repeated") {
+  Cluster cluster(3);
+  cluster.elect(1);
+  std::size_t sent = 0;
+  cluster.filter = [&sent](const Message& message) {
+    const auto* request = body_of<AppendRequest>(message);
+    if (request != nullptr && message.to == node_id(3)) sent += request->entries.size();
+    return message.from != node_id(3) || !body_of<AppendReply>(message);
+  };
+  cluster.propose(1, "x");
+  cluster.tick_all(35);
+  CHECK(sent == 1);
+  CHECK(cluster.core(1).progress(node_id(3))->mode() == ProgressMode::replicate);
+  cluster.filter = nullptr;
+  cluster.tick_all(10);
+  CHECK(cluster.core(1).match_index(node_id(3)) == Index{2});
+}
+
 TEST_CASE("after a broken connection, the leader probes as soon as the follower answers") {
   Cluster cluster(3);
   cluster.elect(1);
