@@ -184,6 +184,17 @@ class Scripts(unittest.TestCase):
         self.assertEqual(self.eval("local s, n = ('x'):rep(2e5), 0 for i = 1, #s do n = n + s:byte(i) end return n"), b':24000000')
         self.assertEqual(self.eval("local s, m = '', ('x'):rep(1e6) for i = 1, 15 do s = s .. m end return #s"), b':15000000')
 
+    def test_a_collection_after_a_call_with_open_results_keeps_all_registers(self):
+        def names(count):
+            return ','.join(f'a{i}' for i in range(count))
+        large_frame = ("local s, n = ('x'):rep(3e4), 0 for i = 1, 2e4 do type(s:sub(i % 1000 + 1)) "
+                       f"local {names(100)} a99 = {{i}} n = n + a99[1] end return n")
+        freed_object = (r"local s = ('\5\3\5\3\5\3\5\3\5\5\3'):rep(8e5) for i = 1, 12 do "
+                        f"do local {names(30)} = 1 local z = s:sub(i * 999) a29 = z end "
+                        "type(s:sub(i)) type(s:sub(i + 50)) local t = s .. i t = s .. -i t = i .. s end return 1")
+        self.assertEqual(self.eval(large_frame), b':200010000')
+        self.assertEqual(self.eval(freed_object), b':1')
+
     @unittest.skipUnless(shutil.which('redis-server'), 'redis-server is missing')
     def test_the_libraries_answer_as_in_redis(self):
         port, = free_ports(1)

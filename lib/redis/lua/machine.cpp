@@ -83,6 +83,10 @@ void Machine::count_instructions(lua_State* state, lua_Debug*) {
 void Machine::collect_if_due(lua_State* state) {
   if (run_->fresh_bytes < Heap::bytes_max / 8) return;
   run_->fresh_bytes = 0;
+  // During a hook, Lua believes that the function's frame ends 20 slots above the top of the stack. After the g() of
+  // f(g()), the top is low, so the collector would cut off the other registers, or leave freed objects in them.
+  constexpr int registers_max = 256;
+  lua_checkstack(state, registers_max);
   lua_gc(state, LUA_GCCOLLECT, 0);
   charge(heap_.size() / copied_per_step);
 }
