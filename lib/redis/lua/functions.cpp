@@ -162,13 +162,13 @@ void list_libraries(Call& call) {
     if (++i == call.args.size()) refuse("ERR library name argument was not given");
     pattern = call.args[i];
   }
+  const std::string wanted = lower(pattern.value_or("*"));
   std::map<std::string_view, std::vector<StoredFunction>> found;
   const Table all = table_of(call, functions_table);
   for (auto [name, row] : all.all()) {
     call.space.spend(row.size());
     const StoredFunction function(row);
-    if (call.space.matches(lower(pattern.value_or("*")), lower(function.library)))
-      found[function.library].push_back(function);
+    if (call.space.matches(wanted, lower(function.library))) found[function.library].push_back(function);
   }
   call.out.array(found.size());
   for (const auto& [name, functions] : found) {
