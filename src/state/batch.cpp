@@ -276,6 +276,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     return fail(Errc::stopped,
                 fmt::format("an invariant broke in command {} of entry {}", payload.name, entry.index.value));
   }
+  if (state_.fault()) return fail(*state_.fault());
   // This error counts, because what the command returned or threw may only be a consequence of it.
   if (const auto& misuse = state_.misuse()) {
     ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message())))};
@@ -283,7 +284,6 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
   }
-  if (state_.fault()) return fail(*state_.fault());
   if (!ending.result) return ending;
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
   return ending;

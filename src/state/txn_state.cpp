@@ -162,6 +162,7 @@ std::optional<std::string_view> ReadTxnState::find(MDB_dbi dbi, std::string_view
 
 CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(txn), handle_(handle), kind_(kind) {
   FLOTILLA_ASSERT(txn_ != nullptr);
+  if (txn_->writable()) command_ = running_command.number;
   next_cursor_ = txn_->cursors_;
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = this;
   txn_->cursors_ = this;
@@ -175,6 +176,7 @@ CursorState::~CursorState() {
 
 bool CursorState::open() {
   if (txn_ == nullptr) throw_ended(cursor_ended);
+  if (command_ != 0 && command_ != running_command.number) throw_ended("a command's cursor was used in another thread");
   txn_->check_process();
   if (txn_->fault()) return false;
   if (cursor_ != nullptr) return true;
@@ -209,8 +211,8 @@ bool CursorState::move(MDB_cursor_op op, std::string_view key, std::string_view 
 
 bool CursorState::arrive(bool found) {
   if (found && txn_->writable()) {
-    key_ = txn_->keep(key_);
-    value_ = txn_->keep(value_);
+    key_ = txn_->keep(handle_, key_);
+    value_ = txn_->keep(handle_, value_);
   }
   return valid_ = found;
 }

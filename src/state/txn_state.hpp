@@ -47,7 +47,7 @@ class TxnState {
   virtual bool writable() const noexcept { return false; }
   /// Returns bytes that LMDB returned, or a copy of them, so that they do not change before the transaction or the
   /// command ends.
-  virtual std::string_view keep(std::string_view bytes) { return bytes; }
+  virtual std::string_view keep(unsigned /*handle*/, std::string_view bytes) { return bytes; }
 
   /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
   void fault(int code, std::string_view doing);
@@ -179,7 +179,8 @@ class CursorState {
   bool displaced() const noexcept { return cursor_ == nullptr; }
   bool duplicates() const noexcept { return kind_ == TableKind::sorted_duplicates; }
 
-  TxnState* txn_;  ///< nullptr after the end of the transaction
+  TxnState* txn_;              ///< nullptr after the end of the transaction
+  std::uint64_t command_ = 0;  ///< see RunningCommand::number; 0 in a read transaction
   unsigned handle_;
   TableKind kind_;
   state::lmdb::CursorOwner cursor_;

@@ -2,8 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
-#include <cstring>
-#include <functional>
+#include <cerrno>
 #include <limits>
 #include <stdexcept>
 #include <utility>
@@ -27,11 +26,6 @@ namespace {
 constexpr unsigned missing_bit = 1u << 31;                          ///< the other bits are a position in missing_
 constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the table cannot be opened in this way
 
-/// LMDB keeps up to 131,071 changed pages on the heap. Beyond that, it writes some of them into the map, and may change
-/// them there later. A single value may need up to 33,000 pages. Every other write changes 20 pages on average at most,
-/// even if the map is full of the longest keys. So before this many writes, no page in the map has been changed.
-constexpr std::uint64_t writes_without_spill = 4096;
-
 /// Number of commands that this process has begun.
 std::atomic<std::uint64_t> commands_begun = 0;
 
@@ -50,7 +44,7 @@ Error other_kind(std::string_view name, TableKind kind) {
 
 WriteTxnState::WriteTxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog, MDB_dbi reserved,
                              std::string_view map)
-    : TxnState(txn, std::move(catalog)), reserved_(reserved), map_(map) {
+    : TxnState(txn, std::move(catalog)), reserved_(reserved), kept_(txn, map) {
   FLOTILLA_ASSERT(txn_ != nullptr);
   FLOTILLA_ASSERT(catalog_ != nullptr);
 }
@@ -66,13 +60,17 @@ MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
   return position < missing_.size() ? missing_[position].dbi : 0;
 }
 
-std::string_view WriteTxnState::keep(std::string_view bytes) {
-  const bool mapped =
-      std::less_equal<>()(map_.data(), bytes.data()) && std::less<>()(bytes.data(), map_.data() + map_.size());
-  if (mapped && writes_ < writes_without_spill) return bytes;
-  auto* const copy = static_cast<char*>(kept_.allocate(bytes.size(), 1));
-  std::memcpy(copy, bytes.data(), bytes.size());
-  return {copy, bytes.size()};
+/// The copies are not the command's own memory, and differ between members. So they never decide its result.
+std::string_view WriteTxnState::keep(unsigned handle, std::string_view bytes) {
+  try {
+    const std::string_view kept = kept_.keep(dbi(handle), bytes);
+    if (!kept_.suffers_from_batch()) return kept;
+  } catch (const std::bad_alloc&) {
+    fault(ENOMEM, "copy what a command reads");
+    throw;
+  }
+  fault(MDB_TXN_FULL, "copy what a command reads");
+  throw std::runtime_error("the command is interrupted, and runs again in a smaller batch");
 }
 
 void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
@@ -93,10 +91,11 @@ void WriteTxnState::end_command() noexcept {
   running_command = {};
   detach_cursors();
   missing_.clear();
-  kept_.release();
+  kept_.end_command();
 }
 
 void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value) {
+  kept_.changed(dbi, operation == Operation::put ? value.size() : 0);
   written_.add(operation, table_hashes_[dbi], key, value);
   if (recorder_ != nullptr) recorder_->add(index_, time_, operation, name_of(dbi), key, value);
 }

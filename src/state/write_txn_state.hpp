@@ -6,7 +6,6 @@
 #include <array>
 #include <cstdint>
 #include <memory>
-#include <memory_resource>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,14 +18,12 @@
 #include "state/catalog.hpp"
 #include "state/digest.hpp"
 #include "state/event_list.hpp"
+#include "state/kept_views.hpp"
 #include "state/lmdb.hpp"
 #include "state/txn_state.hpp"
 
 namespace flotilla::detail {
 
-/// A page that this LMDB transaction has not written is in the memory map, where it does not change. LMDB copies a page
-/// to the heap when it first writes to it, and every later write may change or free that copy. So what a command reads
-/// from such a copy is copied again, into memory that lives as long as the command.
 class WriteTxnState final : public TxnState {
  public:
   /// Does not own `txn`, which must live as long as this. `reserved` is the handle of the reserved table, and `map` the
@@ -36,7 +33,7 @@ class WriteTxnState final : public TxnState {
 
   bool writable() const noexcept override { return true; }
   MDB_dbi dbi(unsigned handle) const noexcept override;
-  std::string_view keep(std::string_view bytes) override;
+  std::string_view keep(unsigned handle, std::string_view bytes) override;
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time);
@@ -104,15 +101,12 @@ class WriteTxnState final : public TxnState {
   /// To be called before each call of LMDB that may write.
   void before_write() noexcept {
     close_cursors();
-    ++writes_;
+    kept_.before_write();
   }
 
   const MDB_dbi reserved_;
-  const std::string_view map_;
   state::EventList* recorder_ = nullptr;
-  std::uint64_t writes_ = 0;           ///< writes in this LMDB transaction; may count too many
-  std::array<char, 4096> first_kept_;  ///< enough for most commands
-  std::pmr::monotonic_buffer_resource kept_{first_kept_.data(), first_kept_.size()};
+  state::KeptViews kept_;
   std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has created a table
   bool timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;

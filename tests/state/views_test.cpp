@@ -7,8 +7,10 @@
 #include <map>
 #include <random>
 #include <set>
+#include <thread>
 
 #include "state/support.hpp"
+#include "support/heap.hpp"
 #include "support/rounds.hpp"
 
 using namespace state_test;
@@ -164,6 +166,71 @@ TEST_CASE("a view stays valid if a command changes more pages than LMDB keeps in
     return flotilla::fail(Errc::not_found, "seen enough");
   });
   CHECK(ended.error() == Errc::not_found);
+}
+
+TEST_CASE("a command that has written much copies neither other tables, nor old large values, nor a new one twice") {
+  Rig rig;
+  const std::string large(1u << 20, 'x');
+  REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    for (int i = 0; i < 20; ++i) txn.table("t").put(key_of(i), large);
+    for (int i = 0; i < 9000; ++i) txn.table("other").put(key_of(i), large.substr(0, 1500));
+    return Bytes();
+  }));
+  REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    for (int i = 20; i < 5000; ++i) txn.table("t").put(key_of(i), "");
+    txn.table("t").put("new", large + "!");
+    const std::size_t before = flotilla::test::heap_bytes();
+    for (int i = 0; i < 20; ++i) CHECK(txn.table("t").get(key_of(i)) == large);
+    for (int i = 0; i < 20; ++i) CHECK(txn.table("t").get("new")->back() == '!');
+    for (int i = 0; i < 9000; ++i) REQUIRE(txn.table("other").get(key_of(i)));
+    CHECK(flotilla::test::heap_bytes() < before + (5u << 20));
+    return Bytes();
+  }));
+}
+
+TEST_CASE("a large value that is replaced by one of the same size is read anew, and the old view stays") {
+  Rig rig;
+  REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    std::vector<std::string_view> views;
+    for (char letter = 'a'; letter < 'e'; ++letter) {
+      txn.table("t").put("k", std::string(40'000, letter));
+      views.push_back(txn.table("t").get("k").value());
+    }
+    for (char letter = 'a'; letter < 'e'; ++letter) CHECK(views[letter - 'a'] == std::string(40'000, letter));
+    return Bytes();
+  }));
+}
+
+TEST_CASE("the writes of earlier commands in a batch do not make a command copy all that it reads") {
+  Rig rig;
+  fill(rig, 1);
+  int whole_runs = 0;
+  const std::uint64_t second = rig.next_index() + 1;
+  rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
+    if (txn.index().value != second) {
+      txn.table("t").put("k", std::string(1000, 'x'));
+      return Bytes();
+    }
+    const std::size_t before = flotilla::test::heap_bytes();
+    int found = 0;
+    for (int i = 0; i < 150'000; ++i) found += txn.table("t").get("k").has_value() ? 1 : 0;
+    CHECK(flotilla::test::heap_bytes() < before + (100u << 20));
+    whole_runs += found == 150'000 ? 1 : 0;
+    return Bytes();
+  });
+  REQUIRE(rig.apply({command_entry(second - 1, "body", {}), command_entry(second, "body", {})}));
+  CHECK(whole_runs == 1);
+}
+
+TEST_CASE("the cursor of a command cannot be moved in another thread") {
+  Rig rig;
+  fill(rig, 2);
+  REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    auto cursor = txn.table("t").cursor();
+    REQUIRE(cursor.first());
+    std::thread([&] { CHECK_THROWS_AS(static_cast<void>(cursor.next()), std::logic_error); }).join();
+    return Bytes();
+  }));
 }
 
 namespace {
