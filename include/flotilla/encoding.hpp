@@ -4,7 +4,7 @@
 // durations of std::chrono, plain structures (fields.hpp), std::optional, std::pair, std::tuple, std::array, and the
 // containers of the standard library that keep an order. They may contain each other. Unordered containers are not
 // supported, because their order may differ between members. Only parameters may contain a std::string_view; results
-// and rows may not.
+// and rows may not. Encoding throws std::length_error if containers and structures are nested more than 32 levels deep.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
@@ -18,6 +18,7 @@
 #include <cstdint>
 #include <limits>
 #include <optional>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <system_error>
@@ -167,14 +168,22 @@ std::size_t fields_to_write(const T& value) {
   return count;
 }
 
+/// Whether char and wchar_t have a sign depends on the processor, but their bytes must be the same on all members.
 template <class T>
-void encode(ValueWriter& out, const T& value) {
+using Portable = typename std::conditional_t<std::is_same_v<T, char> || std::is_same_v<T, wchar_t>, std::make_signed<T>,
+                                             std::type_identity<T>>::type;
+
+template <class T>
+void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
+  if constexpr (IsMap<T> || IsSequence<T> || IsTuple<T> || IsStructure<T>) {
+    if (depth++ == ValueReader::depth_max) throw std::length_error("a value is nested more than 32 levels deep");
+  }
   if constexpr (std::is_same_v<T, bool>) {
     out.boolean(value);
   } else if constexpr (std::is_enum_v<T>) {
     encode(out, static_cast<std::underlying_type_t<T>>(value));
-  } else if constexpr (std::is_integral_v<T> && std::is_signed_v<T>) {
-    out.integer(value);
+  } else if constexpr (std::is_integral_v<T> && std::is_signed_v<Portable<T>>) {
+    out.integer(static_cast<Portable<T>>(value));
   } else if constexpr (std::is_integral_v<T>) {
     out.natural(value);
   } else if constexpr (std::is_floating_point_v<T>) {
@@ -186,19 +195,19 @@ void encode(ValueWriter& out, const T& value) {
   } else if constexpr (IsTime<T>) {
     encode(out, value.time_since_epoch().count());
   } else if constexpr (IsOptional<T>) {
-    value ? encode(out, *value) : out.nothing();
+    value ? encode(out, *value, depth) : out.nothing();
   } else if constexpr (IsMap<T>) {
     out.map(value.size());
     for (const auto& [key, mapped] : value) {
-      encode(out, key);
-      encode(out, mapped);
+      encode(out, key, depth);
+      encode(out, mapped, depth);
     }
   } else if constexpr (IsSequence<T>) {
     out.list(value.size());
-    for (const typename T::value_type& element : value) encode(out, element);
+    for (const typename T::value_type& element : value) encode(out, element, depth);
   } else if constexpr (IsTuple<T>) {
     out.list(std::tuple_size_v<T>);
-    std::apply([&](const auto&... elements) { (encode(out, elements), ...); }, value);
+    std::apply([&](const auto&... elements) { (encode(out, elements, depth), ...); }, value);
   } else {
     static_assert(HasFieldNames<T> || IsStructure<T>, "this type cannot be encoded; encoding.hpp lists those that can");
     const std::size_t count = fields_to_write(value);
@@ -210,7 +219,7 @@ void encode(ValueWriter& out, const T& value) {
         constexpr auto names = names_of_fields<T>();
         out.text(names[next]);
       }
-      encode(out, field);
+      encode(out, field, depth);
       ++next;
     };
     with_fields(value, [&](const auto&... fields) { (write(fields), ...); });
@@ -222,15 +231,16 @@ bool decode(ValueReader& in, T& value);
 
 template <class T>
 bool decode_integer(ValueReader& in, T& value) {
-  using Wide = std::conditional_t<std::is_signed_v<T>, std::int64_t, std::uint64_t>;
+  using Wide = std::conditional_t<std::is_signed_v<Portable<T>>, std::int64_t, std::uint64_t>;
   Wide wide = 0;
   bool found = false;
-  if constexpr (std::is_signed_v<T>) {
+  if constexpr (std::is_signed_v<Portable<T>>) {
     found = in.integer(wide);
   } else {
     found = in.natural(wide);
   }
-  if (!found || wide < std::numeric_limits<T>::min() || wide > std::numeric_limits<T>::max()) return false;
+  using Limits = std::numeric_limits<Portable<T>>;
+  if (!found || wide < Limits::min() || wide > Limits::max()) return false;
   value = static_cast<T>(wide);
   return true;
 }

@@ -73,7 +73,7 @@ constexpr bool is_key() {
 
 /// Negative numbers come before positive ones if their first bit is inverted.
 template <class T>
-constexpr std::uint64_t sign_bit = std::is_signed_v<T> ? std::uint64_t{1} << (8 * sizeof(T) - 1) : 0;
+constexpr std::uint64_t sign_bit = std::is_signed_v<Portable<T>> ? std::uint64_t{1} << (8 * sizeof(T) - 1) : 0;
 
 template <class T>
 void write_key(KeyWriter& out, const T& value, bool last) {
@@ -84,7 +84,7 @@ void write_key(KeyWriter& out, const T& value, bool last) {
   if constexpr (std::is_enum_v<T>) {
     write_key(out, static_cast<std::underlying_type_t<T>>(value), last);
   } else if constexpr (std::is_integral_v<T>) {
-    out.number(static_cast<std::uint64_t>(value) ^ sign_bit<T>, sizeof(T));
+    out.number(static_cast<std::uint64_t>(static_cast<Portable<T>>(value)) ^ sign_bit<T>, sizeof(T));
   } else if constexpr (IsText<T>) {
     out.text(value, last);
   } else if constexpr (IsDuration<T>) {

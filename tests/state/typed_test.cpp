@@ -366,4 +366,28 @@ TEST_CASE("a key is refused if a text in it has an unknown byte after a zero") {
   CHECK_FALSE(decode_key(std::string_view("a\0\2b", 4), key));
 }
 
+namespace {
+
+struct Thread {
+  std::vector<Thread> replies;
+};
+
+}  // namespace
+
+TEST_CASE("a value that is nested too deeply to be read cannot be written") {
+  Thread thread;
+  for (int level = 1; level < 16; ++level) thread = Thread{{thread}};
+  Thread read;
+  CHECK(decode_value(encode_value(thread), read));
+  CHECK_THROWS_AS(encode_value(Thread{{thread}}), std::length_error);
+}
+
+TEST_CASE("a char has the same bytes on all processors") {
+  CHECK(encode_key('B') == "\xc2");
+  CHECK(encode_value('\xff') == "\xff");
+  char read = 0;
+  CHECK(decode_value("\xff", read));
+  CHECK(read == '\xff');
+}
+
 TEST_SUITE_END();
