@@ -1,7 +1,9 @@
 #include "net/mux.hpp"
 
 #include <algorithm>
+#include <deque>
 #include <list>
+#include <map>
 #include <optional>
 
 #include <fmt/format.h>
@@ -15,6 +17,10 @@
 
 namespace flotilla::net {
 namespace {
+
+/// So many hosts of members are remembered. A member that starts opens only a few connections at once.
+constexpr std::size_t member_hosts_max = 64;
+constexpr unsigned connections_of_a_member = 8;
 
 struct Service {
   ServiceHandler handler;
@@ -54,10 +60,24 @@ class Mux::Impl {
   /// A connection that has not sent its first byte.
   class Unclassified;
   using Waiting = std::list<Unclassified>;
+  using WaitingHosts = std::map<std::string, unsigned>;
 
   class Unclassified final : public ConnectionHandler {
    public:
-    Unclassified(Impl& owner, std::unique_ptr<Counted> counted) : mux(owner), connection(std::move(counted)) {}
+    Unclassified(Impl& owner, std::unique_ptr<Counted> counted)
+        : mux(owner),
+          connection(std::move(counted)),
+          host(mux.waiting_hosts_.try_emplace(connection->host()).first),
+          may_be_member(mux.is_member_host(connection->host())) {
+      ++host->second;
+    }
+    Unclassified(const Unclassified&) = delete;
+    ~Unclassified() {
+      if (--host->second == 0) mux.waiting_hosts_.erase(host);
+    }
+    /// The connection with the highest number is dropped first.
+    unsigned suspicion() const { return may_be_member && host->second <= connections_of_a_member ? 0 : host->second; }
+
     void on_data(std::string_view bytes) override {
       if (!refused) mux.classify(self, bytes);
     }
@@ -69,22 +89,29 @@ class Mux::Impl {
 
     Impl& mux;
     std::unique_ptr<Counted> connection;
+    const WaitingHosts::iterator host;
+    const bool may_be_member;
     Duration deadline{};
     bool refused = false;  ///< what still arrives is ignored
     Waiting::iterator self;
   };
 
+  bool is_member_host(const std::string& host) const {
+    return std::find(member_hosts_.begin(), member_hosts_.end(), host) != member_hosts_.end();
+  }
   bool make_room(const std::string& host);
   bool make_room_for_client(const std::string& host, bool has_secret);
   void classify(Waiting::iterator which, std::string_view bytes);
   void serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes);
-  bool serve_silent();
+  bool serve_silent(Waiting::iterator which);
   void refuse(Unclassified& stranger);
   void log_refusal(const Connection& stranger, std::string_view why);
   void arm_deadline();
   void expire();
 
-  Waiting waiting_;  // oldest first, so the deadlines are in order and one timer is enough
+  std::deque<std::string> member_hosts_;  // from which members have connected
+  WaitingHosts waiting_hosts_;            // the number of waiting connections of each host
+  Waiting waiting_;                       // oldest first, so the deadlines are in order and one timer is enough
   Loop::TimerId timer_ = 0;
   bool accept_fails_ = false;
   RareLine failures_;
@@ -121,9 +148,9 @@ void Mux::Impl::accepted(std::unique_ptr<Connection> connection) {
   arm_deadline();
 }
 
-/// Makes room for a new connection. If a limit is reached, drops the connection that has been silent for longest. So a
-/// flood of silent connections cannot keep out clients that send their first byte at once. Returns false if no silent
-/// connection can be dropped.
+/// Makes room for a new connection. If a limit is reached, drops the oldest waiting connection of the host that has
+/// the most, and spares the hosts of members. So a flood cannot keep out others, even if their handshakes take long.
+/// Returns false if no connection can be dropped.
 bool Mux::Impl::make_room(const std::string& host) {
   // A member may share its address with clients that have taken all places of that address. The new connection may be
   // that member, because its first byte is not known yet.
@@ -136,8 +163,10 @@ bool Mux::Impl::make_room(const std::string& host) {
   }
   if (waiting_.size() < options.unclassified_max && census->open() < options.connections_max) return true;
   if (waiting_.empty()) return false;
-  if (census->open() < options.connections_max && serve_silent()) return true;
-  waiting_.pop_front();
+  const auto is_less_suspect = [](const auto& one, const auto& other) { return one.suspicion() < other.suspicion(); };
+  const auto most = std::max_element(waiting_.begin(), waiting_.end(), is_less_suspect);
+  if (census->open() < options.connections_max && serve_silent(most)) return true;
+  waiting_.erase(most);
   ++stats.refused;
   return true;
 }
@@ -145,9 +174,9 @@ bool Mux::Impl::make_room(const std::string& host) {
 /// If clients have taken all their places, a stranger gives up its own. Returns false if that is not possible.
 bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
   // Silent connections do not count here, or they would keep out the clients of their address.
-  const auto silent = std::count_if(waiting_.begin(), waiting_.end(),
-                                    [&](const Unclassified& one) { return one.connection->host() == host; });
-  const bool crowded = census->of(host) > options.connections_per_address_max + static_cast<unsigned>(silent);
+  const auto waiting = waiting_hosts_.find(host);
+  const unsigned silent = waiting == waiting_hosts_.end() ? 0 : waiting->second;
+  const bool crowded = census->of(host) > options.connections_per_address_max + silent;
   if (!crowded && census->of(Use::application) < options.connections_max - reserved) return true;
   // Until its thread has closed it, an expelled connection takes one of the places that are reserved for members.
   if (census->strangers.leaving() >= (has_secret ? reserved * 3 / 4 : reserved / 2)) return false;
@@ -182,18 +211,22 @@ void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& servic
     ++stats.refused;
     return;
   }
+  if (!application && !is_member_host(connection->host())) {
+    if (member_hosts_.size() == member_hosts_max) member_hosts_.pop_front();
+    member_hosts_.push_back(connection->host());
+  }
   connection->classify(application ? Use::application : Use::member);
   ++stats.classified;
   service.handler(std::move(connection), std::string(service.peeked ? bytes : bytes.substr(1)));
 }
 
-/// Gives the connection that has been silent for longest to the default service. Returns false if that is not possible.
-bool Mux::Impl::serve_silent() {
-  Unclassified& silent = waiting_.front();
+/// Gives a silent connection to the default service. Returns false if that is not possible.
+bool Mux::Impl::serve_silent(Waiting::iterator which) {
+  Unclassified& silent = *which;
   if (!default_service || silent.refused || silent.connection->unfinished()) return false;
   std::unique_ptr<Counted> connection = std::move(silent.connection);
   connection->pause();
-  waiting_.pop_front();
+  waiting_.erase(which);
   serve(std::move(connection), *std::shared_ptr(default_service), {});
   return true;
 }
@@ -224,7 +257,7 @@ void Mux::Impl::expire() {
   timer_ = 0;
   const Duration now = loop.now();
   while (!waiting_.empty() && waiting_.front().deadline <= now) {
-    if (serve_silent()) continue;
+    if (serve_silent(waiting_.begin())) continue;
     waiting_.pop_front();
     ++stats.classify_timeout;
   }

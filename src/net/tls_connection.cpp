@@ -1,6 +1,7 @@
 #include "net/tls_connection.hpp"
 
 #include <array>
+#include <atomic>
 #include <limits>
 #include <new>
 #include <utility>
@@ -16,6 +17,11 @@ namespace {
 
 constexpr char handshake_byte = 0x16;  ///< first byte of every TLS connection
 constexpr std::size_t record_bytes_max = 16u << 10;
+
+/// The mux limits handshakes, because each can take 200 KiB. But a silent connection may begin one after the mux has
+/// given it to the default service. This counts those, for the whole process.
+std::atomic<unsigned> late_handshakes = 0;
+constexpr unsigned late_handshakes_max = 256;
 
 struct FreeContext {
   void operator()(SSL_CTX* context) const noexcept { SSL_CTX_free(context); }
@@ -152,6 +158,7 @@ TlsConnection::TlsConnection(Loop& loop, std::unique_ptr<Connection> inner, Cred
 }
 
 TlsConnection::~TlsConnection() {
+  if (shakes_late_) --late_handshakes;
   if (state_ != State::open) return;
   SSL_shutdown(ssl_.get());
   flush();
@@ -203,6 +210,7 @@ void TlsConnection::start(ConnectionHandler& handler) {
 void TlsConnection::move_to(Loop& loop) {
   inner_->move_to(loop);
   loop_ = &loop;
+  moved_ = true;
   handler_ = nullptr;
   started_ = advancing_ = false;
   alive_ = std::make_shared<const bool>(true);
@@ -232,13 +240,17 @@ void TlsConnection::advance_later() {
 void TlsConnection::on_data(std::string_view bytes) {
   if (state_ == State::undecided) {
     if (bytes.front() == handshake_byte) {
+      shakes_late_ = moved_;
+      if (shakes_late_ && ++late_handshakes > late_handshakes_max) {
+        return fail(Error(Errc::overloaded, "too many TLS handshakes are unfinished"));
+      }
       begin(false);
     } else {
       state_ = State::plain;
     }
   }
   if (state_ == State::plain) return handler_->on_data(bytes);
-  if (state_ != State::ended) advance(bytes);
+  if (state_ != State::ended && !told_end_) advance(bytes);  // nothing would ever read what follows the end
 }
 
 /// Reads what has arrived, until there is no more or the owner wants none.
@@ -246,10 +258,10 @@ void TlsConnection::advance(std::string_view bytes) {
   const std::weak_ptr<const bool> alive = alive_;
   const std::string held = held_.empty() ? std::string() : std::exchange(held_, {}).append(bytes);
   arrived_ = held.empty() ? bytes : held;
-  ERR_clear_error();
   if (state_ == State::handshake && !advance_handshake()) return;
   std::array<char, record_bytes_max> decrypted;
   while (wants_data()) {
+    ERR_clear_error();  // the handler may use OpenSSL, too
     const int count = SSL_read(ssl_.get(), decrypted.data(), static_cast<int>(decrypted.size()));
     if (count > 0) {
       handler_->on_data({decrypted.data(), static_cast<std::size_t>(count)});
@@ -273,6 +285,7 @@ void TlsConnection::advance(std::string_view bytes) {
 
 /// Returns whether the handshake is complete and this object still exists.
 bool TlsConnection::advance_handshake() {
+  ERR_clear_error();
   const int done = SSL_do_handshake(ssl_.get());
   const std::string why = done == 1 ? "" : last_error();
   const bool goes_on = done != 1 && SSL_get_error(ssl_.get(), done) == SSL_ERROR_WANT_READ;
@@ -293,6 +306,7 @@ bool TlsConnection::advance_handshake() {
     return false;
   }
   state_ = State::open;
+  if (std::exchange(shakes_late_, false)) --late_handshakes;
   const std::weak_ptr<const bool> alive = alive_;
   if (const auto shaken = std::exchange(shaken_, nullptr)) shaken({});
   return !alive.expired();

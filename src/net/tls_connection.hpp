@@ -83,6 +83,8 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   bool advancing_ = false;    ///< advance() is queued
   bool inner_ended_ = false;  ///< no more bytes will arrive
   bool told_end_ = false;
+  bool moved_ = false;        ///< a service has it
+  bool shakes_late_ = false;  ///< its handshake began after that, and has not succeeded
   std::string_view arrived_;  ///< encrypted, not read by ssl_ yet; valid during an event
   std::string held_;          ///< the same between two events
   std::string encrypted_;     ///< by ssl_, to be sent

@@ -1,5 +1,7 @@
 #include "net/mux.hpp"
 
+#include <deque>
+
 #include <doctest/doctest.h>
 
 #include "net/support.hpp"
@@ -147,6 +149,27 @@ TEST_CASE("if too many connections are silent, the oldest of them is closed") {
   world.settle();
   CHECK_FALSE(talker->gone());
   CHECK(world.taken.size() == 1);
+}
+
+TEST_CASE("a flood of connections drops neither those of another host, nor those of a member") {
+  World world({.unclassified_max = 4});
+  world.collect(member_tag);
+  std::size_t hosts = 1;
+  SUBCASE("from one host") {}
+  SUBCASE("from many hosts, after the member has connected once") {
+    hosts = 20;
+    const auto earlier = world.connect(std::string(1, member_tag));
+    world.settle();
+  }
+  const auto slow = world.connect("");
+  std::deque<Host> attackers;
+  for (std::size_t i = 0; i < hosts; ++i)
+    attackers.emplace_back(world.network, world.scheduler, "a" + std::to_string(i));
+  std::vector<std::unique_ptr<TestConnection>> flood;
+  for (std::size_t i = 0; i < 20; ++i) flood.push_back(dial(world.scheduler, attackers[i % hosts], "server:7000"));
+  world.settle();
+  CHECK(world.mux.stats().refused == 17);
+  CHECK_FALSE(slow->gone());
 }
 
 TEST_CASE("the number of connections is limited, and applications cannot take the places of members (H6)") {

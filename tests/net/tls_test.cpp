@@ -5,6 +5,7 @@
 #include <thread>
 
 #include <doctest/doctest.h>
+#include <openssl/err.h>
 
 #include "net/hello.hpp"
 #include "net/mux.hpp"
@@ -12,6 +13,7 @@
 #include "net/secure_transport.hpp"
 #include "net/support.hpp"
 #include "net/tls_connection.hpp"
+#include "support/heap.hpp"
 #include "support/temp_dir.hpp"
 
 namespace tls_test {
@@ -192,6 +194,20 @@ TEST_CASE("a client that begins a handshake and then stalls is not given to the 
   world.scheduler.run_for(3s);
   CHECK(world.taken.size() == 1);
   CHECK(world.mux.stats().classify_timeout == 1);
+}
+
+TEST_CASE("a stalled handshake does not cost the silent connections of another host") {
+  World world;
+  REQUIRE(world.mux.add_default([&](auto connection, std::string) {
+    world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+  }));
+  const auto stalls = world.connect("").value();
+  stalls->send("\x16");
+  Host pool(world.network, world.scheduler, "pool");
+  std::vector<std::unique_ptr<TestConnection>> silent;
+  for (int i = 0; i < 300; ++i) silent.push_back(dial(world.scheduler, pool, "server:7000"));
+  world.scheduler.run_for(3s);
+  CHECK(world.taken.size() == 300);
 }
 
 TEST_CASE("an encrypted stream of the application goes on when it changes to its thread") {
@@ -394,6 +410,79 @@ TEST_CASE("a connection that ends without the last message of TLS is reported as
   REQUIRE(world.taken.size() == 1);
   CHECK(world.taken[0]->closed.has_value());
   CHECK_FALSE(world.taken[0]->ended);
+}
+
+/// Passes everything on to a connection, except its end.
+struct Borrowed final : net::Connection {
+  explicit Borrowed(net::Connection& lent) : inner(lent) {}
+  void start(net::ConnectionHandler& handler) override { inner.start(handler); }
+  void pause() override { inner.pause(); }
+  void resume() override { inner.resume(); }
+  void send(std::vector<SharedBytes> parts) override { inner.send(std::move(parts)); }
+  std::size_t unsent_bytes() const override { return inner.unsent_bytes(); }
+  void finish() override {}
+  Address remote() const override { return inner.remote(); }
+  void move_to(Loop&) override {}
+  net::Connection& inner;
+};
+
+TEST_CASE("bytes that follow the last message of TLS take no memory") {
+  World world;
+  const auto plain = world.connect("").value();
+  net::TlsConnection secure(world.client.loop, std::make_unique<Borrowed>(*plain->connection),
+                            world.server_file->current(), true);
+  secure.shake_hands([](const Result<void>& shaken) { CHECK(shaken); });
+  world.scheduler.run_for(100ms);
+  secure.send({bytes_of(std::string(1, static_cast<char>(application_tag)))});
+  secure.finish();
+  world.scheduler.run_for(1s);
+  REQUIRE(world.taken.at(0)->ended);
+  const std::size_t before = heap_bytes();
+  for (int i = 0; i < 64; ++i) {
+    plain->send(std::string(64u << 10, 'x'));
+    world.scheduler.run_for(10ms);
+  }
+  CHECK(heap_bytes() < before + (1u << 20));
+}
+
+TEST_CASE("handshakes that begin after a service got the connection are limited, too") {
+  World world;
+  std::vector<std::unique_ptr<net::Connection>> sockets;
+  const auto accept = [&](std::unique_ptr<net::Connection> socket) {
+    sockets.push_back(std::move(socket));
+    auto secure = std::make_unique<net::TlsConnection>(world.server.loop, std::make_unique<Borrowed>(*sockets.back()),
+                                                       world.server_file->current(), false);
+    secure->move_to(world.server.loop);
+    world.taken.push_back(std::make_unique<TestConnection>(std::move(secure)));
+  };
+  const auto listener = world.server.transport.listen("server:7001", {.accepted = accept}).value();
+  for (int round = 0; round < 2; ++round) {  // the places of the first round are given back
+    std::vector<std::unique_ptr<TestConnection>> clients;
+    for (int i = 0; i < 300; ++i) clients.push_back(dial(world.scheduler, world.client, "server:7001"));
+    for (const auto& client : clients) client->send("\x16\x03");
+    world.scheduler.run_for(1s);
+    REQUIRE(world.taken.size() == 300);
+    CHECK(std::count_if(world.taken.begin(), world.taken.end(), [](auto& one) { return !one->gone(); }) == 256);
+    world.taken.clear();
+    sockets.clear();
+  }
+}
+
+TEST_CASE("an error of OpenSSL that a handler leaves behind does not break its connection") {
+  struct Careless final : net::ConnectionHandler {
+    void on_data(std::string_view) override { ERR_raise(ERR_LIB_EVP, ERR_R_INTERNAL_ERROR); }
+    void on_end() override {}
+    void on_closed(const Error&) override { is_broken = true; }
+    bool is_broken = false;
+  } careless;
+  World world;
+  const auto client = world.connect(one_secret).value();
+  client->send(std::string(1, static_cast<char>(application_tag)));
+  world.scheduler.run_for(1s);
+  world.taken.at(0)->connection->start(careless);
+  client->send("more");
+  world.scheduler.run_for(1s);
+  CHECK_FALSE(careless.is_broken);
 }
 
 TEST_CASE("a secret stops working when another one of the same length replaces it") {
