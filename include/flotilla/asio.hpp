@@ -123,7 +123,8 @@ class AsioStream {
   using ErrorCode = boost::system::error_code;
 
   /// Completion handlers without an executor run on the thread that serves the stream. That thread ends with the mux or
-  /// the DB. Handlers that are still waiting there, for example for a timer, are then destroyed.
+  /// the DB. Handlers that are still waiting there, for example for a timer, are then destroyed. Afterwards, this object
+  /// may only be destroyed, like a socket that has outlived its io_context. Otherwise pass an executor of your own.
   explicit AsioStream(Stream stream)
       : stream_(std::move(stream)), executor_(detail::executor_of<BOOST_ASIO_VERSION>(stream_)) {}
   /// Completion handlers without an executor run on this one.

@@ -51,7 +51,7 @@ using Tag = std::uint8_t;
 /// the functions that block fail with `would_deadlock`. Use async_read() and async_write() there.
 ///
 /// All functions can fail with `closed`, after close() or the end of the mux, and with `io_error`, if the connection
-/// broke. The message has the reason.
+/// broke. The message has the reason. A connection also breaks if the peer takes none of the waiting bytes for a minute.
 class Stream {
  public:
   /// Completions run exactly once, on the thread that serves this stream (Options::service_threads). They may wait for
@@ -83,7 +83,7 @@ class Stream {
   void async_write(Bytes bytes, WriteDone done);
 
   /// Sends all bytes that were written before, then tells the peer that no more will follow. Returns immediately.
-  /// Reading is still possible.
+  /// Reading is still possible, and later writes fail with `closed`.
   void finish_writing();
   /// Closes the connection immediately. Outstanding operations end with `closed`. Closing again has no effect.
   void close();
@@ -102,7 +102,7 @@ class Stream {
 /// Receives each new stream of a service, on the thread that will serve it. Use async_read() and async_write() there,
 /// or pass the stream to a thread of your own. The handler may wait for the database, but other streams of that thread
 /// then wait, too. If it or a completion throws, this stream is closed, and a log line says why. Other streams are not
-/// affected.
+/// affected. Each stream gets its own copy of the handler, so keep shared state behind a pointer.
 using StreamHandler = std::function<void(Stream)>;
 
 /// Waits for the streams of one tag, as an alternative to a StreamHandler. Move-only. The destructor ends the service.

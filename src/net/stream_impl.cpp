@@ -115,7 +115,7 @@ Result<void> StreamImpl::write(std::string_view bytes, std::chrono::milliseconds
   if (!changed_.wait_until(lock, end, [this] { return !write_.outstanding || ended_badly(); })) {
     return fail(Errc::timeout, "an earlier write has not ended; nothing of this one was sent");
   }
-  if (ended_badly()) return fail(how_it_ended());
+  if (ended_badly() || write_.finished) return fail(how_it_ended());
   if (bytes.empty()) return {};
   const std::uint64_t ticket = begin_write(Bytes(bytes));
   if (!changed_.wait_until(lock, end, [&] { return write_.completed >= ticket || ended_badly(); })) {
@@ -128,7 +128,7 @@ Result<void> StreamImpl::write(std::string_view bytes, std::chrono::milliseconds
 void StreamImpl::async_write(Bytes bytes, Stream::WriteDone done) {
   Lock lock(mutex_);
   Result<void> result;
-  if (ended_badly()) {
+  if (ended_badly() || write_.finished) {
     result = fail(how_it_ended());
   } else if (write_.outstanding) {
     result = fail(Errc::overloaded, "an earlier write has not ended; nothing of this one was sent");
@@ -142,6 +142,10 @@ void StreamImpl::async_write(Bytes bytes, Stream::WriteDone done) {
 }
 
 void StreamImpl::finish_writing() {
+  {
+    const Lock lock(mutex_);
+    write_.finished = true;
+  }
   gate_->post_or_drop([self = shared_from_this()] {
     if (self->connection_) self->connection_->finish();
   });
@@ -232,7 +236,8 @@ void StreamImpl::on_drained() {
 }
 
 Error StreamImpl::how_it_ended() const {
-  return closed_ ? Error(Errc::closed, "the stream is closed") : *error_;
+  if (closed_) return Error(Errc::closed, "the stream is closed");
+  return error_.value_or(Error(Errc::closed, "nothing can be written after finish_writing()"));
 }
 
 std::optional<Error> StreamImpl::begin_read(std::size_t max) {

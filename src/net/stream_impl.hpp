@@ -91,6 +91,7 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   struct Write {
     bool outstanding = false;
     bool submitted = false;  ///< it reached the connection
+    bool finished = false;   ///< no more may begin
     std::uint64_t completed = 0;
     Stream::WriteDone done;  ///< nullptr for a blocking one
   };

@@ -30,11 +30,15 @@ struct InTransit final : net::ConnectionHandler {
   std::string initial;
 };
 
-/// Gives each stream to a handler of the application.
+/// Gives each stream to a handler of the application. The loop copies only a pointer to that handler.
 auto serve_with(StreamHandler handler) {
-  return [handler = std::move(handler)](const std::shared_ptr<StreamImpl>& stream) {
-    stream->serve([&] { handler(Stream(stream)); });
-  };
+  return
+      [shared = std::make_shared<const StreamHandler>(std::move(handler))](const std::shared_ptr<StreamImpl>& stream) {
+        stream->serve([&] {
+          const StreamHandler own = *shared;  // a mutable handler must not race with itself
+          own(Stream(stream));
+        });
+      };
 }
 
 }  // namespace
