@@ -4,6 +4,7 @@
 #include <chrono>
 #include <exception>
 #include <limits>
+#include <optional>
 #include <string_view>
 
 #include "base/assert.hpp"
@@ -33,7 +34,7 @@ bool Subscriber::tell(const News& news, const LogSink& log_sink) {
   const std::lock_guard lock(running_);
   if (ended_) return true;
   caller_ = std::this_thread::get_id();
-  std::string thrown;
+  std::optional<std::string> thrown;
   try {
     handler_(news);
   } catch (const std::exception& exception) {
@@ -43,9 +44,8 @@ bool Subscriber::tell(const News& news, const LogSink& log_sink) {
   }
   caller_ = std::thread::id();
   if (ended_) last.swap(handler_);
-  if (!thrown.empty())
-    log_line(log_sink, LogLevel::error, "a handler of the change feed threw an exception: {}", thrown);
-  return thrown.empty();
+  if (thrown) log_line(log_sink, LogLevel::error, "a handler of the change feed threw an exception: {}", *thrown);
+  return !thrown;
 }
 
 void Subscriber::end() {
@@ -85,6 +85,19 @@ namespace {
 
 constexpr auto retry_after = std::chrono::milliseconds(100);
 constexpr std::size_t sweep_min = 64;
+/// Subscribers are told at the end of an entry if this many copies of events wait for them.
+constexpr std::size_t copies_wanted = 1u << 16;
+
+/// Gives the subscriber the changes that concern it, from its position up to the entry `through`.
+void collect(detail::Subscriber& subscriber, const state::Feed::Slice& slice, Index through) {
+  for (const auto& block : slice.blocks) {
+    for (std::size_t i = 0; block->last > subscriber.position && i < block->events.size(); ++i) {
+      const Event event = block->events[i];
+      if (event.index > through) return;
+      if (event.index > subscriber.position && concerns(subscriber.wanted, event)) subscriber.events.push_back(event);
+    }
+  }
+}
 
 /// A database with wrong data may be replaced by one with the same index. The position of a view at this index therefore
 /// says which database it showed, in the highest bits of FeedPosition::run.
@@ -158,18 +171,38 @@ void Subscriptions::dispatch() {
     for (const auto& subscriber : all_) subscriber->needs_view = true;
     views_due_ = true;
   }
+  // Copies are faster than a search for each subscriber, but their memory must not grow with the number of subscribers.
+  copies_max_ = 2 * copies_wanted;
+  for (const auto& block : news.blocks) copies_max_ += 2 * block->events.size();
+  Index sorted;
   for (const auto& block : news.blocks) {
-    for (std::size_t i = 0; i < block->events.size(); ++i) sort(block->events[i]);
+    for (std::size_t i = 0; i < block->events.size(); ++i) {
+      const Event event = block->events[i];
+      if (copies_ > copies_wanted && event.index != sorted) tell_changed(news, sorted);
+      sort(event);
+      sorted = event.index;
+    }
   }
-  position_ = news.end;
   databases_ = news.databases;
-  const FeedPosition now = position_at(news.end);
-  for (Subscriber* const subscriber : std::exchange(changed_, {})) tell(*subscriber, now);
-  *dispatched_ = position_;
+  tell_changed(news, news.end);
   if (!std::exchange(views_due_, false)) return;
   for (std::size_t i = 0; i < all_.size(); ++i) {
     if (all_[i]->needs_view) show(*all_[i]);
   }
+}
+
+/// Tells the subscribers what sort() has found for them, up to the entry `through`.
+void Subscriptions::tell_changed(const state::Feed::Slice& news, Index through) {
+  const bool too_many = std::exchange(copies_, 0) > copies_max_;
+  const FeedPosition now = position_at(through);
+  for (Subscriber* const subscriber : std::exchange(changed_, {})) {
+    if (too_many) {
+      subscriber->events.clear();
+      collect(*subscriber, news, through);
+    }
+    tell(*subscriber, now);
+  }
+  *dispatched_ = position_ = through;
 }
 
 void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
@@ -198,20 +231,14 @@ void Subscriptions::catch_up(Subscriber& subscriber) {
   const state::Feed::Slice missed = store_.feed().after(subscriber.position);
   const bool may_be_wrong = from.index <= missed.replaced_at && from.run != marked(run_, missed);
   if (!missed.complete || may_be_wrong) return show(subscriber);
-  for (const auto& block : missed.blocks) {
-    for (std::size_t i = 0; i < block->events.size(); ++i) {
-      const Event event = block->events[i];
-      if (event.index > subscriber.position && concerns(subscriber.wanted, event)) {
-        subscriber.events.push_back(event);
-      }
-    }
-  }
+  collect(subscriber, missed, missed.end);
   if (subscriber.events.empty()) {
     subscriber.needs_view = false;
   } else {
     tell(subscriber, position_at(missed.end));
   }
   subscriber.position = std::max(subscriber.position, missed.end);
+  if (subscriber.needs_view) show(subscriber);  // its handler threw
 }
 
 void Subscriptions::index(Subscriber& subscriber) {
@@ -230,14 +257,15 @@ void Subscriptions::remove_ended() {
   for (const auto& subscriber : all_) index(*subscriber);
 }
 
-/// Gives the change to all who want it.
+/// Gives the change to all who want it. Beyond `copies_max_`, it only notes who they are.
 void Subscriptions::sort(const Event& event) {
   if (is_timer(event)) return;
   const auto give = [&](const Subscribers& subscribers) {
     for (Subscriber* const subscriber : subscribers) {
       if (subscriber->needs_view || event.index <= subscriber->position || subscriber->ended()) continue;
-      if (subscriber->events.empty()) changed_.push_back(subscriber);
-      subscriber->events.push_back(event);
+      const bool is_first = subscriber->events.empty();
+      if (is_first) changed_.push_back(subscriber);
+      if (++copies_ <= copies_max_ || is_first) subscriber->events.push_back(event);
     }
   };
   give(of_everything_);
@@ -268,6 +296,12 @@ void Subscriptions::tell(Subscriber& subscriber, const FeedPosition& now) {
 void Subscriptions::show(Subscriber& subscriber) {
   const state::Feed::Slice before = store_.feed().after(Index{std::numeric_limits<std::uint64_t>::max()});
   const auto view = store_.read();
+  if (view && view->index() < subscriber.position) {
+    // It comes from a member that is ahead of this one, and must not hear the same changes again.
+    subscriber.needs_view = true;
+    views_due_ = true;
+    return;
+  }
   if (view) subscriber.position = view->index();
   FeedPosition position = position_at(subscriber.position);
   if (position.index <= before.replaced_at) position.run = marked(run_, before);

@@ -90,6 +90,7 @@ class Subscriptions {
 
   void schedule();
   void dispatch();
+  void tell_changed(const state::Feed::Slice& news, Index through);
   void admit(std::shared_ptr<Subscriber> subscriber);
   void catch_up(Subscriber& subscriber);
   void index(Subscriber& subscriber);
@@ -118,6 +119,8 @@ class Subscriptions {
   std::map<std::string, Subscribers, std::less<>> by_topic_;
   Subscribers of_everything_;
   Subscribers changed_;     ///< those whose `events` is not empty
+  std::size_t copies_ = 0;  ///< events that sort() has found for them
+  std::size_t copies_max_ = 0;
   bool views_due_ = false;  ///< some `needs_view` is set
   Index position_;          ///< dispatch() has passed on the changes up to here
   /// As subscribers see it.

@@ -47,6 +47,11 @@ class EventList {
             .key = all.substr(item.at, item.key_size),
             .value = all.substr(item.at + item.key_size, item.value_size)};
   }
+  /// Gives back the memory that was reserved for further changes.
+  void shrink() {
+    bytes_.shrink_to_fit();
+    items_.shrink_to_fit();
+  }
   std::size_t memory() const noexcept { return sizeof(*this) + bytes_.capacity() + items_.capacity() * sizeof(Item); }
 
  private:

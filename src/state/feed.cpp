@@ -15,6 +15,7 @@ void Feed::begin(Index applied) {
 
 void Feed::committed(EventList& events, Index last) {
   if (!recording_) return;
+  if (events.memory() > bytes_max_ / 4) events.shrink();  // the reserve alone could push it out of the ring
   std::shared_ptr<Block> block;
   if (!events.empty()) block = std::make_shared<Block>(Block{last, std::exchange(events, {})});
   {

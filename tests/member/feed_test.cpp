@@ -4,14 +4,17 @@
 
 #include <doctest/doctest.h>
 
+#include <atomic>
 #include <filesystem>
 #include <future>
+#include <stdexcept>
 #include <string>
 #include <vector>
 
 #include "db_fixture.hpp"
 #include "flotilla/standard.hpp"
 #include "flotilla/testing.hpp"
+#include "support/heap.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -29,7 +32,19 @@ Commands commands() {
     if (args[1] == "nonsense") return fail(Errc::command_failed, "refused");
     return Bytes();
   });
+  all.add("fill", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    for (int i = 0; i < std::stoi(std::string(args[1])); ++i) txn.table(args[0]).put(std::to_string(i), args[2]);
+    return Bytes();
+  });
   return all;
+}
+
+constexpr std::size_t small_ring_bytes = 64u << 10;
+
+testing::ClusterOptions small_ring() {
+  testing::ClusterOptions options;
+  options.options.feed_bytes_max = small_ring_bytes;
+  return options;
 }
 
 /// Writes down what it hears: "view", "k=1", "-k", "clear", "room: hello".
@@ -399,6 +414,81 @@ TEST_CASE("subscribers hear everything once, however many others subscribe after
   cluster.run_for(1s);
   CHECK(some.heard == "view, k=1, room: hello");
   CHECK(everything.heard == "view, k=1, room: hello");
+}
+
+TEST_CASE("a subscriber that continues on a member that is behind never gets an older view") {
+  testing::Cluster cluster(commands(), small_ring());
+  cluster.command(0, "say", {"room", "the first command also opens a session"}).value();
+  cluster.run_for(5s);
+  const Status status = cluster.status(0);
+  const FeedPosition ahead{status.cluster_id, status.last_index + 4};
+  Listener listener;
+  const Subscription subscription = cluster.subscribe(0, {.from = ahead}, listener.handler());
+  cluster.run_for(1s);
+  cluster.command(0, "put", {"t", "large", std::string(2 * small_ring_bytes, 'x')}).value();
+  cluster.command(0, "say", {"room", "heard before"}).value();
+  cluster.run_for(1s);
+  CHECK(listener.heard == "");
+  for (int i = 0; i < 2; ++i) cluster.command(0, "say", {"room", "heard before"}).value();
+  cluster.run_for(1s);
+  cluster.command(0, "say", {"room", "new"}).value();
+  cluster.run_for(1s);
+  CHECK(listener.heard == "view, room: new");
+}
+
+TEST_CASE("a command whose changes fit into the ring makes no subscriber start again") {
+  testing::Cluster cluster(commands(), small_ring());
+  Listener listener;
+  const Subscription subscription = cluster.subscribe(0, {.table = "other"}, listener.handler());
+  cluster.run_for(1s);
+  cluster.command(0, "fill", {"t", "5", std::string(small_ring_bytes / 7, 'x')}).value();
+  cluster.run_for(1s);
+  CHECK(listener.heard == "view");
+}
+
+TEST_CASE("a handler that throws while it catches up gets a view, even if the exception has no text") {
+  testing::Cluster cluster(commands());
+  Listener first, second;
+  const Subscription warm = cluster.subscribe(0, {}, first.handler());
+  cluster.run_for(1s);
+  const FeedPosition from = first.position;
+  cluster.command(0, "put", {"t", "a", "1"}).value();
+  cluster.run_for(1s);
+  const Subscription subscription = cluster.subscribe(0, {.from = from}, [&](const News& news) {
+    if (news.view == nullptr) throw std::runtime_error("");
+    second.hear("view");
+  });
+  cluster.run_for(1s);
+  CHECK(second.heard == "view");
+}
+
+TEST_CASE("many subscribers hear large commands whole, without a copy of each change for each of them at once") {
+  test::TempDir directory;
+  DB db = DB::open(test::test_options(directory / "db"), commands()).value();
+  constexpr std::size_t count = 200;
+  std::vector<std::size_t> heard(count);
+  std::atomic<std::size_t> views = 0, complete = 0;
+  std::size_t heap_most = 0;
+  std::promise<void> applied;
+  const std::shared_future<void> all_applied = applied.get_future();
+  std::vector<Subscription> subscriptions;
+  for (std::size_t& mine : heard) {
+    const auto hear = [&, &mine = mine](const News& news) {
+      if (news.view != nullptr && ++views == count) all_applied.wait();  // so that the commands come as one backlog
+      heap_most = std::max(heap_most, test::heap_bytes());
+      if (news.events.size() % 100 == 0 && (mine += news.events.size()) == 22'000) ++complete;
+    };
+    subscriptions.push_back(db.subscribe({.table = "t"}, hear).value());
+  }
+  test::eventually([&] { return views == count; });
+  for (int i = 0; i < 21; ++i) CHECK(db.command("fill", {"t", i == 10 ? "20000" : "100", std::to_string(i)}).get());
+  const std::size_t heap_before = test::heap_bytes();
+  applied.set_value();
+  test::eventually([&] { return complete == count; });
+  subscriptions.clear();
+  CHECK(views == count);
+  CHECK(heard == std::vector<std::size_t>(count, 22'000));
+  CHECK(heap_most < heap_before + (64u << 20));  // all copies would take 300 MiB
 }
 
 TEST_SUITE_END();
