@@ -13,6 +13,8 @@ namespace {
 
 /// Pause after a round that could append nothing, for example because a voter lacks the commands.
 constexpr Duration pause = std::chrono::milliseconds(100);
+/// While other timers keep the rounds busy, commands that a voter lacked are tried again this often.
+constexpr Duration lacking_retry = std::chrono::seconds(1);
 /// With more commands than this in the log that are not applied yet, a round waits for them.
 constexpr std::size_t appended_max = 1000;
 
@@ -39,6 +41,7 @@ void Timers::advance() {
   if (!appended_.empty() && parts_.loop.now() < begun_ + tick_ / 2) return;
   const std::uint64_t now = parts_.timekeeper.log_time();
   if (due > now) return wake_at(due, now);
+  if (rest_.empty() && parts_.loop.now() >= lacking_since_ + lacking_retry) lacking_.clear();
   searching_ = true;
   begun_ = parts_.loop.now();
   parts_.apply.post([this, now, rest = rest_, lacking = lacking_, appended = appended_] {
@@ -97,6 +100,7 @@ void Timers::append(state::DueTimers due) {
       break;
     }
     lacking_.insert(name);
+    lacking_since_ = parts_.loop.now();
     if (!reported_.insert(name).second) continue;
     log_line(
         log_sink_, LogLevel::warning,

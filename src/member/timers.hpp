@@ -58,6 +58,7 @@ class Timers {
   Loop::TimerId alarm_ = 0;  ///< for a timer that is due before the next tick
   std::uint64_t alarm_due_ = 0;
   std::set<std::string, std::less<>> lacking_;   ///< commands that some voter lacks
+  Duration lacking_since_{};                     ///< when the last of them was refused
   std::set<std::string, std::less<>> reported_;  ///< those that were logged in this term
 };
 

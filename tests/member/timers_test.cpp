@@ -134,6 +134,36 @@ TEST_CASE("timers wait for a voter that lacks their command, and others run mean
   CHECK(size(cluster, 0, "new") == 1100);
 }
 
+TEST_CASE("timers stop waiting for a voter that got their command, although other timers leave no pause") {
+  Commands old = timer_commands();
+  old.add("crowd", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.schedule(txn.time() + 50ms, "new", {});
+    for (int i = 0; i < 15'000; ++i) txn.schedule(txn.time() + i * 200us, "run", {std::to_string(i), "0"});
+    return Bytes();
+  });
+  Commands current = old;
+  current.add("new", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.table("new").put("ran", "");
+    return Bytes();
+  });
+  testing::Cluster cluster(current);
+  const std::size_t leader = cluster.leader().value();
+  const auto restart_follower = [&](const Commands& program) {
+    cluster.close((leader + 1) % 3);
+    cluster.set_program((leader + 1) % 3, program);
+    REQUIRE(cluster.start((leader + 1) % 3));
+  };
+  restart_follower(old);
+  cluster.run_for(2s);
+  REQUIRE(cluster.command(leader, "crowd", {}));
+  cluster.run_for(300ms);
+  REQUIRE(size(cluster, leader, "new") == 0);
+  restart_follower(current);
+  cluster.run_for(2s);
+  REQUIRE(size(cluster, leader, "late") < 15'000);
+  CHECK(size(cluster, leader, "new") == 1);
+}
+
 TEST_CASE("a leader that is elected again runs a timer whose entry it has lost") {
   const auto soon = [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     txn.schedule(txn.time() + 200ms, "run", {"x", "0"});
