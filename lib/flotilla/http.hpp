@@ -38,6 +38,10 @@ struct HttpOptions {
   /// `Host` are refused, so that a web page on another host cannot use the browser of somebody who may.
   std::vector<std::string> hosts;
   std::size_t body_bytes_max = 8u << 20;
+  /// How many clients may receive the rows of a table at the same time, as a listing or at the start of a watch. Each
+  /// holds a read transaction until it has all rows, so keep this below Options::readers_max. Further listings get the
+  /// status 503, and further watchers are disconnected and try again.
+  unsigned listings_max = 512;
   /// How often clients that watch a table are told that the connection still works, while nothing changes.
   std::chrono::milliseconds heartbeat{10'000};
 };

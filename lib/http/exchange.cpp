@@ -28,6 +28,16 @@ beast::status status_of(const Error& error) {
   return beast::status::service_unavailable;
 }
 
+Reply make_reply(const Error& error) {
+  return make_reply(status_of(error), "application/json", fmt::format("{{\"error\":{}}}\n", json(error.message())));
+}
+
+Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
+  Reply reply = txn ? reply_of(exchange, *txn) : make_reply(txn.error());
+  txn = fail(Errc::closed, "");
+  return reply;
+}
+
 std::string Exchange::header(std::string_view name) const {
   std::string all;
   const auto [begin, end] = request.equal_range(boost::beast::string_view(name.data(), name.size()));
@@ -93,8 +103,8 @@ asio::awaitable<void> Exchange::send(beast::status status, std::string_view type
 }
 
 asio::awaitable<void> Exchange::send(const Error& error) {
-  std::string body = fmt::format("{{\"error\":{}}}\n", json(error.message()));
-  co_await send(status_of(error), "application/json", std::move(body));
+  Reply reply = make_reply(error);
+  co_await send(std::move(reply));
 }
 
 asio::awaitable<void> Exchange::send_changed(std::string etag) {

@@ -14,6 +14,7 @@
 
 #include "flotilla/http.hpp"
 #include "flotilla/stream_limits.hpp"
+#include "http/listings.hpp"
 #include "http/text.hpp"
 
 namespace flotilla::http {
@@ -46,6 +47,7 @@ class Watchdog {
 struct Exchange {
   DB& db;
   const HttpOptions& options;
+  const Listings& listings;
   AsioStream& client;
   Watchdog& watchdog;
   detail::HeldMemory& unsent;
@@ -88,7 +90,12 @@ inline constexpr std::chrono::seconds write_max{30};
 inline constexpr std::size_t piece_bytes = 64u << 10;
 
 Reply make_reply(beast::status status, std::string_view type, std::string body);
+Reply make_reply(const Error& error);
 beast::status status_of(const Error& error);
+
+using ReplyOf = Reply (*)(const Exchange&, const ReadTxn&);
+/// Makes a reply from `txn`, or from its error. Then ends `txn`, because a slow client must not keep it open.
+Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of);
 
 /// Opens a read transaction as current as the request asks for: ?consistency=local, linearizable or at_least:INDEX. Fails
 /// if the request has other parameters than these.

@@ -279,22 +279,20 @@ asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
   }
 }
 
-asio::awaitable<void> send_tables(Exchange& exchange) {
-  const auto txn = exchange.db.read();
-  if (!txn) co_return co_await exchange.send(txn.error());
+Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
   const Target& target = exchange.target;
   std::string body = "[";
   if (!target.has_rest) {
-    for (const std::string& name : txn->tables()) {
+    for (const std::string& name : txn.tables()) {
       body +=
-          fmt::format(R"({}{{"name":{},"rows":{}}})", body.size() > 1 ? "," : "", json(name), txn->table(name).size());
+          fmt::format(R"({}{{"name":{},"rows":{}}})", body.size() > 1 ? "," : "", json(name), txn.table(name).size());
     }
     body += "]";
-    co_return co_await exchange.send(beast::status::ok, "application/json", std::move(body));
+    return make_reply(beast::status::ok, "application/json", std::move(body));
   }
   std::size_t count = 0;
   bool more = false;
-  Range range = txn->table(target.rest).prefix(target.value("prefix").value_or(""));
+  Range range = txn.table(target.rest).prefix(target.value("prefix").value_or(""));
   for (const auto& [key, value] : range) {
     more = count == shown_rows;
     if (more) break;
@@ -302,7 +300,13 @@ asio::awaitable<void> send_tables(Exchange& exchange) {
                         base64(value.substr(0, shown_bytes)));
   }
   body = fmt::format(R"({{"rows":{}],"more":{}}})", body, more);
-  co_await exchange.send(beast::status::ok, "application/json", std::move(body));
+  return make_reply(beast::status::ok, "application/json", std::move(body));
+}
+
+asio::awaitable<void> send_tables(Exchange& exchange) {
+  Result<ReadTxn> txn = exchange.db.read();
+  Reply reply = read_reply(exchange, txn, shown_tables);
+  co_await exchange.send(std::move(reply));
 }
 
 }  // namespace

@@ -148,7 +148,7 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
 }
 
 asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, std::shared_ptr<Page> page,
-                            AsioStream client) {
+                            Listings listings, AsioStream client) {
   boost::beast::flat_buffer buffer;
   Watchdog watchdog(client);
   detail::HeldMemory body(client.stream());
@@ -165,7 +165,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, 
     more = request.keep_alive();
     const auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
     const Target parsed = target.value_or(Target());
-    Exchange exchange{db, *options, client, watchdog, unsent, request, parsed, more};
+    Exchange exchange{db, *options, listings, client, watchdog, unsent, request, parsed, more};
     if (target) {
       co_await try_to_answer(exchange, *page);
       more = more && exchange.keep_alive;
@@ -185,6 +185,7 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   }
   const auto shared = std::make_shared<const HttpOptions>(std::move(options));
   const auto page = std::make_shared<http::Page>();
+  const http::Listings listings(shared->listings_max);
   // As long as somebody listens, this member keeps the newest changes. Without them, a watcher that comes from another
   // member would have to begin again.
   Subscribe nothing;
@@ -193,10 +194,10 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
   // All methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  return db.streams().peeked_service("CDGHOPT", [&db, shared, page, keeps_changes](Stream stream) {
+  return db.streams().peeked_service("CDGHOPT", [&db, shared, page, listings, keeps_changes](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();
-    boost::asio::co_spawn(thread, http::serve(db, shared, page, std::move(client)), boost::asio::detached);
+    boost::asio::co_spawn(thread, http::serve(db, shared, page, listings, std::move(client)), boost::asio::detached);
   });
 }
 

@@ -10,16 +10,13 @@
 namespace flotilla::http {
 namespace {
 
-asio::awaitable<void> list_tables(Exchange& exchange) {
-  const Result<ReadTxn> txn = co_await open_read(exchange);
-  if (!txn) co_return co_await exchange.send(txn.error());
+Reply tables_of(const Exchange&, const ReadTxn& txn) {
   std::string body = "[";
-  for (const std::string& name : txn->tables()) {
+  for (const std::string& name : txn.tables()) {
     body +=
-        fmt::format("{}{{\"name\":{},\"rows\":{}}}", body.size() > 1 ? "," : "", json(name), txn->table(name).size());
+        fmt::format("{}{{\"name\":{},\"rows\":{}}}", body.size() > 1 ? "," : "", json(name), txn.table(name).size());
   }
-  body += "]\n";
-  co_await exchange.send(beast::status::ok, "application/json", std::move(body));
+  return make_reply(beast::status::ok, "application/json", body + "]\n");
 }
 
 asio::awaitable<void> changed(Exchange& exchange) {
@@ -27,29 +24,30 @@ asio::awaitable<void> changed(Exchange& exchange) {
   co_await exchange.send_changed(std::move(tag));
 }
 
-asio::awaitable<void> condition_failed(Exchange& exchange, const char* why) {
-  std::string body = fmt::format("{{\"error\":{}}}\n", json(why));
-  co_await exchange.send(beast::status::precondition_failed, "application/json", std::move(body));
+Reply condition_failed(const char* why) {
+  return make_reply(beast::status::precondition_failed, "application/json",
+                    fmt::format("{{\"error\":{}}}\n", json(why)));
 }
 
-asio::awaitable<void> get_value(Exchange& exchange) {
-  Result<ReadTxn> txn = co_await open_read(exchange);
-  if (!txn) co_return co_await exchange.send(txn.error());
-  const auto value = txn->table(exchange.target.second).get(exchange.target.rest);
-  if (txn->error()) co_return co_await exchange.send(*txn->error());
-  if (!value) co_return co_await exchange.send(Error(Errc::not_found, "there is no such key"));
+Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
+  const auto value = txn.table(exchange.target.second).get(exchange.target.rest);
+  if (txn.error()) return make_reply(*txn.error());
+  if (!value) return make_reply(Error(Errc::not_found, "there is no such key"));
   const std::string tag = etag(*value);
   const std::string wanted = exchange.header("If-Match");
-  if (!wanted.empty() && !matches(*value, wanted, Compare::strong)) {
-    co_return co_await condition_failed(exchange, "the value has changed");
-  }
+  if (!wanted.empty() && !matches(*value, wanted, Compare::strong)) return condition_failed("the value has changed");
   const std::string known = exchange.header("If-None-Match");
   const bool unchanged = !known.empty() && matches(*value, known, Compare::weak);
   Reply reply = make_reply(unchanged ? beast::status::not_modified : beast::status::ok, "application/octet-stream",
                            unchanged ? std::string() : std::string(*value));
   reply.set(beast::field::etag, tag);
-  reply.set("Flotilla-Index", std::to_string(txn->index().value));
-  txn = fail(Errc::closed, "");  // a slow client must not keep the transaction open
+  reply.set("Flotilla-Index", std::to_string(txn.index().value));
+  return reply;
+}
+
+asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of) {
+  Result<ReadTxn> txn = co_await open_read(exchange);
+  Reply reply = read_reply(exchange, txn, reply_of);
   co_await exchange.send(std::move(reply));
 }
 
@@ -65,8 +63,10 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   } else if (lines) {
     limit = SIZE_MAX;
   }
-  const Result<ReadTxn> txn = co_await open_read(exchange, "consistency, from, to, prefix, limit, reverse, watch");
-  if (!txn) co_return co_await exchange.send(txn.error());
+  Result<ReadTxn> opened = co_await open_read(exchange, "consistency, from, to, prefix, limit, reverse, watch");
+  const auto held = exchange.listings.hold(std::move(opened));
+  if (!held) co_return co_await exchange.send(held.error());
+  const std::shared_ptr<const ReadTxn>& txn = *held;
   const char* const type = lines ? "application/x-ndjson" : "application/json";
   if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, type, "");
   const Table table = txn->table(target.second);
@@ -133,8 +133,9 @@ asio::awaitable<void> change_if(Exchange& exchange, const std::string& match, co
   if (!result) co_return co_await exchange.send(result.error());
   if (result->done) co_return co_await changed(exchange);
   const bool expected_value = !match.empty() && result->failed_step == 0;
-  co_await condition_failed(exchange, expected_value ? "the value has changed, or the key does not exist"
-                                                     : "the key exists, with a value that If-None-Match excludes");
+  Reply reply = condition_failed(expected_value ? "the value has changed, or the key does not exist"
+                                                : "the key exists, with a value that If-None-Match excludes");
+  co_await exchange.send(std::move(reply));
 }
 
 asio::awaitable<void> change_value(Exchange& exchange) {
@@ -166,9 +167,9 @@ asio::awaitable<void> answer_tables(Exchange& exchange) {
   }
   if (watches && exchange.is(beast::verb::head)) co_return co_await exchange.refuse_method("GET");
   if (watches) co_return co_await watch(exchange);
-  if (exchange.reads() && target.second.empty()) co_return co_await list_tables(exchange);
+  if (exchange.reads() && target.second.empty()) co_return co_await read_and_send(exchange, tables_of);
   if (exchange.reads() && !has_key) co_return co_await list_rows(exchange);
-  if (exchange.reads()) co_return co_await get_value(exchange);
+  if (exchange.reads()) co_return co_await read_and_send(exchange, value_of);
   const bool changes = exchange.is(beast::verb::put) || exchange.is(beast::verb::delete_);
   if (changes && has_key) co_return co_await change_value(exchange);
   co_await exchange.refuse_method(has_key ? "GET, HEAD, PUT, DELETE" : "GET, HEAD");

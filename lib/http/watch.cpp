@@ -49,8 +49,11 @@ std::size_t largest_entry_bytes(const flotilla::News& news) {
 class News : public std::enable_shared_from_this<News> {
  public:
   /// `from`: what the client knows already.
-  News(AsioStream& client, const std::optional<FeedPosition>& from)
-      : wake_(client.get_executor()), memory_(client.stream()), position_(from.value_or(FeedPosition())) {}
+  News(AsioStream& client, Listings listings, const std::optional<FeedPosition>& from)
+      : listings_(std::move(listings)),
+        wake_(client.get_executor()),
+        memory_(client.stream()),
+        position_(from.value_or(FeedPosition())) {}
 
   /// Runs on the feed's thread.
   void hear(DB& db, const flotilla::News& news) {
@@ -61,17 +64,14 @@ class News : public std::enable_shared_from_this<News> {
     const std::size_t limit = detail::client_memory_limit(db.streams());
     const std::size_t waiting_max = std::min(waiting_bytes_max, limit / 8);
     if (news.view != nullptr || largest_entry_bytes(news) > limit / 2) {
-      auto own = db.read();  // the view ends with this call
-      lost_ = !own;
-      if (own) {
-        shown_ = own->index();
-        content_ = std::make_unique<ReadTxn>(std::move(own).value());
-      }
+      content_ = listings_.hold(db.read()).value_or(nullptr);  // the view ends with this call
+      lost_ = !content_;
+      if (content_) shown_ = content_->index();
       texts_.clear();
       bytes_ = 0;
     }
     position_.index = std::max(position_.index, shown_);
-    for (std::size_t i = 0; i < news.events.size(); ++i) {
+    for (std::size_t i = 0; !lost_ && i < news.events.size(); ++i) {
       const Event& event = news.events[i];
       if (event.index <= shown_) continue;  // the content has it already
       // A client that was cut off within an entry hears all of the entry again.
@@ -100,7 +100,7 @@ class News : public std::enable_shared_from_this<News> {
     auto token = asio::redirect_error(use_awaitable, woken);
     co_await wake_.async_wait(token);
   }
-  std::unique_ptr<ReadTxn> take_content() {
+  std::shared_ptr<const ReadTxn> take_content() {
     const std::lock_guard lock(mutex_);
     return std::move(content_);
   }
@@ -141,11 +141,12 @@ class News : public std::enable_shared_from_this<News> {
   }
 
  private:
+  const Listings listings_;
   asio::steady_timer wake_;  ///< thread: that of the connection
   std::mutex mutex_;
   detail::HeldMemory memory_;  ///< of texts_
   FeedPosition position_;
-  std::unique_ptr<ReadTxn> content_;
+  std::shared_ptr<const ReadTxn> content_;
   Index shown_;  ///< of the last content
   std::deque<std::string> texts_;
   std::size_t bytes_ = 0;
@@ -179,7 +180,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
   if (from.empty()) from = exchange.target.value("from").value_or("");
   wanted.from = parse_id(from);
   if (const auto wrong = exchange.check_parameters("watch, prefix, from")) co_return co_await exchange.send(*wrong);
-  const auto news = std::make_shared<News>(exchange.client, wanted.from);
+  const auto news = std::make_shared<News>(exchange.client, exchange.listings, wanted.from);
   const auto subscription =
       exchange.db.subscribe(wanted, [&db = exchange.db, news](const flotilla::News& heard) { news->hear(db, heard); });
   if (!subscription) co_return co_await exchange.send(subscription.error());

@@ -474,3 +474,28 @@ TEST_CASE("text is decoded and encoded") {
   CHECK(target->value("x") == "1");
   CHECK(target->has("y"));
 }
+
+TEST_CASE("clients that do not read their rows cannot use up the read transactions") {
+  HttpOptions options;
+  options.listings_max = 2;
+  HttpServer server(options);
+  const std::string value(4u << 20, '\1');  // 24 MiB as JSON, which is more than the sockets hold
+  REQUIRE(server.db().command("put", {"t", "k", value}).get().has_value());
+  const auto stall = [&server](const std::string& target) {
+    const int descriptor = server.connect();
+    const std::string request = "GET " + target + " HTTP/1.1\r\nHost: localhost\r\n\r\n";
+    REQUIRE(::send(descriptor, request.data(), request.size(), MSG_NOSIGNAL) > 0);
+    char begin[1024];
+    REQUIRE(::recv(descriptor, begin, sizeof begin, MSG_WAITALL) == sizeof begin);
+    return descriptor;
+  };
+  const int listing = stall("/tables/t");
+  const int watcher = stall("/tables/t?watch");
+  const std::string refused = server.ask("GET", "/tables/t?prefix=none");
+  CHECK(status_of(refused) == 503);
+  CHECK(has(refused, "listings_max"));
+  CHECK(status_of(server.ask("GET", "/tables/t/none")) == 404);
+  ::close(listing);
+  CHECK(eventually([&] { return status_of(server.ask("GET", "/tables/t?prefix=none")) == 200; }));
+  ::close(watcher);
+}
