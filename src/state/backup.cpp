@@ -161,7 +161,7 @@ Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::p
   if (hasher.hash() != backup.hash) return fail(damaged_backup(path, "its bytes are not those that were written"));
   const auto meta = read_meta_page(**file);
   if (!meta) return fail(damaged_backup(path, meta.error().message()));
-  auto content = read_content(**file, *meta);
+  auto content = read_snapshot(**file, *meta);
   if (!content) return fail(damaged_backup(path, content.error().message()));
   return content;
 }

@@ -15,6 +15,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "state/applied.hpp"
+#include "state/content.hpp"
 
 namespace flotilla::state {
 
@@ -24,6 +25,9 @@ struct SnapshotHash {
   std::uint64_t low = 0;
   friend bool operator==(const SnapshotHash&, const SnapshotHash&) = default;
 };
+
+/// Like read_content(), but also returns `damaged` if no member could start from this database.
+[[nodiscard]] Result<Content> read_snapshot(files::File& data_file, const MetaPage& meta);
 
 /// Hashes the bytes of a data file in the order in which they arrive.
 class SnapshotHasher {

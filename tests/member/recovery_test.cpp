@@ -459,7 +459,7 @@ TEST_CASE("a power loss during a backup leaves a complete file or none") {
   files::MemoryFileSystem disk(place.path());
   const TempDir dir;
   const auto store = open_store(dir / "state");
-  const auto entry = command_entry(1, "put", {"key", "value"});
+  const auto entry = first_entry();
   REQUIRE(store->apply({&entry, 1}));
   const Path file = place / "backup";
   REQUIRE(store->compact_to(dir / "copy", 0));
@@ -584,6 +584,16 @@ TEST_CASE("a power loss during a salvage loses none of the entries that can be s
     }
     CHECK(started_alone(disk, directory).second == expected);
   });
+}
+
+TEST_CASE("a backup that cannot be restored does not pass its check") {
+  const TempDir directory;
+  const Path file = directory / "backup";
+  REQUIRE(open_store(directory / "without_members")->backup(file, {1, 1}, 0).has_value());
+  REQUIRE_FALSE(restored(file, directory / "restored").has_value());
+  const auto content = verified(file);
+  REQUIRE_FALSE(content.has_value());
+  CHECK(content.error() == Errc::damaged);
 }
 
 TEST_SUITE_END();

@@ -22,6 +22,16 @@ inline std::unique_ptr<state::Store> open_store(const std::filesystem::path& dir
   return state::Store::open(options, test_commands()).value();
 }
 
+/// The first entry of a cluster with one member.
+inline raft::Entry first_entry() {
+  raft::Configuration alone;
+  alone.members.push_back({.id = NodeId{1}, .address = "a:1", .voter = true});
+  raft::Entry entry{Term{1}, Index{1}, raft::EntryType::configuration};
+  entry.payload = SharedBytes(raft::encode(alone));
+  raft::seal(entry);
+  return entry;
+}
+
 /// An entry of term 1 that runs a command.
 inline raft::Entry command_entry(std::uint64_t index, std::string_view name, const std::vector<std::string_view>& args,
                                  state::CallId call = {}) {
