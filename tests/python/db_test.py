@@ -28,20 +28,46 @@ class DbTest(Case):
         self.assertEqual(dict(db.read().table("t").items()), values)
         self.assertEqual([db.get("t", key) for key in ("ä", "\0", "other")], [b"\0", b"", None])
 
-    def test_commands_that_run_again_at_a_start_see_nothing_of_the_main_thread(self):
-        program = """if True:
-            import decimal, os, sys, flotilla
-            decimal.getcontext().prec = 3
-            commands = flotilla.Commands()
-            commands.add(lambda txn: txn.table("t").__setitem__("k", str(decimal.Decimal(1) / 3)), name="third")
-            db = flotilla.DB(sys.argv[1], commands)
-            print(db.get("t", "k"), flush=True)
-            db.command("third")
-            os._exit(0)"""
+    def start_twice(self, module):
+        """Imports a module that opens a database and crashes. Returns what it prints the second time."""
         with tempfile.TemporaryDirectory() as directory:
+            Path(directory, "store.py").write_text("if True:" + module)
+            command = [sys.executable, "-c", "import sys; sys.path.append(sys.argv[1]); import store", directory]
             for _ in range(2):
-                ran = subprocess.run([sys.executable, "-c", program, directory + "/data"], stdout=subprocess.PIPE, check=True)
-        self.assertIn(b"0.33333", ran.stdout)
+                ran = subprocess.run(command, stdout=subprocess.PIPE, check=True, timeout=60)
+        return ran.stdout
+
+    def test_commands_that_run_again_at_a_start_see_no_settings_and_no_signals_of_the_caller(self):
+        printed = self.start_twice("""
+            import decimal, os, signal, sys, flotilla
+            decimal.getcontext().prec = 3
+            signals = []
+            signal.signal(signal.SIGUSR1, lambda *_: signals.append(1))
+            commands = flotilla.Commands()
+            @commands.add
+            def third(txn):
+                signal.raise_signal(signal.SIGUSR1)
+                txn.table("t")["k"] = f"{len(signals)} {decimal.Decimal(1) / 3}"
+            db = flotilla.DB(sys.argv[1] + "/data", commands)
+            print(db.get("t", "k"), "handled" if signals else "", flush=True)
+            db.command("third")
+            os._exit(0)""")
+        self.assertRegex(printed, rb"'0 0\.33333+' handled")
+
+    def test_commands_that_run_again_at_a_start_may_import_the_module_that_opens_the_database(self):
+        printed = self.start_twice("""
+            import os, sys, flotilla
+            commands = flotilla.Commands()
+            @commands.add
+            def name(txn):
+                txn.table("t")["k"] = __import__("store").__name__ if opening else "store"
+            opening = True
+            db = flotilla.DB(sys.argv[1] + "/data", commands)
+            opening = False
+            print(db.get("t", "k"), flush=True)
+            db.command("name")
+            os._exit(0)""")
+        self.assertIn(b"store", printed)
 
     def test_ranges_and_prefixes_agree_with_a_sorted_list(self):
         db = self.open()

@@ -1,6 +1,9 @@
 """A member of a cluster."""
+import contextlib
+import contextvars
 import json
 import os
+import signal
 import threading
 from concurrent.futures import Future
 from ctypes import c_uint32
@@ -11,26 +14,20 @@ from ._commands import Commands
 from ._txn import ReadLease, ReadTxn
 
 
-def _on_new_thread(function, *args):
-    """Opening runs the commands of the log again. They must not see the caller's signals or thread-local state."""
-    ended, raised = threading.Event(), []
+@contextlib.contextmanager
+def _signals_postponed():
+    """Runs the handlers of signals afterwards. Python runs them only on the main thread."""
+    def postpone(number, frame):
+        afterwards.callback(handlers[number], number, frame)
 
-    def run():
-        try:
-            function(*args)
-        except BaseException as exception:
-            raised.append(exception)
-        finally:
-            ended.set()
-
-    threading.Thread(target=run, name="flotilla-open").start()
-    while not ended.is_set():
-        try:
-            ended.wait()
-        except BaseException as interrupt:  # the caller can close the database only after this has ended
-            raised.append(interrupt)
-    if raised:
-        raise raised[0]
+    is_main = threading.current_thread() is threading.main_thread()
+    handlers = {number: signal.getsignal(number) for number in signal.valid_signals() if is_main}
+    with contextlib.ExitStack() as afterwards, contextlib.ExitStack() as restoring:
+        for number, handler in handlers.items():
+            if callable(handler):
+                restoring.callback(signal.signal, number, handler)
+                signal.signal(number, postpone)
+        yield
 
 
 class DB(_c.Uncopyable):
@@ -52,7 +49,10 @@ class DB(_c.Uncopyable):
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
             try:
-                _on_new_thread(self._open, {"data_dir": data_dir, **options}, commands or Commands())
+                # Opening runs commands of the log again. Signals and settings of the caller, such as the precision of
+                # decimal, must not change them. On another thread, they would wait for an import that calls this.
+                with _signals_postponed():
+                    contextvars.Context().run(self._open, {"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:
                 self.close()
