@@ -65,7 +65,8 @@ int run(int count, char** words, const Commands& commands) {
   app.require_subcommand(1);
   app.footer(
       "`flotilla VERB --help` explains a verb.\n\n"
-      "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.");
+      "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.\n"
+      "Any verb exits with 74 if it cannot write its output.");
   Program program{app, commands};
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
@@ -93,8 +94,8 @@ int run(int count, char** words, const Commands& commands) {
   try {
     const int status = program.run();
     if (std::ferror(stdout) == 0) return status;
-    return refuse(
-        Error(Errc::io_error, "the output could not be written, so it is incomplete. Changes still took effect"));
+    print(stderr, "The output could not be written, so it is incomplete. Nothing was undone because of that.\n");
+    return status == Exit::done ? Exit::output_failed : status;
   } catch (const std::bad_alloc&) {
     return refuse(Error(Errc::disk_full, "there is not enough memory, so this work is not complete"));
   }

@@ -145,6 +145,7 @@ int run_status(const StatusWords& words) {
     const bool again = words.watch || waits;
     show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
+    if (std::ferror(stdout) != 0) return Exit::output_failed;
     if (waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline) {
       return give_up(words.timeout_seconds);
     }

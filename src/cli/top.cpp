@@ -94,7 +94,7 @@ class Activity {
 int run_top(const TopWords& words) {
   Survey survey(client_options(words.connection));
   std::map<Address, Metrics> before = survey.ask().metrics;
-  for (auto asked = std::chrono::steady_clock::now();;) {
+  for (auto asked = std::chrono::steady_clock::now(); std::ferror(stdout) == 0;) {
     std::this_thread::sleep_until(asked + top_interval);
     const Survey::Result now = survey.ask();
     const auto later = std::chrono::steady_clock::now();
@@ -103,6 +103,7 @@ int run_top(const TopWords& words) {
     before = now.metrics;
     asked = later;
   }
+  return Exit::output_failed;
 }
 
 }  // namespace

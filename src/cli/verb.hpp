@@ -18,7 +18,7 @@
 
 namespace flotilla::cli {
 
-enum Exit : int { done = 0, refused = 1, wrong_usage = 64 };
+enum Exit : int { done = 0, refused = 1, wrong_usage = 64, output_failed = 74 };
 
 /// All verbs, and the one that the command line has chosen.
 struct Program {

@@ -71,7 +71,7 @@ int run_watch(const WatchWords& words) {
     if (connected && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
     if (!connected && ++away % 10 == failover_seconds) print(stderr, connected.error().message() + "\n");
   }
-  return Exit::refused;
+  return Exit::output_failed;
 }
 
 }  // namespace

@@ -68,9 +68,11 @@ TEST_CASE("watch --json says when its reader must discard what it has") {
 TEST_CASE("a verb fails if its output cannot be written") {
   const ServedCluster cluster;
   REQUIRE(cluster.run("put", "t k v").status == 0);
-  for (const char* verb : {"get t k", "ls --json t", "watch t"}) {
-    CHECK(run(flotilla_path() + " " + verb + " -c " + cluster.address(0) + " >/dev/full 2>&1").status == 1);
+  for (const char* verb : {"get t k", "ls --json t", "watch t", "status --watch", "top"}) {
+    CHECK(run(flotilla_path() + " " + verb + " -c " + cluster.address(0) + " >/dev/full 2>&1").status == 74);
   }
+  // Another failure keeps its own status.
+  CHECK(run(flotilla_path() + " verify --json /dev/null >/dev/full 2>&1").status == 1);
 }
 
 TEST_CASE("a change of the members says what it means, and asks") {
