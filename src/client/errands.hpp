@@ -44,8 +44,10 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     log_sink_ = options.log_sink;
+    client::Link::Options patient = known;
+    patient.leaderless_max = std::chrono::seconds(5);  // another member may not know the changes, and would reset it
     link_ = std::make_shared<client::Link>(
-        mux, known,
+        mux, patient,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->ask(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },

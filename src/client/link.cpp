@@ -14,12 +14,11 @@ namespace {
 using std::chrono::milliseconds;
 
 constexpr milliseconds dial_timeout{1000};
-constexpr milliseconds greeting_interval{300};  ///< how often a client asks whether the member still answers
-constexpr milliseconds silence_max{1500};       ///< after this, the member counts as lost
-constexpr milliseconds leaderless_max{500};     ///< most elections are shorter; otherwise, others may know a leader
-constexpr std::uint64_t slowest_line = 128;     ///< bytes per millisecond
-constexpr milliseconds round_pause{200};        ///< after all addresses were tried in vain
-constexpr std::uint64_t greeting_id = 0;        ///< no other request has it
+constexpr milliseconds greeting_interval{300};       ///< how often a client asks whether the member still answers
+constexpr milliseconds silence_max{1500};            ///< after this, the member counts as lost
+constexpr std::uint64_t slowest_line = 128;          ///< bytes per millisecond
+constexpr milliseconds round_pause{200};             ///< after all addresses were tried in vain
+constexpr std::uint64_t greeting_id = 0;             ///< no other request has it
 constexpr std::size_t frame_bytes_max = UINT32_MAX;  ///< members are trusted, and the buffer grows with what arrives
 
 }  // namespace
@@ -197,7 +196,7 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   learn(*greeting);
   const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
   const bool is_new = state_ != State::up;
-  if (!serves && (is_new ? !accept_any_ : !stays_ && heard_ - served_ > leaderless_max)) {
+  if (!serves && (is_new ? !accept_any_ : !stays_ && heard_ - served_ > options_.leaderless_max)) {
     accept_any_ = false;
     lock.unlock();
     return lost(attempt, Error(Errc::no_leader, "knows no leader"));

@@ -38,6 +38,8 @@ class Link : public std::enable_shared_from_this<Link> {
     bool only_these = false;
     bool needs_leader = true;   ///< prefer members that know a leader
     ClusterId cluster_id = {};  ///< zero: that of the first member that knows a leader
+    /// How long to stay with a member that has lost its leader. Most elections are shorter.
+    std::chrono::milliseconds leaderless_max{500};
   };
 
   Link(StreamMux& mux, Options options, Events events);

@@ -152,10 +152,12 @@ TEST_CASE("a subscription leaves a member that has lost its leader, and says so 
   const std::function<bool()> connected = [&] { return subscription.connected().has_value(); };
   const std::function<bool()> stale = [&] { return !connected(); };
   REQUIRE(eventually(connected));
+  const auto lost_at = std::chrono::steady_clock::now();
   members[0].lose_leader();
   REQUIRE(eventually(stale));
   members[1].find_leader();
   REQUIRE(eventually(connected));
+  CHECK(std::chrono::steady_clock::now() - lost_at > std::chrono::seconds(2));  // a move can cost a reset
 }
 
 TEST_CASE("a client leaves a member that stays without a leader") {
