@@ -40,8 +40,8 @@ struct MemberEvent {
 /// The name of the enumerator, such as "snapshot_sent".
 std::string_view to_string(MemberEvent::Kind kind) noexcept;
 
-/// Receives the events of a member, one call at a time and in order. It runs on the thread that also runs the handlers
-/// of the change feed (feed.hpp). Those handlers wait while it runs, but commands, reads and the member itself do not.
+/// Receives the events of a member, one call at a time and in order. It shares a thread with the handlers of the change
+/// feed (feed.hpp), so a slow event handler delays the feed. It never delays commands or reads.
 ///
 /// It may use the database, and wait for the results of commands. It must not close the database. The first events may
 /// come before DB::open() has returned, and the last ones during DB::close(). If it throws, the exception is logged. If

@@ -155,9 +155,9 @@ struct Status {
   /// * Why this member refuses new commands, or would refuse them if it were the leader: disk_full or map_full.
   /// nullopt if it accepts them.
   std::optional<Error> refusing;
-  /// * Which members have data that differs from the rest, and from which log entry on. The members compare the effects
-  /// of their commands about once per second. The code `unknown_command` means that this member itself has older data,
-  /// because its program lacks a command that is in the log. nullopt if all members agree, as far as this member knows.
+  /// * Set if this member knows that the members' data differs. The message names the members and the log entry.
+  /// Members compare the effects of their commands about once per second. The code is `unknown_command` if this member
+  /// has fallen behind because its program lacks a command.
   std::optional<Error> diverged;
   /// The old versions of commands in this program.
   std::vector<OldVersion> old_versions;
