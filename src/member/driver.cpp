@@ -58,6 +58,7 @@ void Driver::process(raft::Ready ready) {
 /// If a Ready writes nothing, it counts as durable as soon as the newest write before it is durable.
 void Driver::write(raft::Ready& ready) {
   if (!ready.must_write() && !unfinished_.empty()) {
+    unfinished_.back().commit_index = ready.commit_index;
     auto& waiting = unfinished_.back().messages_after_sync;
     std::move(ready.messages_after_sync.begin(), ready.messages_after_sync.end(), std::back_inserter(waiting));
     // A disk may hang for hours. Dropping messages is safe, because the members repeat what matters.
@@ -68,6 +69,7 @@ void Driver::write(raft::Ready& ready) {
                         .writes = ready.must_write(),
                         .term = {},
                         .index = {},
+                        .commit_index = ready.commit_index,
                         .messages_after_sync = std::move(ready.messages_after_sync)};
   if (!ready.entries.empty()) {
     unfinished.term = ready.entries.back().term;
@@ -96,6 +98,7 @@ void Driver::release_durable() {
     if (unfinished_.front().writes && unfinished_.front().sequence > durable_sequence_) return;
     const Unfinished finished = std::move(unfinished_.front());
     unfinished_.pop_front();
+    durable_commit_index_ = finished.commit_index;
     core_.persisted(finished.sequence, finished.term, finished.index);
     for (const raft::Message& message : finished.messages_after_sync) events_.send(message);
   }

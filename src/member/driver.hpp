@@ -59,6 +59,8 @@ class Driver {
   void stop() { stopped_ = true; }
   /// Sequence of the newest durable write. Sequences increase with each write.
   std::uint64_t durable_sequence() const { return durable_sequence_; }
+  /// The entries on the disk are committed up to here. Up to the core's commit index, the disk may still have others.
+  Index durable_commit_index() const { return durable_commit_index_; }
   /// Allows the log to delete the entries before `first`, except for the `trailing` ones.
   void trim_log(Index first, log::Trailing trailing);
   void report(Metrics& metrics) const;
@@ -69,6 +71,7 @@ class Driver {
     bool writes = false;
     Term term;
     Index index;
+    Index commit_index;
     std::vector<raft::Message> messages_after_sync;
   };
   void process(raft::Ready ready);
@@ -84,6 +87,7 @@ class Driver {
   LogWriter log_writer_;
   Queue<Unfinished> unfinished_;
   std::uint64_t durable_sequence_ = 0;
+  Index durable_commit_index_;
   QuorumTimes quorum_;
   bool scheduled_ = false;
   bool stopped_ = false;

@@ -38,7 +38,7 @@ void LogUpkeep::tick() {
     ticks_since_write_ = 0;
   } else if (sequence != 0 && ++ticks_since_write_ == quiet_ticks) {
     // Writes an empty block after the last group, so that recovery can tell damage to that group from a torn tail.
-    driver_.log_writer().protect(driver_.core().commit_index());
+    driver_.log_writer().protect(driver_.durable_commit_index());
   }
 }
 

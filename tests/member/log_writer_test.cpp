@@ -5,6 +5,7 @@
 #include "files/faulty_file.hpp"
 #include "files/memory_file.hpp"
 #include "log/synced_position.hpp"
+#include "member/log_upkeep.hpp"
 #include "testing/sim_loop.hpp"
 
 using namespace flotilla;
@@ -190,6 +191,36 @@ TEST_CASE("an idle log continues without its empty block if the disk is full") {
                  .commit_index = {}});
   scheduler.run_for(std::chrono::seconds(1));
   CHECK(durable == 1);
+}
+
+TEST_CASE("an idle log is not marked as committed while it has an entry that the leader has just replaced") {
+  files::MemoryFileSystem files;
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop(scheduler);
+  const auto log = open(files);
+  raft::Restored empty;
+  empty.first_index = Index{1};
+  member::Driver::Events events;
+  events.begin = [] { return true; };
+  events.end = [] {};
+  events.send = [](const raft::Message&) {};
+  events.ready = [](raft::Ready) {};
+  events.log.failed = [](const Error& error) { FAIL_CHECK(error.message()); };
+  member::Driver driver(loop, loop, *log, {.id = NodeId{1}}, empty, events);
+  member::LogUpkeep upkeep(loop, driver, Options());
+  const auto receive_first_entry = [&](Term term, Index commit_index) {
+    raft::Entry entry{.term = term, .index = Index{1}, .type = raft::EntryType::noop};
+    raft::seal(entry);
+    driver.core().step({NodeId{1 + term.value}, NodeId{1}, term, raft::AppendRequest{{}, {}, commit_index, {entry}}});
+  };
+  receive_first_entry(Term{1}, Index{0});
+  driver.turn();
+  scheduler.run_for(std::chrono::seconds(1));
+  receive_first_entry(Term{2}, Index{1});
+  for (int tick = 0; tick < 10; ++tick) upkeep.tick();  // before the turn that writes the new entry
+  driver.turn();
+  scheduler.run_for(std::chrono::seconds(1));
+  CHECK(log->term_at(Index{1}).value() == Term{2});
 }
 
 TEST_SUITE_END();
