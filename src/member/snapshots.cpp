@@ -101,8 +101,9 @@ bool Snapshots::heal_this() {
   const auto complete = receiver_->complete();
   if (!complete) return false;
   const raft::Facts facts = parts_.driver.core().facts();
-  // The database must never be ahead of the log, so the log has to catch up first.
-  if (*complete > std::min(facts.delivered_index, facts.stable_index)) return true;
+  // Entries that the log has must be durable before the database includes them. A copy that ends after the log replaces it,
+  // like any snapshot. The log could not catch up, because a member that applies nothing takes only so many entries.
+  if (*complete <= facts.last_index && *complete > std::min(facts.delivered_index, facts.stable_index)) return true;
   const auto received = receiver_->take(*complete);
   FLOTILLA_ASSERT(received);
   install_taken(*received);
