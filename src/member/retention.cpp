@@ -7,11 +7,17 @@ namespace {
 
 constexpr std::uint64_t bytes_per_trailing_entry = 16u << 10;  ///< see Options::trailing_entries
 
+std::uint64_t bytes_of(std::uint64_t trailing_entries) {
+  return std::min(trailing_entries, UINT64_MAX / bytes_per_trailing_entry) * bytes_per_trailing_entry;
+}
+
 }  // namespace
 
 void Retention::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  if (parts_.driver.log_writer().log_bytes() > options_.log_bytes_max) {
+  // The trailing entries stay anyway, so no abort could make the log smaller than they are.
+  const std::uint64_t log_bytes = parts_.driver.log_writer().log_bytes();
+  if (log_bytes - std::min(log_bytes, bytes_of(options_.trailing_entries)) > options_.log_bytes_max) {
     parts_.snapshots.stop_sending("the log, kept for the snapshot, exceeds Options::log_bytes_max");
     parts_.compaction.abort(Error(
         Errc::stopped, "the log, kept for the compaction, exceeds Options::log_bytes_max; the database is unchanged"));
@@ -24,8 +30,7 @@ void Retention::tick() {
   }
   if (const std::pair now(first, checkpoint); std::exchange(trimmed_, now) == now) return;
   const std::uint64_t entries = options_.trailing_entries - std::min(options_.trailing_entries, checkpoint - first);
-  const std::uint64_t bytes = std::min(entries, UINT64_MAX / bytes_per_trailing_entry) * bytes_per_trailing_entry;
-  parts_.driver.trim_log(first, {.entries = entries, .bytes = bytes});
+  parts_.driver.trim_log(first, {.entries = entries, .bytes = bytes_of(entries)});
 }
 
 }  // namespace flotilla::member

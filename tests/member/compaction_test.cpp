@@ -180,10 +180,23 @@ TEST_CASE("a compaction completes although thousands of commands are always pend
   eventually([&] { return left == 0; });
 }
 
+TEST_CASE("a log that exceeds log_bytes_max because of its trailing entries aborts no compaction") {
+  const TempDir dir;
+  Options options = small_checkpoints(dir / "data");
+  options.log_bytes_max = 1;
+  options.trailing_entries = 1'000'000;
+  DB db = open(options);
+  fill_and_clear(db);
+  for (const auto end = std::chrono::steady_clock::now() + 300ms; std::chrono::steady_clock::now() < end;) {
+    REQUIRE(db.compact().get());
+  }
+}
+
 TEST_CASE("a compaction fails if the log would exceed log_bytes_max, and the database continues") {
   const TempDir dir;
   Options options = small_checkpoints(dir / "data");
   options.log_bytes_max = 1;
+  options.trailing_entries = 0;
   DB db = open(options);
   fill_and_clear(db);
   const std::uint64_t hash = hash_of(db);
