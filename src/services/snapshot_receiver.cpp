@@ -102,7 +102,13 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
     return refuse(connection, fmt::format("it has {} bytes, and Options::map_size of this member is {}",
                                           arriving->wanted.bytes, options_.bytes_max));
   }
-  if (arriving_ && arriving_->silent && arriving_->is_same(*arriving)) return go_on(connection, term);
+  if (arriving_ && arriving_->created && arriving_->is_same(*arriving)) {
+    // The sender often notices first that a connection is broken.
+    server_.drop(arriving_->connection);
+    senders_.erase(arriving_->connection);
+    lose();
+    return go_on(connection, term);
+  }
   if (arriving_) server_.drop(std::exchange(arriving_, nullptr)->connection);
   arrivals_.write(loop_.now(), context_.log_sink, LogLevel::info,
                   "receiving a snapshot that ends at entry {} and has {} bytes", index.value, arriving->wanted.bytes);

@@ -373,6 +373,21 @@ TEST_CASE("a chunk from another connection does not become part of a snapshot (F
   CHECK(other.answers.empty());
 }
 
+TEST_CASE("a transfer goes on where it was, even if only the sender has noticed that its connection broke") {
+  World world;
+  Receiver to(world);
+  Host host(world.network, world.scheduler, "raw");
+  RawSender broken(world, host, 1);
+  broken.begin(2, 10, 1000);
+  broken.chunk(0, 400);
+  world.scheduler.run_for(1s);
+  RawSender next(world, host, 1);
+  next.begin(2, 10, 1000);
+  world.scheduler.run_for(1s);
+  REQUIRE_FALSE(next.answers.empty());
+  CHECK(next.answers.back() == broken.answers.back());  // both name the bytes that were written
+}
+
 TEST_CASE("an invalid answer of the receiver ends the transfer") {
   World world;
   Sender from(world);
