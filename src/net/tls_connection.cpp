@@ -23,6 +23,21 @@ constexpr std::size_t record_bytes_max = 16u << 10;
 std::atomic<unsigned> late_handshakes = 0;
 constexpr unsigned late_handshakes_max = 256;
 
+// Strangers shake hands on Raft's loop. Without these limits, each could make OpenSSL compute for up to 50 ms there, and a
+// few hundred would cause an election.
+constexpr std::size_t stranger_bytes_max = 40u << 10;  ///< a handshake and the first record
+constexpr unsigned stranger_key_updates_max = 4;
+constexpr long chain_bytes_max = 8 << 10;
+constexpr std::size_t authorities_bytes_max = 1u << 10;
+
+/// OpenSSL parses the names of authorities in a hello before it checks anything, and keeps them with the connection.
+int check_hello(SSL* ssl, int*, void*) {
+  const unsigned char* names = nullptr;
+  std::size_t bytes = 0;
+  const bool has_names = SSL_client_hello_get0_ext(ssl, TLSEXT_TYPE_certificate_authorities, &names, &bytes) == 1;
+  return has_names && bytes > authorities_bytes_max ? SSL_CLIENT_HELLO_ERROR : SSL_CLIENT_HELLO_SUCCESS;
+}
+
 struct FreeContext {
   void operator()(SSL_CTX* context) const noexcept { SSL_CTX_free(context); }
 };
@@ -76,6 +91,7 @@ SSL_CTX* make_context() {
   SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS | SSL_MODE_ENABLE_PARTIAL_WRITE);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_num_tickets(context, 0);
+  SSL_CTX_set_client_hello_cb(context, check_hello, nullptr);
   SSL_CTX_set_psk_use_session_callback(context, offer_secret);
   SSL_CTX_set_psk_find_session_callback(context, find_secret);
   return context;
@@ -141,15 +157,30 @@ int TlsConnection::write_bio(BIO* bio, const char* bytes, int count) {
 }
 
 int TlsConnection::read_bio(BIO* bio, char* to, int count) {
-  std::string_view& arrived = static_cast<TlsConnection*>(BIO_get_data(bio))->arrived_;
+  TlsConnection& self = *static_cast<TlsConnection*>(BIO_get_data(bio));
+  std::string_view& arrived = self.arrived_;
   BIO_clear_retry_flags(bio);
+  if (self.is_costly_stranger()) return -1;
   if (arrived.empty()) {
     BIO_set_retry_read(bio);
     return -1;
   }
   const std::size_t taken = arrived.copy(to, static_cast<std::size_t>(count));
   arrived.remove_prefix(taken);
+  self.read_bytes_ += taken;
   return static_cast<int>(taken);
+}
+
+void TlsConnection::on_message(int is_sent, int, int type, const void* bytes, std::size_t size, SSL*, void* self) {
+  const bool is_handshake = is_sent == 0 && type == SSL3_RT_HANDSHAKE && size > 0;
+  if (is_handshake && *static_cast<const unsigned char*>(bytes) == SSL3_MT_KEY_UPDATE) {
+    ++static_cast<TlsConnection*>(self)->key_updates_;
+  }
+}
+
+bool TlsConnection::is_costly_stranger() const {
+  const bool is_stranger = SSL_is_server(ssl_.get()) == 1 && (state_ == State::handshake || (!trusted_ && !moved_));
+  return is_stranger && (read_bytes_ > stranger_bytes_max || key_updates_ > stranger_key_updates_max);
 }
 
 TlsConnection::TlsConnection(Loop& loop, std::unique_ptr<Connection> inner, Credentials credentials, bool dial)
@@ -186,6 +217,9 @@ void TlsConnection::begin(bool dial) {
   SSL_set_verify(ssl_.get(), dial || credentials_.authority ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   if (dial) return SSL_set_connect_state(ssl_.get());
   SSL_set_accept_state(ssl_.get());
+  SSL_set_max_cert_list(ssl_.get(), chain_bytes_max);
+  SSL_set_msg_callback(ssl_.get(), on_message);
+  SSL_set_msg_callback_arg(ssl_.get(), this);
   constexpr unsigned char context = 1;  // a server of OpenSSL accepts no session without a context
   SSL_set_session_id_context(ssl_.get(), &context, sizeof context);
 }

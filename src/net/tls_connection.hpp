@@ -67,6 +67,9 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   void flush();
   void fail(const Error& error);
   bool wants_data() const { return handler_ != nullptr && !paused_ && !told_end_; }
+  bool is_costly_stranger() const;
+  static void on_message(int is_sent, int version, int type, const void* bytes, std::size_t size, ssl_st* ssl,
+                         void* self);
   static int write_bio(bio_st* bio, const char* bytes, int count);
   static int read_bio(bio_st* bio, char* to, int count);
 
@@ -83,8 +86,10 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   bool advancing_ = false;    ///< advance() is queued
   bool inner_ended_ = false;  ///< no more bytes will arrive
   bool told_end_ = false;
-  bool moved_ = false;        ///< a service has it
-  bool shakes_late_ = false;  ///< its handshake began after that, and has not succeeded
+  bool moved_ = false;            ///< a service has it
+  bool shakes_late_ = false;      ///< its handshake began after that, and has not succeeded
+  std::uint64_t read_bytes_ = 0;  ///< by ssl_
+  unsigned key_updates_ = 0;
   std::string_view arrived_;  ///< encrypted, not read by ssl_ yet; valid during an event
   std::string held_;          ///< the same between two events
   std::string encrypted_;     ///< by ssl_, to be sent

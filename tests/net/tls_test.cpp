@@ -6,6 +6,7 @@
 
 #include <doctest/doctest.h>
 #include <openssl/err.h>
+#include <openssl/ssl.h>
 
 #include "net/hello.hpp"
 #include "net/mux.hpp"
@@ -483,6 +484,62 @@ TEST_CASE("an error of OpenSSL that a handler leaves behind does not break its c
   client->send("more");
   world.scheduler.run_for(1s);
   CHECK_FALSE(careless.is_broken);
+}
+
+/// A client of OpenSSL without credentials, which a test can make misbehave.
+struct Stranger {
+  explicit Stranger(World& its_world) : world(its_world), plain(world.connect("").value()) {
+    SSL_set_bio(ssl.get(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
+    SSL_set_connect_state(ssl.get());
+  }
+  /// Shakes hands as far as it can, and sends what OpenSSL has written. Returns whether the member keeps the connection.
+  bool exchange() {
+    for (int round = 0; round < 3; ++round) {
+      const std::string received = std::exchange(plain->received, {});
+      BIO_write(SSL_get_rbio(ssl.get()), received.data(), static_cast<int>(received.size()));
+      SSL_do_handshake(ssl.get());
+      std::string written(BIO_ctrl_pending(SSL_get_wbio(ssl.get())), '\0');
+      BIO_read(SSL_get_wbio(ssl.get()), written.data(), static_cast<int>(written.size()));
+      if (!written.empty()) plain->send(std::move(written));
+      world.scheduler.run_for(10ms);
+    }
+    return !plain->gone();
+  }
+  World& world;
+  const std::unique_ptr<TestConnection> plain;
+  const std::unique_ptr<SSL_CTX, void (*)(SSL_CTX*)> context{SSL_CTX_new(TLS_client_method()), SSL_CTX_free};
+  const std::unique_ptr<SSL, void (*)(SSL*)> ssl{SSL_new(context.get()), SSL_free};
+};
+
+TEST_CASE("a stranger cannot make TLS compute for long on the loop") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  const net::CredentialFiles files = authority.sign("server", true);
+  World world(SecretFile::open(files).value());
+  for (const bool is_hostile : {false, true}) {
+    Stranger stranger(world);
+    SSL* const ssl = stranger.ssl.get();
+    const int count = is_hostile ? 60 : 2;
+    REQUIRE(SSL_use_certificate_file(ssl, files.certificate.c_str(), SSL_FILETYPE_PEM) == 1);
+    X509* const certificate = SSL_get_certificate(ssl);
+    CAPTURE(is_hostile);
+    for (int i = 0; i < 2 * count; ++i) SSL_add1_to_CA_list(ssl, certificate);
+    CHECK(stranger.exchange() == !is_hostile);
+
+    Stranger with_chain(world);
+    REQUIRE(SSL_use_certificate(with_chain.ssl.get(), certificate) == 1);
+    REQUIRE(SSL_use_PrivateKey_file(with_chain.ssl.get(), files.key.c_str(), SSL_FILETYPE_PEM) == 1);
+    for (int i = 0; i < count; ++i) SSL_add1_chain_cert(with_chain.ssl.get(), certificate);
+    CHECK(with_chain.exchange() == !is_hostile);
+
+    Stranger updating(world);
+    REQUIRE(updating.exchange());
+    for (int i = 0; i < count; ++i) {
+      SSL_key_update(updating.ssl.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
+      SSL_do_handshake(updating.ssl.get());
+    }
+    CHECK(updating.exchange() == !is_hostile);
+  }
 }
 
 TEST_CASE("a secret stops working when another one of the same length replaces it") {
