@@ -78,6 +78,27 @@ asio::awaitable<void> send_last(AsioStream& client, Watchdog& watchdog, Reply re
   while (!error) co_await client.async_read_some(asio::buffer(ignored), token);
 }
 
+/// Beast's async_read_header() limits only the bytes that it has not parsed yet, and keeps any number of fields.
+asio::awaitable<boost::system::error_code> read_header(AsioStream& client, boost::beast::flat_buffer& buffer,
+                                                       beast::request_parser<beast::string_body>& parser) {
+  constexpr std::ptrdiff_t fields_max = 100;
+  boost::system::error_code error;
+  auto token = asio::redirect_error(use_awaitable, error);
+  for (std::size_t parsed = 0;;) {
+    const std::size_t count = parser.put(buffer.data(), error);
+    buffer.consume(count);
+    parsed += count;
+    if (parsed > header_bytes_max || std::distance(parser.get().begin(), parser.get().end()) > fields_max) {
+      parser.get().clear();
+      co_return beast::make_error_code(beast::error::header_limit);
+    }
+    if (error != beast::error::need_more) co_return error;
+    const std::size_t arrived = co_await client.async_read_some(buffer.prepare(4096), token);
+    if (error) co_return error;
+    buffer.commit(arrived);
+  }
+}
+
 /// Beast's async_read() would allocate the body at its start, where std::bad_alloc ends the process. It also has no limit
 /// for the lines between chunks.
 asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::beast::flat_buffer& buffer,
@@ -112,7 +133,7 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
     buffer.commit(count);
   }
   watchdog.expect(request_max);
-  if (!error) co_await beast::async_read_header(client, buffer, parser, token);
+  if (!error) error = co_await read_header(client, buffer, parser);
   if (!error) {
     // Strangers cannot make this member keep their bodies.
     if (const auto objection = objection_to(parser.get(), client.stream().remote(), options)) {

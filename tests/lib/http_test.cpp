@@ -499,3 +499,21 @@ TEST_CASE("clients that do not read their rows cannot use up the read transactio
   CHECK(eventually([&] { return status_of(server.ask("GET", "/tables/t?prefix=none")) == 200; }));
   ::close(watcher);
 }
+
+TEST_CASE("a header is limited, however it is cut into pieces") {
+  HttpServer server;
+  for (const auto& [value, count] : {std::pair(std::string(), 150), std::pair(std::string(1000, 'v'), 50)}) {
+    const int descriptor = server.connect();
+    const auto send = [descriptor](const std::string& piece) {
+      ::send(descriptor, piece.data(), piece.size(), MSG_NOSIGNAL);
+      std::this_thread::sleep_for(1ms);  // so that most pieces are read alone
+    };
+    send("GET /healthz HTTP/1.1\r\nHost: localhost\r\na");
+    for (int i = 0; i < count; ++i) send("b:" + value + "\r\na");
+    send("b:\r\n\r\n");
+    std::string answer(20, '\0');
+    CHECK(::recv(descriptor, answer.data(), answer.size(), MSG_WAITALL) == 20);
+    CHECK(status_of(answer) == 413);
+    ::close(descriptor);
+  }
+}
