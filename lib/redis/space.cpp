@@ -362,7 +362,7 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
     if (left <= 0) break;
     gone.remove(id);
   }
-  if (!gone.empty()) {
+  if (!gone.empty() || (left <= 0 && !due.empty())) {
     space.expect_sweep(space.now_);
   } else if (at = due.cursor(); at.first()) {
     space.expect_sweep(std::max(static_cast<std::int64_t>(unsortable(at.key())), space.now_ + sweep_interval));
