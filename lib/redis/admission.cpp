@@ -40,7 +40,31 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   }
 }
 
+/// Returns whether the command may run, by the user's rights of this moment. Otherwise it is answered.
+bool Session::admit(const Command* command, const Own* own, const Words& words) {
+  if (!open_ || !refresh_user()) return false;
+  // Refusals take time, and strangers must not be able to keep a thread busy.
+  constexpr unsigned stranger_commands_max = 64;
+  stranger_commands_ = authenticated_ ? 0 : stranger_commands_ + 1;
+  if (stranger_commands_ > stranger_commands_max) open_ = false;
+  try {
+    check(command, own, words);
+    return open_;
+  } catch (const Refusal& refusal) {
+    reject(words, refusal.text);
+    return false;
+  }
+}
+
+/// Returns why this member must not take a write. The write would take effect, but this member would not learn its result.
+std::optional<Error> Session::refuse_writes() {
+  auto why = server_->unable();
+  if (why) open_ = false;  // the client finds another member
+  return why;
+}
+
 void Session::reject(const Words& words, const std::string& why) {
+  caching_ = caching_ && in_transaction_;
   server_->counts.reject(activity_->command.load());
   spoilt_ = in_transaction_;
   if (!in_transaction_ || !is(words[0], "EXEC")) return refuse(why);

@@ -100,7 +100,7 @@ asio::awaitable<void> Session::sleep_until(Time time) {
 
 /// Reads in the background, to notice that the client leaves, and so that it can finish what it sends.
 void Session::listen() {
-  if (std::exchange(listening_, true)) return;
+  if (ended_ || std::exchange(listening_, true)) return;
   client_.stream().async_read(65536, [weak = weak_from_this()](const Result<Bytes>& bytes) {
     const auto self = weak.lock();
     if (!self) return;
@@ -111,7 +111,7 @@ void Session::listen() {
       self->arrived_ += *bytes;
       self->count_input();
       // Redis keeps up to 1 GB for a client that does not read its replies.
-      const std::size_t kept_max = self->sending_ ? std::size_t{64} << 20 : std::size_t{64} << 10;
+      constexpr std::size_t kept_max = std::size_t{64} << 20;
       if ((self->sending_ || self->waiting_) && self->arrived_.size() < kept_max) self->listen();
     }
     self->wake_.cancel();
@@ -158,6 +158,7 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
     listen();
     reply = co_await wait_for(command, words, *wait);
     activity_->waits = waiting_ = false;
+    open_ = open_ && !ended_;  // its later commands must not take what nobody would receive
   }
   append(*reply);
 }
@@ -170,7 +171,7 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
   ++server_->blocked;
   std::vector<std::string> attempt;
   std::optional<Bytes> reply(no_list);
-  while (is_nothing(*reply) && !ended_ && !unblocked_ && std::chrono::steady_clock::now() < deadline) {
+  while (is_nothing(*reply) && open_ && !ended_ && !unblocked_ && std::chrono::steady_clock::now() < deadline) {
     // After an attempt in vain, another key may still have something.
     if (attempt.empty() && !waiters.take_turn(id)) {
       resting_ = command.kind >= Command::writes;  // see take_mail()

@@ -80,7 +80,7 @@ void Parser::forget() {
   if (places_.empty() && places_.capacity() > places_kept) places_.shrink_to_fit();
 }
 
-bool Parser::read_line(std::string_view in, std::size_t& at, Words& words) {
+bool Parser::read_line(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words) {
   auto line = take_line(in, at, "too big inline request");
   if (!line) return false;
   // A web page can make a browser send these lines here. The rest would be its commands.
@@ -88,6 +88,8 @@ bool Parser::read_line(std::string_view in, std::size_t& at, Words& words) {
   while (!line->empty()) {
     if (is_space((*line)[0])) {
       line->remove_prefix(1);
+    } else if (words.size() == limits.words_max) {
+      fail("too many words in an inline request");
     } else if ((*line)[0] == '"' || (*line)[0] == '\'') {
       words.push_back(quoted_.emplace_back(take_quoted(*line)));
     } else {
@@ -103,7 +105,7 @@ bool Parser::read_line(std::string_view in, std::size_t& at, Words& words) {
 bool Parser::read(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words) {
   words.clear();
   if (at >= in.size()) return false;
-  if (next_ == 0 && in[at] != '*') return read_line(in, at, words);
+  if (next_ == 0 && in[at] != '*') return read_line(in, at, limits, words);
   const bool stranger = limits.words_max != ParserLimits().words_max;
   std::size_t next = at + next_;
   if (next_ == 0) {

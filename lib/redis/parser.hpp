@@ -33,7 +33,7 @@ class Parser {
   std::size_t held_bytes() const { return places_.capacity() * sizeof(places_[0]); }
 
  private:
-  bool read_line(std::string_view in, std::size_t& at, Words& words);
+  bool read_line(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words);
 
   std::deque<std::string> quoted_;  ///< words that were written with quotes
   // Of a list that has arrived in part. Positions are counted from its beginning.

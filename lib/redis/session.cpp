@@ -214,7 +214,6 @@ asio::awaitable<void> Session::answer_all() {
   std::size_t at = 0;
   Words words;
   count_input();
-  refresh_user();
   if (tracking_) {  // the client learns of earlier changes before it gets the next reply
     co_await catch_up(server_->tracking.feed());
     take_mail();
@@ -237,9 +236,10 @@ asio::awaitable<void> Session::answer_all() {
     if (words.size() > uncounted_words_max) mailbox_->hold(Held::words, words.capacity() * indexed_bytes(""));
     server_->commands.fetch_add(1, std::memory_order_relaxed);
     const Command* const command = server_->table->find(words[0]);
+    const bool fits = group_.size() < group_max && group_.bytes() < group_bytes_max;
+    if (!group_.empty() && (!fits || command == nullptr || !group_.takes(*command))) co_await run_group();
+    if (group_.empty() && !refresh_user()) break;  // the commands before this one may have waited for long
     if (belongs_to_group(command, words)) {
-      const bool fits = group_.size() < group_max && group_.bytes() < group_bytes_max;
-      if (!fits || !group_.takes(*command)) co_await run_group();
       note(command->name.c_str());
       announce(words);
       group_.add(*command, words);
@@ -270,14 +270,12 @@ asio::awaitable<void> Session::answer(const Command* command, const Words& words
   const Own* const own = find_own(words[0]);
   const Description* const known = describe(words);
   note(known != nullptr ? known->name.c_str() : command != nullptr ? command->name.c_str() : "unknown");
-  try {
-    check(command, own, words);
-  } catch (const Refusal& refusal) {
-    co_return reject(words, refusal.text);
-  }
+  if (!admit(command, own, words)) co_return;
   if (in_transaction_ && (own == nullptr || (own->when & Own::at_once) == 0)) co_return queue(words);
-  if (server_->is_paused()) co_await sit_out_pause(words);
-  if (!open_) co_return;
+  if (server_->is_paused()) {
+    co_await sit_out_pause(words);
+    if (!open_ || !admit(command, own, words)) co_return;
+  }
   if (own == nullptr) announce(words);
   if (own != nullptr) {
     co_await run_own(*own, words);
@@ -416,6 +414,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       }
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
+    if (next < group_.size() && !refresh_user()) co_return;
     if (yields) co_await sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
@@ -424,10 +423,8 @@ asio::awaitable<void> Session::run_reads(bool seen) {
 
 /// Returns whether they took effect.
 asio::awaitable<bool> Session::run_writes() {
-  // The commands would take effect, but this member would not learn their results.
-  if (const auto why = server_->unable()) {
+  if (const auto why = refuse_writes()) {
     for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(*why));
-    open_ = false;  // the client finds another member
     co_return false;
   }
   const Clock::time_point begin = Clock::now();
@@ -458,6 +455,7 @@ asio::awaitable<void> Session::run_alone(const Command& command, std::span<const
 }
 
 asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::string_view command) {
+  if (const auto why = refuse_writes()) co_return fail(*why);
   const std::string from = caller();
   const Words arguments = entry.arguments(from);
   Result<Bytes> result = co_await async_run(db_, command, arguments);
@@ -501,6 +499,7 @@ bool write_value(ValueReader& in, Writer& out) {
 
 /// Calls a command that the application has registered in the database itself.
 asio::awaitable<void> Session::call_other(const Words& words) {
+  if (const auto why = refuse_writes()) co_return refuse(text_of(*why));
   const CommandInfo* const known = server_->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());

@@ -86,6 +86,8 @@ class Session : public std::enable_shared_from_this<Session> {
   // Before and after each command.
   /// Throws a Refusal if the client may not call this now.
   void check(const Command* command, const Own* own, const Words& words) const;
+  bool admit(const Command* command, const Own* own, const Words& words);
+  std::optional<Error> refuse_writes();
   void reject(const Words& words, const std::string& why);
   bool may_write(const Words& words) const;
   asio::awaitable<void> sit_out_pause(const Words& words);
@@ -199,7 +201,8 @@ class Session : public std::enable_shared_from_this<Session> {
   std::uint64_t id_ = 0;
   const std::shared_ptr<Server::Activity> activity_ = std::make_shared<Server::Activity>();
   bool open_ = true;
-  bool ended_ = false;  ///< the client sends nothing more, but may still read replies
+  unsigned stranger_commands_ = 0;  ///< sent without having signed in
+  bool ended_ = false;              ///< the client sends nothing more, but may still read replies
   bool authenticated_ = false;
   struct SignedIn {
     std::string name;

@@ -110,6 +110,9 @@ asio::awaitable<void> Session::run_transaction(const std::vector<Words>& command
   std::string_view entry_command = common_entry;
   for (const Words& words : commands) {
     const Command* const command = server_->table->find(words[0]);
+    // CLIENT runs after the other commands, but their keys are announced now.
+    if (is(words[0], "CLIENT") && is(words[1], "CACHING") && tracking_ && tracking_->mode == TrackingOptions::opt_in)
+      caching_ = true;
     if (command == nullptr) continue;
     announce(words);
     entry.add(words);

@@ -78,6 +78,20 @@ class AcrossMembers(unittest.TestCase):
             self.there.ask(*words)
             self.assertEqual(invalidated(), keys)
 
+    def test_client_caching_applies_within_a_transaction(self):
+        invalidated = self.track('OPTIN')
+        for words in ['MULTI'], ['CLIENT', 'CACHING', 'YES'], ['GET', 'k'], ['EXEC']:
+            self.here.ask(*words)
+        self.there.ask('SET', 'k', 3)
+        self.assertEqual(invalidated(), [b'k'])
+
+    def test_client_caching_does_not_outlast_a_command_that_was_refused(self):
+        invalidated = self.track('OPTOUT')
+        for words in ['CLIENT', 'CACHING', 'NO'], ['GET'], ['GET', 'k']:
+            self.here.ask(*words)
+        self.there.ask('SET', 'k', 4)
+        self.assertEqual(invalidated(), [b'k'])
+
     def test_noloop_still_tracks_a_key_that_is_read_right_after_its_own_write(self):
         invalidated = self.track('NOLOOP')
         self.here.socket.sendall(b'MSET own 1 k 1\r\nMGET own k\r\n')

@@ -419,6 +419,18 @@ TEST_CASE("without the password, a client can do nothing") {
   CHECK(large.read() == "closed");
 }
 
+TEST_CASE("without the password, a client can send only a few short commands") {
+  const RedisServer server(redis::Options{.password = "secret"});
+  RedisClient wordy = server.client();
+  wordy.send("GET 1 2 3 4 5 6 7 8 9 10\r\n");
+  CHECK(wordy.read() == "-ERR Protocol error: too many words in an inline request");
+  RedisClient tireless = server.client();
+  for (int i = 0; i < 64; ++i) REQUIRE(tireless.ask({"PING"}).starts_with("-NOAUTH"));
+  tireless.send("PING\r\nAUTH secret\r\n");
+  CHECK(tireless.read().starts_with("-NOAUTH"));
+  CHECK(tireless.read() == "closed");
+}
+
 TEST_CASE("what is no Redis command ends the connection with the reason") {
   const RedisServer server;
   for (const auto& [sent, answer] :

@@ -3,6 +3,7 @@
 
 usage: waiting.py FLOTILLA
 """
+import socket
 import sys
 import tempfile
 import time
@@ -53,6 +54,32 @@ def a_key_expires_for_subscribers_of_all_members_in_its_present_database(members
     assert [subscriber.read()[2:] for subscriber in subscribers] == [[b'__keyevent@5__:expired', b'soon']] * 3
 
 
+def a_client_that_has_left_takes_nothing(member, writer):
+    def leave(*later):
+        client = waiting(member, 'BLPOP', 'high', 0)
+        client.send(later)
+        client.socket.shutdown(socket.SHUT_WR)
+        client.file.read()  # until the member has closed the connection
+    writer.ask('RPUSH', 'low', 'job')
+    leave('LPOP', 'low')
+    leave('SET', 'large', 'x' * 200_000)
+    writer.ask('RPUSH', 'high', 'job')
+    assert [writer.ask('LLEN', key) for key in ('low', 'high')] == [b':1', b':1']
+
+
+def a_user_who_was_deleted_during_a_wait_runs_no_more_commands(member):
+    admin, user = Client(member.port), Client(member.port)
+    admin.ask('ACL', 'SETUSER', 'u', 'on', '>p', '~*', '+@all')
+    assert user.ask('AUTH', 'u', 'p') == b'+OK'
+    number = user.ask('CLIENT', 'ID')[1:]
+    user.socket.sendall(b'PING\r\nBLPOP none 0\r\nSET late 1\r\n')
+    assert user.read() == b'+PONG'  # it is sent when the wait begins
+    admin.ask('ACL', 'DELUSER', 'u')
+    admin.ask('CLIENT', 'UNBLOCK', number)
+    assert b'+OK' not in user.file.read()
+    assert admin.ask('GET', 'late') is None
+
+
 def a_consumer_goes_on_to_wait_when_the_leader_is_killed(cluster):
     leader = cluster.leader()
     one, other = (member for member in cluster.members if member is not leader)
@@ -72,6 +99,8 @@ def main():
         all_readers_get_an_entry_and_one_consumer_of_a_group(cluster.members, writer)
         a_client_that_waits_for_another_type_holds_up_no_other(cluster.members, writer)
         a_key_expires_for_subscribers_of_all_members_in_its_present_database(cluster.members, writer)
+        a_client_that_has_left_takes_nothing(cluster.members[1], writer)
+        a_user_who_was_deleted_during_a_wait_runs_no_more_commands(cluster.members[1])
         a_consumer_goes_on_to_wait_when_the_leader_is_killed(cluster)
 
 
