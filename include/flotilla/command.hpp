@@ -80,8 +80,9 @@ class Args {
 /// - The command must not need more than 256 MiB of memory. If it throws std::bad_alloc, it runs again. After three
 ///   such runs it fails, provided that the member has 256 MiB of free memory. A member with less free memory waits
 ///   until it has more, and applies no commands while it waits.
-/// - Views into a table that the command has changed can be copies, which last until it returns. To scan gigabytes of
-///   small rows and change them, use several commands.
+/// - Views into a table that the command has changed can be copies, which last until it returns. A read can therefore
+///   throw std::bad_alloc, which the command must let pass. A member that lacks the memory for these copies waits until it
+///   has more. To scan gigabytes of small rows and change them, use several commands.
 /// - It must not read or write through the DB. Such calls fail with `would_deadlock`.
 /// - It must not keep the transaction, a table, a cursor or a view after it has returned.
 /// - It should be fast, because all later commands wait until it returns.

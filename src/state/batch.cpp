@@ -186,7 +186,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     return fail(ending.error());
   }
   if (ending->out_of_memory && !skipped) {
-    const auto too_much = asks_too_much(entry);
+    const auto too_much = asks_too_much(entry, ending->copied_bytes);
     if (!too_much) return fail(too_much.error());
     if (!*too_much) return BatchStep::again;
   }
@@ -269,6 +269,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   } catch (...) {
     ending = {thrown("something that is not a std::exception"), false, false};
   }
+  ending.copied_bytes = state_.copied_bytes();
   state_.end_command();
   parts_.running.index.store(0, std::memory_order_release);
   // A failed assertion of the library throws an exception, which the command may have caught.
@@ -302,8 +303,9 @@ Result<void> Batch::check_result(const Bytes& result) const {
 /// Whether the command, which has just thrown std::bad_alloc, would do so on every member. If not, it must run again.
 /// Returns disk_full if this member lacks memory. The member then waits, as it does for a full disk. If it failed the
 /// command instead, it would differ from the other members.
-Result<bool> Batch::asks_too_much(const raft::Entry& entry) const {
-  if (!has_plenty_of_memory()) {
+Result<bool> Batch::asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const {
+  // The copies are free again, but the command had to do without their memory, which is reserved in growing steps.
+  if (!has_plenty_of_memory(2 * copied_bytes)) {
     return fail(
         Errc::disk_full,
         fmt::format("this member has too little memory for the command {} of entry {}. It waits and tries again; "

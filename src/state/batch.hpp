@@ -38,8 +38,9 @@ struct RunningNow {
 /// How a command ended.
 struct Ending {
   Result<Bytes> result;
-  bool replicated_text = true;  ///< false: the text of an exception, which may differ between members
-  bool out_of_memory = false;   ///< the command threw std::bad_alloc
+  bool replicated_text = true;   ///< false: the text of an exception, which may differ between members
+  bool out_of_memory = false;    ///< the command threw std::bad_alloc
+  std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
 };
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
@@ -101,7 +102,7 @@ class Batch {
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
   Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
   Result<void> check_result(const Bytes& result) const;
-  Result<bool> asks_too_much(const raft::Entry& entry) const;
+  Result<bool> asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const;
   Result<void> write_rows();
   Result<void> commit();
   std::uint64_t time_of(const raft::Entry& entry) const;

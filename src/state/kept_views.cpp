@@ -2,6 +2,7 @@
 
 #include <cstring>
 #include <functional>
+#include <new>
 
 namespace flotilla::state {
 namespace {
@@ -12,7 +13,7 @@ namespace {
 constexpr std::uint64_t writes_without_spill = 4096;
 
 /// A command that needs more for its copies must not share its transaction with earlier ones.
-constexpr std::size_t shared_copied_bytes_max = 32u << 20;
+constexpr std::size_t shared_copied_bytes_max = 256u << 20;
 
 std::size_t page_bytes_of(MDB_txn* txn) {
   MDB_stat stat{};
@@ -38,11 +39,13 @@ std::string_view KeptViews::keep_large(std::string_view bytes) {
   const std::uint32_t puts = large_puts_[bytes.size() % large_puts_.size()];
   if (puts == 0) return bytes;
   LargeCopy& known = large_copies_[bytes.data()];
-  if (known.bytes.size() != bytes.size() || known.puts != puts) known = {copy(bytes), puts};
+  const bool is_current = known.bytes.size() == bytes.size() && (known.puts == puts || known.bytes == bytes);
+  known = {is_current ? known.bytes : copy(bytes), puts};
   return known.bytes;
 }
 
 std::string_view KeptViews::copy(std::string_view bytes) {
+  if (shares_batch() && copied_bytes_ > shared_copied_bytes_max) throw std::bad_alloc();
   auto* const to = static_cast<char*>(copies_.allocate(bytes.size(), 1));
   std::memcpy(to, bytes.data(), bytes.size());
   copied_bytes_ += bytes.size();
@@ -59,10 +62,6 @@ void KeptViews::end_command() noexcept {
   copies_.release();
   copied_bytes_ = 0;
   earlier_writes_ = writes_;
-}
-
-bool KeptViews::suffers_from_batch() const noexcept {
-  return earlier_writes_ > 0 && copied_bytes_ > shared_copied_bytes_max;
 }
 
 }  // namespace flotilla::state

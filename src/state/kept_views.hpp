@@ -22,7 +22,8 @@ class KeptViews {
   /// `map`: the memory to which LMDB has mapped the file.
   KeptViews(MDB_txn* txn, std::string_view map);
 
-  /// Returns bytes that LMDB has just returned from this table, or a copy of them. Throws std::bad_alloc.
+  /// Returns bytes that LMDB has just returned from this table, or a copy of them. Throws std::bad_alloc if there is
+  /// no memory, or if a command that shares its batch has very many copies.
   std::string_view keep(MDB_dbi dbi, std::string_view bytes);
   /// To be called before each call of LMDB that may write.
   void before_write() noexcept { ++writes_; }
@@ -30,8 +31,9 @@ class KeptViews {
   void changed(MDB_dbi dbi, std::size_t value_bytes) noexcept;
   /// Frees the copies.
   void end_command() noexcept;
-  /// Whether the running command has many copies, and earlier commands of this transaction may be the cause.
-  bool suffers_from_batch() const noexcept;
+  /// Whether earlier commands have written in this transaction. Without them, the running one may need fewer copies.
+  bool shares_batch() const noexcept { return earlier_writes_ > 0; }
+  std::size_t copied_bytes() const noexcept { return copied_bytes_; }
 
  private:
   struct LargeCopy {

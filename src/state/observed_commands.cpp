@@ -41,7 +41,7 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
   }
   seen.threw = thrown != nullptr;
   Result<Bytes> result = seen.result;
-  ran(std::move(seen));
+  if (!state->fault()) ran(std::move(seen));  // after a local fault, this run does not count
   if (thrown) std::rethrow_exception(thrown);
   return result;
 }

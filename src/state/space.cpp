@@ -26,9 +26,10 @@ Error cause_of_write_error(const Error& error, const std::filesystem::path& dire
   return !room && room.error() == Errc::disk_full ? room.error() : error;
 }
 
-bool has_plenty_of_memory() {
-  void* const probe = ::mmap(nullptr, plenty_of_memory, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
-  return probe != MAP_FAILED && ::munmap(probe, plenty_of_memory) == 0;
+bool has_plenty_of_memory(std::size_t more_bytes) {
+  const std::size_t bytes = plenty_of_memory + more_bytes;
+  void* const probe = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+  return probe != MAP_FAILED && ::munmap(probe, bytes) == 0;
 }
 
 }  // namespace flotilla::state

@@ -30,7 +30,7 @@ inline bool lacks_space(const Error& error) {
 /// writes.
 Error cause_of_write_error(const Error& error, const std::filesystem::path& directory, files::FileSystem& files);
 
-/// Whether this process can allocate much more memory than a command normally needs.
-bool has_plenty_of_memory();
+/// Whether this process can allocate much more memory than a command normally needs, and `more_bytes` besides.
+bool has_plenty_of_memory(std::size_t more_bytes);
 
 }  // namespace flotilla::state

@@ -63,14 +63,13 @@ MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
 /// The copies are not the command's own memory, and differ between members. So they never decide its result.
 std::string_view WriteTxnState::keep(unsigned handle, std::string_view bytes) {
   try {
-    const std::string_view kept = kept_.keep(dbi(handle), bytes);
-    if (!kept_.suffers_from_batch()) return kept;
+    return kept_.keep(dbi(handle), bytes);
   } catch (const std::bad_alloc&) {
-    fault(ENOMEM, "copy what a command reads");
+    // The command runs again: in a smaller batch, or else when there is more memory.
+    fault(kept_.shares_batch() ? MDB_TXN_FULL : ENOMEM,
+          fmt::format("copy what the command of entry {} reads", index_.value));
     throw;
   }
-  fault(MDB_TXN_FULL, "copy what a command reads");
-  throw std::runtime_error("the command is interrupted, and runs again in a smaller batch");
 }
 
 void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {

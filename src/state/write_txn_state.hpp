@@ -39,6 +39,8 @@ class WriteTxnState final : public TxnState {
   void begin_command(Term term, Index index, std::uint64_t time);
   /// Ends the command. Cursors, tables and views that it kept can no longer be used.
   void end_command() noexcept;
+  /// The memory for copies of what the running command has read.
+  std::size_t copied_bytes() const noexcept { return kept_.copied_bytes(); }
   /// Whether the command has changed anything, so that undoing it means aborting the batch.
   bool wrote() const noexcept { return wrote_; }
   /// The first error that the command caused itself, such as a key that is too long. The command fails with it,

@@ -208,14 +208,14 @@ TEST_CASE("the writes of earlier commands in a batch do not make a command copy 
   const std::uint64_t second = rig.next_index() + 1;
   rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
     if (txn.index().value != second) {
-      txn.table("t").put("k", std::string(1000, 'x'));
+      txn.table("t").put("k", std::string(1900, 'x'));
       return Bytes();
     }
     const std::size_t before = flotilla::test::heap_bytes();
     int found = 0;
-    for (int i = 0; i < 150'000; ++i) found += txn.table("t").get("k").has_value() ? 1 : 0;
-    CHECK(flotilla::test::heap_bytes() < before + (100u << 20));
-    whole_runs += found == 150'000 ? 1 : 0;
+    for (int i = 0; i < 400'000; ++i) found += txn.table("t").get("k").has_value() ? 1 : 0;
+    CHECK(flotilla::test::heap_bytes() < before + (600u << 20));
+    whole_runs += found == 400'000 ? 1 : 0;
     return Bytes();
   });
   REQUIRE(rig.apply({command_entry(second - 1, "body", {}), command_entry(second, "body", {})}));
