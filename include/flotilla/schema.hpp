@@ -80,8 +80,8 @@ std::string schema_of(unsigned depth) {
   } else if constexpr (std::is_enum_v<T>) {
     return schema_of<std::underlying_type_t<T>>(depth);
   } else if constexpr (std::is_integral_v<T>) {
-    return R"({"type":"integer","minimum":)" + std::to_string(std::numeric_limits<T>::min()) + R"(,"maximum":)" +
-           std::to_string(std::numeric_limits<T>::max()) + "}";
+    return R"({"type":"integer","minimum":)" + std::to_string(std::numeric_limits<detail::Portable<T>>::min()) +
+           R"(,"maximum":)" + std::to_string(std::numeric_limits<detail::Portable<T>>::max()) + "}";
   } else if constexpr (std::is_floating_point_v<T>) {
     return R"({"type":"number"})";
   } else if constexpr (detail::IsText<T>) {
