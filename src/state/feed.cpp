@@ -15,9 +15,16 @@ void Feed::begin(Index applied) {
 
 void Feed::committed(EventList& events, Index last) {
   if (!recording_) return;
-  if (events.memory() > bytes_max_ / 4) events.shrink();  // the reserve alone could push it out of the ring
+  // A copy has no reserve for further changes, which would take the place of older ones. The next batch uses the original.
+  constexpr std::size_t reused_bytes_max = 1u << 20;
   std::shared_ptr<Block> block;
-  if (!events.empty()) block = std::make_shared<Block>(Block{last, std::exchange(events, {})});
+  if (events.memory() > reused_bytes_max) {
+    events.shrink();
+    if (!events.empty()) block = std::make_shared<Block>(Block{last, std::exchange(events, {})});
+  } else if (!events.empty()) {
+    block = std::make_shared<Block>(Block{last, events});
+    events.cut(0);
+  }
   {
     const std::lock_guard lock(mutex_);
     FLOTILLA_ASSERT(last > end_);
