@@ -35,8 +35,8 @@ allowed() {
 # others are others' clients.
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
-  ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
-  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
+  ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
+  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
   ['nlohmann']='lib/http/'
   ['msgpack']='src/state/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'
