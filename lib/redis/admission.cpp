@@ -40,7 +40,8 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   }
 }
 
-/// Returns whether the command may run, by the user's rights of this moment. Otherwise it is answered.
+/// Returns whether the command may run, by the user's rights of this moment. If not, the client gets a refusal, or is
+/// disconnected.
 bool Session::admit(const Command* command, const Own* own, const Words& words) {
   if (!open_ || !refresh_user()) return false;
   // Refusals take time, and strangers must not be able to keep a thread busy.
@@ -56,7 +57,8 @@ bool Session::admit(const Command* command, const Own* own, const Words& words) 
   }
 }
 
-/// Returns why this member must not take a write. The write would take effect, but this member would not learn its result.
+/// Returns an error if this follower is short of space. A write would take effect, but this member might never learn its
+/// result.
 std::optional<Error> Session::refuse_writes() {
   auto why = server_->unable();
   if (why) open_ = false;  // the client finds another member
@@ -90,11 +92,11 @@ asio::awaitable<void> Session::sit_out_pause(const Words& words) {
   if (server_->paused_until(writes) <= Clock::now()) co_return;
   ++server_->blocked;
   listen();
-  resting_ = true;
+  paused_ = resting_ = true;
   send();
   while (open_ && !ended_ && server_->paused_until(writes) > Clock::now())
     co_await sleep_until(server_->paused_until(writes));
-  resting_ = false;
+  paused_ = resting_ = false;
   --server_->blocked;
   open_ = open_ && !ended_;
 }

@@ -112,7 +112,7 @@ void Session::listen() {
       self->count_input();
       // Redis keeps up to 1 GB for a client that does not read its replies.
       constexpr std::size_t kept_max = std::size_t{64} << 20;
-      if ((self->sending_ || self->waiting_) && self->arrived_.size() < kept_max) self->listen();
+      if ((self->sending_ || self->waiting_ || self->paused_) && self->arrived_.size() < kept_max) self->listen();
     }
     self->wake_.cancel();
   });
@@ -135,6 +135,7 @@ Waiters::Wake Session::alarm() {
 }
 
 asio::awaitable<Bytes> Session::run_attempt(const Words& words) {
+  if (const auto why = refuse_writes()) co_return error_reply(text_of(*why));
   Entry entry(database_);
   entry.add(words);
   Result<Bytes> reply = co_await run_entry(entry);

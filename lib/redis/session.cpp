@@ -384,6 +384,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
     }
   }
   for (std::size_t next = first; next < group_.size() && !broken_;) {
+    const bool waited = next > first;
     bool met_due = false;
     bool yields = false;
     if (const ReadResult txn = db_.read(); !txn) {
@@ -394,6 +395,11 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       Writer out;
       for (Clock::time_point begin = Clock::now();
            next < group_.size() && !met_due && !yields && out_.size() <= out_bytes_max; ++next) {
+        // After a wait, the rights may be others than those with which the command joined the group.
+        if (const auto objection = waited && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
+          refuse("NOPERM " + *objection);
+          continue;
+        }
         const Args args(group_.words(next).subspan(1));
         Context context{.table = *server_->table, .user = user_ ? &user_->rights : nullptr};
         Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
@@ -455,7 +461,6 @@ asio::awaitable<void> Session::run_alone(const Command& command, std::span<const
 }
 
 asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::string_view command) {
-  if (const auto why = refuse_writes()) co_return fail(*why);
   const std::string from = caller();
   const Words arguments = entry.arguments(from);
   Result<Bytes> result = co_await async_run(db_, command, arguments);
@@ -499,7 +504,6 @@ bool write_value(ValueReader& in, Writer& out) {
 
 /// Calls a command that the application has registered in the database itself.
 asio::awaitable<void> Session::call_other(const Words& words) {
-  if (const auto why = refuse_writes()) co_return refuse(text_of(*why));
   const CommandInfo* const known = server_->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());

@@ -201,6 +201,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::uint64_t id_ = 0;
   const std::shared_ptr<Server::Activity> activity_ = std::make_shared<Server::Activity>();
   bool open_ = true;
+  bool paused_ = false;             ///< by CLIENT PAUSE
   unsigned stranger_commands_ = 0;  ///< sent without having signed in
   bool ended_ = false;              ///< the client sends nothing more, but may still read replies
   bool authenticated_ = false;

@@ -106,6 +106,9 @@ asio::awaitable<void> Session::exec(const Words&) {
 }
 
 asio::awaitable<void> Session::run_transaction(const std::vector<Words>& commands, std::span<const Watched> watched) {
+  const auto writes = [this](const Words& one) { return may_write(one); };
+  const bool is_risky = server_->unable() && std::any_of(commands.begin(), commands.end(), writes);
+  if (const auto why = is_risky ? refuse_writes() : std::nullopt) co_return refuse(text_of(*why));
   Entry entry(database_, watched);
   std::string_view entry_command = common_entry;
   for (const Words& words : commands) {

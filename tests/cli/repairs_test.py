@@ -427,11 +427,20 @@ class Repairs(unittest.TestCase):
                 self.assertEqual(copy.wait(), 1)
 
     def test_a_follower_without_space_refuses_each_write_of_a_pipeline(self):
-        first = self.member('first')
+        first = self.member('first', '--redis')
         full = self.member('full', '--join', first.address, '--learner', '--redis', '--disk-reserve-bytes', '900000GiB')
         with socket.create_connection(('127.0.0.1', full.port), timeout=60) as client:
             client.sendall(b'set a 1\r\nsetnx lock me\r\nping\r\n')
             self.assertEqual([line[:4] for line in client.makefile('rb')], [b'-OOM', b'-OOM', b'+PON'])
+        with first.redis() as client:
+            self.assertEqual(client.ask('RPUSH', 'jobs', 1), b':1')
+        for sent, last in ((b'blpop jobs 1', b'-OOM'), (b'multi\r\nlpop jobs\r\nexec', b'-OOM'),
+                           (b'multi\r\nllen jobs\r\nexec\r\nquit', b'+OK\r')):
+            with socket.create_connection(('127.0.0.1', full.port), timeout=60) as client:
+                client.sendall(sent + b'\r\n')
+                lines = [line[:4] for line in client.makefile('rb')]
+                self.assertEqual(lines[-1], last)
+        self.assertIn(b':1\r\n', lines)
 
     def test_the_memory_for_clients_is_an_option(self):
         with self.member('small', '--client-memory-bytes-max', '2MiB').redis() as client:

@@ -187,6 +187,17 @@ def a_waiting_client_that_loses_its_rights_takes_nothing(ours):
     assert b'NOPERM' in ann.read() and ours.ask('LLEN', 'jobs') == b':1'
 
 
+def a_client_that_loses_its_rights_while_it_does_not_read_gets_no_new_data(ours):
+    ours.ask('SET', 'bulk', 'x' * 8_000_000)
+    ann = another(ours, ['~*'])
+    ann.socket.sendall(b'GET bulk\r\n' * 8 + b'GET news\r\n')
+    ann.file.peek(1)
+    ours.ask('ACL', 'SETUSER', 'ann', 'resetkeys')
+    ours.ask('SET', 'news', 'secret')
+    assert b'NOPERM' in [ann.read() for _ in range(9)][-1]
+    ours.ask('DEL', 'bulk', 'news')
+
+
 def broadcasts_name_only_keys_that_the_user_may_read(ours):
     ann, listener = another(ours, ['~x', '%W~y']), another(ours)
     ann.ask('CLIENT', 'TRACKING', 'ON', 'BCAST', 'REDIRECT', listener.ask('CLIENT', 'ID')[1:])
@@ -209,6 +220,7 @@ def main():
         the_client_with_most_unread_replies_is_disconnected(ours)
         many_keys_can_be_watched(ours)
         a_waiting_client_that_loses_its_rights_takes_nothing(ours)
+        a_client_that_loses_its_rights_while_it_does_not_read_gets_no_new_data(ours)
         broadcasts_name_only_keys_that_the_user_may_read(ours)
         what_clients_send_and_leave_behind_has_a_common_limit(ours)
 
