@@ -78,8 +78,8 @@ class Args {
 /// - The result may be at most 4 MiB. If it is larger, the command fails with command_failed. To return more, write it
 ///   to a table and let the caller read it.
 /// - The command must not need more than 256 MiB of memory. If it throws std::bad_alloc, it runs again. After three
-///   such runs it fails, provided that the member has 256 MiB of free memory. A member with less free memory waits
-///   until it has more, and applies no commands while it waits.
+///   such runs it fails, provided that the member has 256 MiB of free memory besides the copies described below. A
+///   member with less waits until it has more, and applies no commands while it waits.
 /// - Views into a table that the command has changed can be copies, which last until it returns. A read can therefore
 ///   throw std::bad_alloc, which the command must let pass. A member that lacks the memory for these copies waits until it
 ///   has more. To scan gigabytes of small rows and change them, use several commands.

@@ -132,7 +132,7 @@ void Snapshots::installed(const state::Applied& received, Result<Applier::Report
                         {.kind = MemberEvent::Kind::snapshot_installed,
                          .text = fmt::format("installed a snapshot that ends at entry {}", received.index.value),
                          .index = received.index});
-  // A member that was healed may have been elected since. Its core knew all entries of the snapshot already.
+  // A member that was healed may have been elected since. Then its log has all entries of the snapshot.
   if (core.role() != Role::leader) core.snapshot_installed(services::meta_of(received));
   if (core.commit_index() < received.index) {
     return events_.failed(Error(Errc::stopped, "the log cannot follow the snapshot that was installed"));

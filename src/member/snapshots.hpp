@@ -50,8 +50,8 @@ class Snapshots {
   void heal(NodeId receiver, Index at_least);
   /// Sends no snapshots until this member has installed one, because its own database is wrong.
   void fence();
-  /// Replaces the wrong database of this member with a received snapshot, as soon as one is complete. The log keeps all
-  /// its entries, so this waits until the log has the last entry of the snapshot. Returns false if this member still
+  /// Replaces the wrong database of this member with a received snapshot, as soon as one is complete. If the log has the
+  /// last entry of the snapshot, this waits until that entry is committed and durable. Returns false if this member still
   /// has to ask for a snapshot.
   bool heal_this();
   void tick();
