@@ -45,8 +45,8 @@
 // Prefer compare_and_swap to cas. The result of `cas` does not tell whether it swapped: if two callers both change 5 to
 // 6, both get 6. If a value is expected and the key does not exist, `cas` fails with not_found.
 //
-// For values above 64 KiB, use a batch with `equals` and `put`. The results of both swaps contain the value, and a result
-// of that size is not remembered for a retry.
+// For values above 64 KiB, use a batch with `equals` and `put`. Both `cas` and compare_and_swap return the value, and
+// a retry cannot get back a result that large.
 #pragma once
 
 #include <cstddef>

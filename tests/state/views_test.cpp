@@ -188,7 +188,7 @@ TEST_CASE("a command that has written much copies neither other tables, nor old 
   }));
 }
 
-TEST_CASE("a large value that is replaced by one of the same size is read anew, and the old view stays") {
+TEST_CASE("after a large value is overwritten with one of the same size, get() returns it and old views stay valid") {
   Rig rig;
   REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
     std::vector<std::string_view> views;
