@@ -40,7 +40,7 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   }
 }
 
-/// Returns whether the command may run, by the user's rights of this moment. If not, the client gets a refusal, or is
+/// Returns whether the command may run, given the user's current rights. If not, the client gets a refusal, or is
 /// disconnected.
 bool Session::admit(const Command* command, const Own* own, const Words& words) {
   if (!open_ || !refresh_user()) return false;

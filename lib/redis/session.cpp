@@ -395,7 +395,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       Writer out;
       for (Clock::time_point begin = Clock::now();
            next < group_.size() && !met_due && !yields && out_.size() <= out_bytes_max; ++next) {
-        // After a wait, the rights may be others than those with which the command joined the group.
+        // The user's rights may have changed while the group waited.
         if (const auto objection = waited && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
           refuse("NOPERM " + *objection);
           continue;

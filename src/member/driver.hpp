@@ -59,7 +59,7 @@ class Driver {
   void stop() { stopped_ = true; }
   /// Sequence of the newest durable write. Sequences increase with each write.
   std::uint64_t durable_sequence() const { return durable_sequence_; }
-  /// The entries on the disk are committed up to here. Up to the core's commit index, the disk may still have others.
+  /// The entries on the disk are committed up to here. Later ones may be stale, even below the core's commit index.
   Index durable_commit_index() const { return durable_commit_index_; }
   /// Allows the log to delete the entries before `first`, except for the `trailing` ones.
   void trim_log(Index first, log::Trailing trailing);
