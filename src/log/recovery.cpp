@@ -40,7 +40,7 @@ class Walker {
   Walker(files::FileSystem& files, const LogOptions& options) : files_(files), options_(options) {}
 
   Result<Chain> run(SyncedFile synced) {
-    if (Result<void> done = open_segments(); !done) return fail(std::move(done.error()));
+    if (Result<void> done = find_segments(); !done) return fail(std::move(done.error()));
     if (segments_.empty()) return std::move(chain_);
     if (Result<void> done = read_first_headers(); !done) return fail(std::move(done.error()));
     if (Result<void> done = read_synced(synced); !done) return fail(std::move(done.error()));
@@ -53,7 +53,7 @@ class Walker {
   /// Follows the chain from segment `first` up to the first damage. The result has no segments if no block is good.
   Result<Chain> run_until_damage(std::uint64_t first) {
     const auto failed = [](const Result<void>& done) { return !done && done.error() != Errc::damaged; };
-    if (auto done = open_segments(first); failed(done)) return fail(done.error());
+    if (auto done = find_segments(first); failed(done)) return fail(done.error());
     if (auto done = read_first_headers(); failed(done)) return fail(done.error());
     if (auto done = read_synced(SyncedFile::optional); !done) return fail(done.error());
     const bool is_foreign = synced_.stream != 0 && synced_.stream != chain_.stream;
@@ -65,18 +65,22 @@ class Walker {
   }
 
  private:
-  struct Opened {
+  struct Found {
     SegmentFile segment;
-    std::unique_ptr<files::File> file;
     std::optional<BlockHeader> first;  ///< valid, at offset 0
   };
 
-  tl::unexpected<Error> damage(const Opened& in, std::uint64_t offset, std::string_view found) const {
+  tl::unexpected<Error> damage(const Found& in, std::uint64_t offset, std::string_view found) const {
     return fail(Errc::damaged, fmt::format("{}/{} at {}: {}. {}", options_.directory, segment_name(in.segment.id),
                                            offset, found, advice()));
   }
 
-  Result<void> open_segments(std::uint64_t first = 0) {
+  /// Only one file is open at a time, because a log may have more segments than a process has descriptors.
+  Result<std::unique_ptr<files::File>> open(std::uint64_t id) {
+    return files_.open(options_.directory + "/" + segment_name(id), files::FileSystem::Mode::read);
+  }
+
+  Result<void> find_segments(std::uint64_t first = 0) {
     Result<std::vector<std::string>> names = files_.list(options_.directory);
     if (!names) return fail(std::move(names.error()));
     for (const std::string& name : *names) {  // sorted by id, because ids have a fixed width
@@ -86,35 +90,36 @@ class Walker {
         return fail(Errc::damaged, fmt::format("{}: segment {} is missing. {}", options_.directory,
                                                segment_name(segments_.back().segment.id + 1), advice()));
       }
-      Result<std::unique_ptr<files::File>> file =
-          files_.open(options_.directory + "/" + name, files::FileSystem::Mode::read);
+      auto file = open(*id);
       if (!file) return fail(std::move(file.error()));
       Result<std::uint64_t> size = (*file)->size();
       if (!size) return fail(std::move(size.error()));
-      segments_.push_back(Opened{{*id, *size}, std::move(*file), std::nullopt});
+      segments_.push_back(Found{{*id, *size}, std::nullopt});
     }
     return {};
   }
 
   // Offset 0 never holds a payload, so a valid header there that names another place or log is damage.
   Result<void> read_first_headers() {
-    for (Opened& opened : segments_) {
-      Result<std::string> bytes = opened.file->read_at(0, block_header_bytes);
+    for (Found& found : segments_) {
+      const auto file = open(found.segment.id);
+      if (!file) return fail(file.error());
+      Result<std::string> bytes = (*file)->read_at(0, block_header_bytes);
       if (!bytes) return fail(std::move(bytes.error()));
       BlockHeader header;
       const HeaderState state = parse_block_header(*bytes, header);
-      if (state == HeaderState::other_version) return unknown_version(opened, 0);
+      if (state == HeaderState::other_version) return unknown_version(found, 0);
       if (state != HeaderState::valid) continue;
-      if (header.segment != opened.segment.id || header.offset != 0) {
+      if (header.segment != found.segment.id || header.offset != 0) {
         return damage(
-            opened, 0,
+            found, 0,
             fmt::format("this block belongs to segment {} at {}", segment_name(header.segment), header.offset));
       }
       if (chain_.stream != 0 && header.stream != chain_.stream)
-        return damage(opened, 0, "this block belongs to another log");
-      if (header.number == 0) return damage(opened, 0, "this block has no number");
+        return damage(found, 0, "this block belongs to another log");
+      if (header.number == 0) return damage(found, 0, "this block has no number");
       chain_.stream = header.stream;
-      opened.first = header;
+      found.first = header;
     }
     return {};
   }
@@ -135,7 +140,7 @@ class Walker {
     return {};
   }
 
-  tl::unexpected<Error> unknown_version(const Opened& in, std::uint64_t offset) const {
+  tl::unexpected<Error> unknown_version(const Found& in, std::uint64_t offset) const {
     return fail(
         Errc::version_unsupported,
         fmt::format("{}/{} at {}: this program does not know the format version of the block. Nothing was changed. "
@@ -145,7 +150,7 @@ class Walker {
 
   // The chain starts with block 1 in segment 1. After a trim, it starts with the first block of the oldest segment.
   Result<void> begin() {
-    const Opened& oldest = segments_.front();
+    const Found& oldest = segments_.front();
     if (oldest.segment.id == 1) return {};
     if (!oldest.first) return damage(oldest, 0, "the oldest segment does not begin with a block");
     chain_.number = oldest.first->number - 1;
@@ -175,7 +180,9 @@ class Walker {
       if (limit && chain_.number >= *limit) continue;  // an earlier recovery cut off all of it
       end_segment_ = which;
       end_offset_ = 0;
-      ReadBuffer buffer(*segments_[which].file, chunk_bytes);
+      const auto file = open(segments_[which].segment.id);
+      if (!file) return fail(file.error());
+      ReadBuffer buffer(**file, chunk_bytes);
       while (!limit || chain_.number < *limit) {
         const Result<bool> good = walk_block(segments_[which], buffer);
         if (!good) return fail(good.error());
@@ -195,7 +202,7 @@ class Walker {
   }
 
   // Returns true if the block is good and belongs to the chain. Otherwise the chain ends here, and broken_ says why.
-  Result<bool> walk_block(const Opened& in, ReadBuffer& buffer) {
+  Result<bool> walk_block(const Found& in, ReadBuffer& buffer) {
     Result<std::string_view> head = buffer.view(end_offset_, block_header_bytes);
     if (!head) return fail(std::move(head.error()));
     written_whole_ = false;
@@ -232,7 +239,7 @@ class Walker {
   }
 
   // Compares the place that a block with a valid checksum claims with its real place in the stream.
-  std::string_view contradiction(const BlockHeader& header, const Opened& in) const {
+  std::string_view contradiction(const BlockHeader& header, const Found& in) const {
     if (header.stream != chain_.stream) return "this block belongs to another log";
     if (header.segment != in.segment.id) return "this block belongs to another segment";
     if (header.offset != end_offset_) return "this block belongs to another place in the segment";
@@ -295,7 +302,7 @@ class Walker {
     return {};
   }
 
-  void accept(const BlockHeader& header, const Opened& in) {
+  void accept(const BlockHeader& header, const Found& in) {
     FLOTILLA_ASSERT(header.number == chain_.number + 1);
     chain_.idle = walked_ > 0 && header.records == 0 && !header.is_reset && header.hard_state == chain_.hard_state &&
                   header.commit_index == chain_.commit_index;
@@ -370,9 +377,11 @@ class Walker {
 
   // Returns true if only zeros follow `offset`. A header counts even if its records are torn, because it was written
   // after the blocks that it calls durable.
-  Result<bool> scan(const Opened& in, std::uint64_t offset, std::uint64_t& durable_through) {
+  Result<bool> scan(const Found& in, std::uint64_t offset, std::uint64_t& durable_through) {
     bool zeros = true;
-    ReadBuffer buffer(*in.file, chunk_bytes);
+    const auto file = open(in.segment.id);
+    if (!file) return fail(file.error());
+    ReadBuffer buffer(**file, chunk_bytes);
     while (offset < in.segment.bytes) {
       Result<std::string_view> chunk = buffer.view(offset, chunk_bytes);
       if (!chunk) return fail(std::move(chunk.error()));
@@ -386,7 +395,7 @@ class Walker {
     return zeros;
   }
 
-  void scan_chunk(const Opened& in, std::uint64_t offset, std::string_view chunk, std::uint64_t& durable_through) {
+  void scan_chunk(const Found& in, std::uint64_t offset, std::string_view chunk, std::uint64_t& durable_through) {
     FLOTILLA_ASSERT(offset % sector_bytes == 0);
     for (std::size_t at = 0; at < chunk.size(); at += sector_bytes) {
       BlockHeader header;
@@ -405,7 +414,7 @@ class Walker {
 
   files::FileSystem& files_;
   const LogOptions& options_;
-  std::vector<Opened> segments_;
+  std::vector<Found> segments_;
   SyncedPosition synced_;
   Chain chain_;
   std::uint64_t walked_ = 0;

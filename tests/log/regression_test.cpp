@@ -2,6 +2,8 @@
 #include <algorithm>
 #include <random>
 
+#include <sys/resource.h>
+
 #include "log/log.hpp"
 #include "log/recovery.hpp"
 #include "recovery_fixture.hpp"
@@ -258,6 +260,24 @@ TEST_CASE("a file `synced` that the log creates again names the newest durable b
   REQUIRE(std::filesystem::remove(synced_position_path(options.directory)));
   REQUIRE(log->check_files());
   CHECK(read_synced_position(posix_file_system(), options.directory).value().number == 2);
+}
+
+TEST_CASE("a log with more segments than the process has descriptors can be opened") {
+  const flotilla::test::TempDir directory;
+  LogOptions options = small_options(4096);
+  options.directory = directory / "log";
+  auto log = must_open(posix_file_system(), options);
+  for (std::uint64_t index = 1; index <= 80; ++index) REQUIRE(append(*log, entries(index, index, 1, 3000), vote(1, 5)));
+  log.reset();
+  REQUIRE(list_segments(posix_file_system(), options.directory).value().size() >= 80);
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit few{64, before.rlim_max};
+  REQUIRE(::setrlimit(RLIMIT_NOFILE, &few) == 0);
+  const auto opened = Log::open(posix_file_system(), options);
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  REQUIRE(opened);
+  CHECK((*opened)->last_index() == Index{80});
 }
 
 TEST_SUITE_END();
