@@ -215,7 +215,8 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
   // All methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  return db.streams().peeked_service("CDGHOPT", [&db, shared, page, listings, keeps_changes](Stream stream) {
+  return db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), shared, page, listings,
+                                                 keeps_changes](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();
     boost::asio::co_spawn(thread, http::serve(db, shared, page, listings, std::move(client)), boost::asio::detached);

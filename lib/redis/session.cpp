@@ -569,7 +569,7 @@ Result<void> redis::serve(DB& db, const Commands& commands, Options options) {
                                 "flotilla/redis.hpp to its Commands, or for_database() of your own redis::Commands"));
   }
   if (auto distinct = check_names(db, *commands.table(), options); !distinct) return distinct;
-  const auto server = std::make_shared<Server>(db, commands.table(), std::move(options));
+  const auto server = std::make_shared<Server>(db.pinned(), commands.table(), std::move(options));
   const auto handler = [server](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();

@@ -70,7 +70,8 @@ DB& DB::operator=(DB&& other) noexcept {
 }
 
 DB::~DB() {
-  if (!impl_ || impl_->forked() || !impl_->is_own_thread()) return;
+  const bool owns = impl_.use_count() > 0;  // pinned() does not
+  if (!owns || impl_->forked() || !impl_->is_own_thread()) return;
   // Closing joins the database's own threads. This is one of them, so another thread has to close the database.
   run_detached([impl = std::move(impl_)]() mutable { impl.reset(); });
 }
@@ -226,6 +227,10 @@ const std::vector<CommandInfo>& DB::commands() const {
 Status DB::status() const {
   return impl_ ? impl_->status() : Status();
 }
+DB& DB::pinned() {
+  return impl_ ? impl_->pinned() : *this;
+}
+
 ClientOptions DB::client_options() const {
   if (!impl_) return {};
   const Options& options = impl_->options();

@@ -58,6 +58,7 @@ class DbImpl {
   std::vector<Recent> history() const;
   bool is_leader() const { return !forked() && member_->is_leader(); }
   std::optional<MemberInfo> leader() const { return forked() ? std::nullopt : member_->leader(); }
+  DB& pinned() { return pinned_; }
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
   /// Clients may make this member copy or read its whole database, but only one at a time: as long as the result exists.
@@ -87,6 +88,7 @@ class DbImpl {
   void release_forked();
 
   const std::uint64_t fork_generation_ = fork_generation();
+  DB pinned_{std::shared_ptr<DbImpl>(std::shared_ptr<void>(), this)};  ///< points to this object without owning it
   const std::vector<CommandInfo> commands_;
   std::unique_ptr<member::Member> member_;
   std::shared_ptr<net::Port> port_;

@@ -38,13 +38,13 @@ inline constexpr Command<void()> nothing{"nothing"};
 class HttpServer {
  public:
   explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20)
-      : db_(open(feed_bytes_max)) {
+      : db_(open(feed_bytes_max)), address_(db_.status().listen) {
     REQUIRE(serve_http(db_, std::move(http)).has_value());
     REQUIRE(db_.barrier().get().has_value());  // now there is a leader
   }
   DB& db() { return db_; }
   std::string path(const std::string& name) const { return directory_ / name; }
-  Address address() const { return db_.status().listen; }
+  Address address() const { return address_; }
   int connect() {
     const Address address = this->address();
     sockaddr_in to{};
@@ -123,6 +123,7 @@ class HttpServer {
   }
   test::TempDir directory_;
   DB db_;
+  Address address_;
 };
 
 inline int status_of(const std::string& answer) {

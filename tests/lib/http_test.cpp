@@ -517,3 +517,9 @@ TEST_CASE("a header is limited, however it is cut into pieces") {
     ::close(descriptor);
   }
 }
+
+TEST_CASE("the server keeps working after its DB was moved") {
+  HttpServer server;
+  const DB moved = std::move(server.db());
+  CHECK(server.ask("PUT", "/tables/t/k", "v").starts_with("HTTP/1.1 204"));
+}
