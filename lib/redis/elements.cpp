@@ -65,9 +65,11 @@ bool Elements::Walk::valid() const {
   return cursor_->valid() && cursor_->key().starts_with(id_);
 }
 std::string_view Elements::Walk::name() const {
+  if (!valid()) throw_malformed();  // the row claims more elements than it has
   return small_ != nullptr ? (*small_)[at_].first : cursor_->key().substr(8);
 }
 std::string_view Elements::Walk::value() const {
+  if (!valid()) throw_malformed();
   return small_ != nullptr ? (*small_)[at_].second : cursor_->value();
 }
 void Elements::Walk::next() {

@@ -224,6 +224,24 @@ TEST_CASE("rows that an application has damaged are an error, and nothing else")
   }
 }
 
+TEST_CASE("a sorted set whose row lacks some of its elements is an error, and nothing else") {
+  RedisServer server;
+  RedisClient client = server.client();
+  REQUIRE(client.ask({"ZADD", "z", "1", "a", "2", "b", "3", "c", "4", "d"}) == "4");
+  const std::string row("z\0", 2);
+  const std::string whole = server.db().get("redis:k0", row).value().value();
+  constexpr std::size_t element_bytes = 14;
+  CHECK(client.ask({"put", "redis:k0", row, whole.substr(0, whole.size() - 2 * element_bytes)}) == "");
+  CHECK(client.ask({"ZREMRANGEBYRANK", "z", "0", "-1"}).starts_with("-ERR"));
+}
+
+TEST_CASE("the server keeps working after its DB was moved") {
+  RedisServer server;
+  RedisClient client = server.client();
+  const DB moved = std::move(server.db());
+  CHECK(client.ask({"SET", "k", "v"}) == "OK");
+}
+
 TEST_CASE("a transaction with replies of gigabytes fails, and needs little memory") {
   RedisServer server;
   RedisClient client = server.client();
