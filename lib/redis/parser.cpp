@@ -77,6 +77,7 @@ std::string take_quoted(std::string_view& line) {
 void Parser::forget() {
   constexpr std::size_t places_kept = 128;
   quoted_.clear();
+  quoted_bytes_ = 0;
   if (places_.empty() && places_.capacity() > places_kept) places_.shrink_to_fit();
 }
 
@@ -92,6 +93,7 @@ bool Parser::read_line(std::string_view in, std::size_t& at, const ParserLimits&
       fail("too many words in an inline request");
     } else if ((*line)[0] == '"' || (*line)[0] == '\'') {
       words.push_back(quoted_.emplace_back(take_quoted(*line)));
+      quoted_bytes_ += sizeof(std::string) + words.back().size();
     } else {
       std::size_t size = 0;
       while (size < line->size() && !is_space((*line)[size])) ++size;

@@ -29,13 +29,15 @@ class Parser {
   /// words.
   bool read(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words);
   void forget();
-  /// The memory for a command that has arrived in part.
-  std::size_t held_bytes() const { return places_.capacity() * sizeof(places_[0]); }
+  /// The memory for a command that has arrived in part, and for words in quotes.
+  std::size_t held_bytes() const { return places_.capacity() * sizeof(places_[0]) + quoted_bytes_; }
+  bool holds_words() const { return quoted_bytes_ > 0; }
 
  private:
   bool read_line(std::string_view in, std::size_t& at, const ParserLimits& limits, Words& words);
 
   std::deque<std::string> quoted_;  ///< words that were written with quotes
+  std::size_t quoted_bytes_ = 0;
   // Of a list that has arrived in part. Positions are counted from its beginning.
   std::int64_t left_ = 0;
   std::size_t next_ = 0;

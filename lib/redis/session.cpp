@@ -233,6 +233,7 @@ asio::awaitable<void> Session::answer_all() {
     }
     if (!complete) break;
     if (words.empty()) continue;
+    if (parser_.holds_words()) count_input();
     if (words.size() > uncounted_words_max) mailbox_->hold(Held::words, words.capacity() * indexed_bytes(""));
     server_->commands.fetch_add(1, std::memory_order_relaxed);
     const Command* const command = server_->table->find(words[0]);
