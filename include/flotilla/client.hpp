@@ -91,7 +91,8 @@ struct Content {
 
 /// The argument of a client's subscription handler.
 struct ClientNews {
-  FeedPosition position;  ///< see News::position
+  /// See News::position. Its index is 0 while more of the contents of a reset follow, so your copy is incomplete.
+  FeedPosition position;
   /// If true, discard your copy. The table's contents follow as `put` events, possibly in several calls.
   bool reset = false;
   /// The changes, in log order. None is missing, and none is delivered twice.
@@ -131,7 +132,7 @@ class Client : public TypedCalls<Client> {
   [[nodiscard]] static Result<Client> open(ClientOptions options);
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;
-  /// Ends all outstanding calls.
+  /// Ends all outstanding calls, and all subscriptions of this client. Assigning another client does the same.
   ~Client();
 
   /// Run a command as DB::command() does. The command takes effect at most once, even if the client has to repeat it,

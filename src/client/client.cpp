@@ -515,8 +515,8 @@ Result<Page> Client::read(std::string_view table, Rows rows, CallOptions call) {
   if (!in.ok()) return fail(not_understood());
   if (page.more) page.next = std::move(rows);
   if (page.more && !page.rows.empty()) {
-    page.next.after = page.rows.back();
-    const Bytes& key = page.rows.back().first;
+    const auto& [key, value] = page.rows.back();
+    page.next.after.emplace(key, value.substr(0, duplicate_bytes_max));  // only duplicates are compared by value
     if (page.next.backward) {
       page.next.high = key + '\0';  // the last key again, because it may have more values
     } else {

@@ -130,10 +130,10 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
         consistency_(consistency) {}
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
-    give_up_ = std::chrono::steady_clock::now() + options.timeout;
+    const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
+    give_up_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout);
     client::Link::Options wanted = known;
     wanted.needs_leader = consistency_ != Consistency::local;
-    const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
     const auto ask = [self = shared_from_this(), timeout] {
       self->link_->stay(true);
       self->link_->send(client::Ask::backup, {.id = 1, .timeout = timeout},

@@ -144,7 +144,7 @@ std::future<Result<Index>> DB::barrier(CallOptions call) {
 }
 
 Result<void> DB::wait_ready(unsigned voters, CallOptions call) {
-  const auto deadline = std::chrono::steady_clock::now() + call.timeout.value_or(std::chrono::seconds(30));
+  const auto deadline = net::until(call.timeout.value_or(std::chrono::seconds(30)));
   const auto left = [&] {
     return std::max(std::chrono::duration_cast<std::chrono::milliseconds>(deadline - std::chrono::steady_clock::now()),
                     std::chrono::milliseconds(0));

@@ -474,6 +474,15 @@ TEST_CASE("a client reads a value that is larger than a page") {
   CHECK(page.rows[0].second.size() == large.size());
 }
 
+TEST_CASE("a client reads the page after a value that is larger than a request may be") {
+  Cluster cluster(1, [](Options& options) { options.entry_bytes_max = 64u << 10; });
+  Client client = open(all_of(cluster));
+  for (int i = 0; i < 5; ++i) REQUIRE(client.command("append", {"a", std::string(50'000, 'x')}).get().has_value());
+  REQUIRE(client.command("put", {"b", "small"}).get().has_value());
+  const Page first = client.read("t", {.count_max = 1}).value();
+  CHECK(client.read("t", first.next).value().rows.at(0).first == "b");
+}
+
 TEST_CASE("the hash of a table depends on its values") {
   Cluster cluster(1);
   Client client = open(all_of(cluster));

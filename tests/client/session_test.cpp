@@ -87,3 +87,12 @@ TEST_CASE("the log entry of a request says for how long its client wants it to b
   }
   CHECK(microseconds == 77'000'000);
 }
+
+TEST_CASE("the longest timeout does not end a wait or a backup at once") {
+  Cluster cluster(1);
+  constexpr auto longest = std::chrono::milliseconds::max();
+  CHECK(cluster[0].wait_ready(1, {.timeout = longest}));
+  ClientOptions options = cluster[0].client_options();
+  options.timeout = longest;
+  CHECK(Client::open(options).value().backup(cluster.path() / "backup"));
+}
