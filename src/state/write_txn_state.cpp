@@ -90,6 +90,7 @@ void WriteTxnState::end_command() noexcept {
   running_command = {};
   detach_cursors();
   missing_.clear();
+  missing_positions_.clear();
   kept_.end_command();
 }
 
@@ -192,13 +193,13 @@ unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
                    fmt::format("a table name has 1 to {} bytes, none of them zero, and does not begin with \"__\"",
                                table_name_bytes_max)});
   }
-  for (std::size_t i = 0; i < missing_.size(); ++i) {
-    if (missing_[i].name != name) continue;
-    return missing_[i].kind == kind ? missing_bit | static_cast<unsigned>(i)
-                                    : refuse(other_kind(name, missing_[i].kind));
+  auto at = missing_positions_.find(name);
+  if (at == missing_positions_.end()) {
+    missing_.push_back({std::string(name), kind, 0});
+    at = missing_positions_.emplace(name, static_cast<unsigned>(missing_.size() - 1)).first;
   }
-  missing_.push_back({std::string(name), kind, 0});
-  return missing_bit | static_cast<unsigned>(missing_.size() - 1);
+  const TableKind first_kind = missing_[at->second].kind;
+  return first_kind == kind ? missing_bit | at->second : refuse(other_kind(name, first_kind));
 }
 
 std::string_view WriteTxnState::name_of(unsigned handle) const {

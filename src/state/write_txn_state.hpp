@@ -5,6 +5,8 @@
 
 #include <array>
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <memory>
 #include <optional>
 #include <span>
@@ -115,6 +117,7 @@ class WriteTxnState final : public TxnState {
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
   // All of the running command:
   std::vector<Missing> missing_;
+  std::map<std::string, unsigned, std::less<>> missing_positions_;
   std::optional<Error> misuse_;
   bool wrote_ = false;
   state::WrittenHash written_;
