@@ -100,7 +100,7 @@ std::string member_json(const MemberHealth& member, const Survey::Result& result
 
 }  // namespace
 
-Observer::Observer(DB& db) : db_(db), survey_(db.client_options()) {
+Observer::Observer(DB& db) : db_(db), survey_(std::in_place, db.client_options()) {
   const std::vector<Recent> history = db.history();
   std::int64_t time_ms = unix_ms() - 1000 * static_cast<std::int64_t>(history.size());
   for (const Recent& recent : history) {
@@ -118,17 +118,27 @@ Observer::~Observer() {
   thread_.join();
 }
 
+std::shared_ptr<const Observer> Observer::hold() {
+  const std::lock_guard lock(mutex_);
+  if (stopped_) return nullptr;
+  std::shared_ptr<const Observer> held = held_.lock();
+  if (!held) held_ = held = std::shared_ptr<const Observer>(this, [](const Observer*) {});
+  return held;
+}
+
 void Observer::run() {
   for (auto next = std::chrono::steady_clock::now();;) {
     look();
     next = std::max(next + std::chrono::seconds(1), std::chrono::steady_clock::now());
     std::unique_lock lock(mutex_);
-    if (stop_.wait_until(lock, next, [this] { return stopped_; })) return;
+    stopped_ = stop_.wait_until(lock, next, [this] { return stopped_; }) || held_.expired();
+    if (stopped_) break;
   }
+  survey_.reset();  // closes its connections
 }
 
 void Observer::look() {
-  const Survey::Result result = survey_.ask();
+  const Survey::Result result = survey_->ask();
   const std::int64_t time_ms = unix_ms();
   compare(result, time_ms);
   std::string newest = sample(result, time_ms);
@@ -261,7 +271,7 @@ std::string Observer::history() const {
 namespace {
 
 asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
-  const std::shared_ptr<Observer> observer = page.observe(exchange.db);
+  const std::shared_ptr<const Observer> observer = page.observe(exchange.db);
   co_await exchange.begin_stream("text/event-stream");
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());
   co_await exchange.write(std::move(text));
@@ -311,11 +321,12 @@ asio::awaitable<void> send_tables(Exchange& exchange) {
 
 }  // namespace
 
-std::shared_ptr<Observer> Page::observe(DB& db) {
+std::shared_ptr<const Observer> Page::observe(DB& db) {
   const std::lock_guard lock(mutex_);
-  std::shared_ptr<Observer> observer = observer_.lock();
-  if (!observer) observer_ = observer = std::make_shared<Observer>(db);
-  return observer;
+  for (;;) {
+    if (auto held = observer_ ? observer_->hold() : nullptr) return held;
+    observer_ = std::make_unique<Observer>(db);
+  }
 }
 
 asio::awaitable<void> answer_page(Exchange& exchange, Page& page) {

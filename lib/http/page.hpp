@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -15,12 +16,15 @@
 
 namespace flotilla::http {
 
-/// Looks at the cluster once per second, and remembers the last ten minutes. It lives as long as somebody looks at the page.
+/// Looks at the cluster once per second, and remembers the last ten minutes. It ends when nobody looks at the page.
 /// Thread: any.
 class Observer {
  public:
   explicit Observer(DB& db);
   ~Observer();
+
+  /// The observer goes on while a result of this function exists. Returns nullptr if it has ended.
+  std::shared_ptr<const Observer> hold();
 
   /// The newest message, and its number. Numbers grow by one.
   struct Message {
@@ -55,7 +59,7 @@ class Observer {
 
   DB& db_;
   // Used on the thread only:
-  Survey survey_;
+  std::optional<Survey> survey_;
   std::map<Address, Seen> seen_;
   Address leader_;
   bool looked_ = false;
@@ -66,6 +70,7 @@ class Observer {
   mutable std::mutex mutex_;
   std::condition_variable stop_;
   bool stopped_ = false;
+  std::weak_ptr<const Observer> held_;
   Message newest_;
   std::deque<std::string> samples_;
   std::thread thread_;
@@ -74,11 +79,12 @@ class Observer {
 /// All who look at the page share one observer.
 class Page {
  public:
-  std::shared_ptr<Observer> observe(DB& db);
+  std::shared_ptr<const Observer> observe(DB& db);
 
  private:
   std::mutex mutex_;
-  std::weak_ptr<Observer> observer_;
+  /// Outlives its last viewer, whose thread must not wait for a survey that waits for a silent member.
+  std::unique_ptr<Observer> observer_;
 };
 
 /// "/", /status/events, /status/tables and what is below.
