@@ -60,9 +60,13 @@ namespace flotilla {
 
 namespace detail {
 
-/// The executor of the thread that serves the stream. The library has this function only for its own version of Boost.
+/// An executor, and what keeps its context alive.
+using HeldExecutor = std::pair<boost::asio::any_io_executor, std::shared_ptr<void>>;
+
+/// The executor of the thread that serves the stream, or Asio's system executor if that thread has ended. The library has
+/// this function only for its own version of Boost.
 template <int Version>
-boost::asio::any_io_executor executor_of(const Stream& stream);
+HeldExecutor executor_of(const Stream& stream);
 
 /// Runs a completion handler on its executor, which keeps running until then. Only the first call has an effect.
 template <class Handler, class Executor>
@@ -123,14 +127,14 @@ class AsioStream {
   using ErrorCode = boost::system::error_code;
 
   /// Completion handlers without an executor run on the thread that serves the stream. That thread ends with the mux or
-  /// the DB. Handlers that are still waiting there, for example for a timer, are then destroyed. Afterwards, this object
-  /// may only be destroyed, like a socket that has outlived its io_context. Otherwise pass an executor of your own.
-  explicit AsioStream(Stream stream)
-      : stream_(std::move(stream)), executor_(detail::executor_of<BOOST_ASIO_VERSION>(stream_)) {}
+  /// the DB. Handlers that are still waiting there, for example for a timer, are then destroyed. Later operations of
+  /// this object fail, and complete on Asio's system executor. Timers and other objects that use get_executor() must not
+  /// outlive the mux or the DB.
+  explicit AsioStream(Stream stream) : stream_(std::move(stream)) {}
   /// Completion handlers without an executor run on this one.
   AsioStream(Stream stream, executor_type executor) : stream_(std::move(stream)), executor_(std::move(executor)) {}
 
-  executor_type get_executor() const noexcept { return executor_; }
+  executor_type get_executor() const noexcept { return hold_executor().first; }
   Stream& stream() noexcept { return stream_; }
 
   template <class Buffers, class Token>
@@ -138,7 +142,8 @@ class AsioStream {
     return boost::asio::async_initiate<Token, void(ErrorCode, std::size_t)>(
         [this](auto handler, const Buffers& to) {
           using Handler = decltype(handler);
-          detail::OnExecutor<Handler, executor_type> done(std::move(handler), executor_);
+          const detail::HeldExecutor held = hold_executor();
+          const detail::OnExecutor<Handler, executor_type> done(std::move(handler), held.first);
           const std::size_t most = boost::asio::buffer_size(to);
           if (most == 0) return done(ErrorCode(), std::size_t{0});
           stream_.async_read(most, [done, to](const Result<Bytes>& bytes) {
@@ -155,7 +160,8 @@ class AsioStream {
     return boost::asio::async_initiate<Token, void(ErrorCode, std::size_t)>(
         [this](auto handler, const Buffers& from) {
           using Handler = decltype(handler);
-          const detail::OnExecutor<Handler, executor_type> done(std::move(handler), executor_);
+          const detail::HeldExecutor held = hold_executor();
+          const detail::OnExecutor<Handler, executor_type> done(std::move(handler), held.first);
           constexpr std::size_t once_max = 256u << 10;  // so that a slow reader keeps only this much in memory
           Bytes bytes;
           try {
@@ -186,11 +192,14 @@ class AsioStream {
   template <class Handler>
   friend void async_teardown(boost::beast::role_type, AsioStream& stream, Handler&& handler) {
     stream.stream_.finish_writing();
-    boost::asio::post(stream.executor_,
+    boost::asio::post(stream.hold_executor().first,
                       [done = std::decay_t<Handler>(std::forward<Handler>(handler))]() mutable { done(ErrorCode()); });
   }
 
  private:
+  detail::HeldExecutor hold_executor() const {
+    return executor_ ? detail::HeldExecutor{executor_, nullptr} : detail::executor_of<BOOST_ASIO_VERSION>(stream_);
+  }
   static ErrorCode code_of(const Error& error) {
     if (error == Errc::closed) return boost::asio::error::operation_aborted;
     if (error == Errc::overloaded || error == Errc::invalid_argument) return boost::asio::error::already_started;
@@ -198,7 +207,7 @@ class AsioStream {
   }
 
   Stream stream_;
-  executor_type executor_;
+  executor_type executor_;  ///< empty unless the application has passed one
 };
 
 // --- The database

@@ -15,6 +15,8 @@ namespace {
 // writes.
 constexpr int handlers_per_turn = 64;
 constexpr int rounds_per_turn = 4;
+/// Rounds of handlers when the loop ends. Coroutines need a few to notice the end.
+constexpr int last_rounds = 100;
 
 thread_local const AsioLoop* held_by_this_thread = nullptr;
 thread_local bool owed_by_this_thread = false;
@@ -248,11 +250,17 @@ void AsioLoop::shut_endpoints() {
   boost::system::error_code ignored;
   timer_.cancel(ignored);
   // Outstanding operations own their endpoint, and the endpoint owns the loop. So they must run to their end. Otherwise
-  // neither is ever freed.
-  for (std::size_t ran = 1; ran != 0;) {
-    ran = 0;
-    guarded([&] { ran = io_.poll(); });
-  }
+  // neither is ever freed. An application may answer each failure with another attempt, so the rounds are limited.
+  for (int round = 0; round < last_rounds; ++round) run_ready_handlers();
+}
+
+/// Does not run the handlers that these make ready.
+void AsioLoop::run_ready_handlers() {
+  guarded([this] {
+    const auto ended = std::make_shared<bool>(false);
+    boost::asio::post(io_, [ended] { *ended = true; });
+    while (!*ended && !io_.stopped()) guarded([this] { io_.poll_one(); });
+  });
 }
 
 }  // namespace flotilla::net

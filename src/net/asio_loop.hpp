@@ -91,6 +91,7 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   void arm_timer();
   void run_timers();
   void shut_endpoints();
+  void run_ready_handlers();
   template <class F>
   void guarded(F&& function);
 

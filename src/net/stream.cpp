@@ -148,14 +148,15 @@ void StreamMux::close() {
 
 namespace detail {
 
-/// For flotilla/asio.hpp.
+using HeldExecutor = std::pair<boost::asio::any_io_executor, std::shared_ptr<void>>;  // see flotilla/asio.hpp
+
 template <int Version>
-boost::asio::any_io_executor executor_of(const Stream& stream) {
-  net::AsioLoop* const loop = stream.connected() ? stream.impl()->loop() : nullptr;
-  if (loop == nullptr) return boost::asio::system_executor();  // the mux is closed
-  return loop->io().get_executor();
+HeldExecutor executor_of(const Stream& stream) {
+  const std::shared_ptr<net::AsioLoop> loop = stream.connected() ? stream.impl()->loop() : nullptr;
+  if (loop == nullptr) return {boost::asio::system_executor(), nullptr};  // the mux is closed
+  return {loop->io().get_executor(), loop};
 }
-template boost::asio::any_io_executor executor_of<BOOST_ASIO_VERSION>(const Stream& stream);
+template HeldExecutor executor_of<BOOST_ASIO_VERSION>(const Stream& stream);
 
 }  // namespace detail
 

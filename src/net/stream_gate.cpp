@@ -44,9 +44,11 @@ void StreamGate::close() {
   loop_ = nullptr;
 }
 
-AsioLoop* StreamGate::loop() {
+std::shared_ptr<AsioLoop> StreamGate::loop() {
+  auto loop = shared_loop_.lock();
+  if (loop == nullptr || loop->is_current()) return loop;
   const std::lock_guard lock(mutex_);
-  return loop_;
+  return loop_ == nullptr ? nullptr : loop;
 }
 
 }  // namespace flotilla::net

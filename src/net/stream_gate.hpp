@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -51,7 +52,7 @@ class PortThreads {
 class StreamGate {
  public:
   StreamGate(AsioLoop& loop, const PortThreads& of_port, LogSink sink)
-      : log_sink(std::move(sink)), threads(of_port), loop_(&loop) {}
+      : log_sink(std::move(sink)), threads(of_port), shared_loop_(loop.weak_from_this()), loop_(&loop) {}
 
   const LogSink log_sink;
   const PortThreads threads;
@@ -63,10 +64,11 @@ class StreamGate {
     if (!post(task)) task();
   }
   void close();
-  /// For flotilla/asio.hpp. Returns nullptr if the gate is closed.
-  AsioLoop* loop();
+  /// For flotilla/asio.hpp. Returns nullptr if the gate is closed, unless the caller still runs on that loop.
+  std::shared_ptr<AsioLoop> loop();
 
  private:
+  const std::weak_ptr<AsioLoop> shared_loop_;
   std::recursive_mutex mutex_;  ///< recursive, because a stopped loop destroys a task inside post(), which may post too
   AsioLoop* loop_;
 };

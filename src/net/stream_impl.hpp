@@ -69,7 +69,7 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   const Address& remote() const { return remote_; }
   /// Runs `task` on the thread that serves this stream, unless that thread has ended.
   void post(Task task) { gate_->post_or_drop(std::move(task)); }
-  net::AsioLoop* loop() const { return gate_->loop(); }
+  std::shared_ptr<net::AsioLoop> loop() const { return gate_->loop(); }
   /// The first call opens the account. The streams of applications have none, so they are never expelled.
   std::shared_ptr<MemoryAccount> account();
 

@@ -1,4 +1,4 @@
-// The change feed as an operation of Asio (flotilla/asio.hpp).
+// Streams and the change feed as operations of Asio (flotilla/asio.hpp).
 #include "flotilla/asio.hpp"
 
 #include <doctest/doctest.h>
@@ -77,6 +77,44 @@ TEST_CASE("a database closes although the handler of a service waits for a chang
   waits.get_future().wait();
   CHECK(db.close());
   CHECK(ended.get_future().get() == Errc::closed);
+}
+
+TEST_CASE("operations of an AsioStream fail after its port has closed") {
+  std::optional<StreamMux> port = StreamMux::open({.listen = "127.0.0.1:0"}).value();
+  std::promise<Stream> accepted;
+  REQUIRE(port->service(0x80, [&](Stream stream) { accepted.set_value(std::move(stream)); }));
+  AsioStream client(port->dial(port->address(), 0x80).value());
+  const Stream server = accepted.get_future().get();
+  char byte = 'x';
+  CHECK(client.async_write_some(asio::buffer(&byte, 1), asio::use_future).get() == 1);
+  port.reset();
+  auto written = asio::async_write(client, asio::buffer(&byte, 1), asio::use_future);
+  auto read = client.async_read_some(asio::buffer(&byte, 1), asio::use_future);
+  for (auto* const operation : {&written, &read}) {
+    REQUIRE(operation->wait_for(30s) == std::future_status::ready);
+    CHECK_THROWS_AS(operation->get(), boost::system::system_error);
+  }
+}
+
+namespace {
+
+asio::awaitable<void> call_for_ever(DB& db, std::promise<void>& begun) {
+  begun.set_value();
+  for (const Call put("put", "k", "v");;) static_cast<void>(co_await async_command(db, put, asio::use_awaitable));
+}
+
+}  // namespace
+
+TEST_CASE("a database closes although a coroutine of a service repeats each call that fails") {
+  test::Cluster cluster(1);
+  DB& db = cluster[0];
+  std::promise<void> begun;
+  REQUIRE(db.service(0x80, [&](Stream stream) {
+    asio::co_spawn(AsioStream(std::move(stream)).get_executor(), call_for_ever(db, begun), asio::detached);
+  }));
+  const Stream client = db.streams().dial(db.status().listen, 0x80).value();
+  begun.get_future().wait();
+  CHECK(db.close());
 }
 
 TEST_SUITE_END();
