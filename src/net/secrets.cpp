@@ -127,6 +127,10 @@ FileVersions versions_of(const CredentialFiles& files) {
   return versions;
 }
 
+bool has_expired(const Credentials& credentials) {
+  return credentials.context != nullptr && days_until_expiry(*credentials.context) < 0;
+}
+
 }  // namespace
 
 Result<Secrets> parse_secrets(std::string_view text) {
@@ -243,7 +247,12 @@ void SecretFile::watch() {
 
 Credentials SecretFile::current() {
   const std::lock_guard lock(mutex_);
-  const Reader::Changes changes = reader_->take();
+  Reader::Changes changes = reader_->take();
+  if (changes.credentials && has_expired(*changes.credentials) && !has_expired(credentials_)) {
+    changes.credentials->context = credentials_.context;
+    changes.error = Error(Errc::invalid_argument,
+                          fmt::format("the certificate in {} has expired", reader_->files.certificate.string()));
+  }
   if (changes.credentials || changes.error) {
     const std::lock_guard problem_lock(problem_mutex_);
     problem_ = changes.error;

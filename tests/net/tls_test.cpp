@@ -296,6 +296,16 @@ TEST_CASE("a file that cannot be used any more is reported once, and an old cert
   CHECK(refused.error().message().find("certificate has expired") != std::string::npos);
 }
 
+TEST_CASE("an expired certificate does not replace a valid one") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  const auto file = SecretFile::open(authority.sign("member", true)).value();
+  const auto valid = file->current().context;
+  authority.sign("member", true, "-1");
+  CHECK(file->current().context == valid);
+  CHECK(file->problem().value().message().find("has expired") != std::string::npos);
+}
+
 TEST_CASE("the key of a certificate is refused if other users may read it") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
