@@ -104,7 +104,8 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .announcer = announcer_},
                  {.installed = [this](const Applier::Report& progress) { installed(progress); },
                   .failed = [this](const Error& error) { fail_stop(error); },
-                  .damaged = [this](const Error& error) { healing_.replace_damaged(error); }}),
+                  .damaged = [this](const Error& error) { healing_.replace_damaged(error); },
+                  .address_of = [this](NodeId id) { return consensus_ ? consensus_->address_of(id) : Address(); }}),
       healing_({.loop = platform_.loop,
                 .driver = driver_,
                 .agreement = agreement_,
@@ -384,7 +385,6 @@ void Assembly::publish_slowly() {
   const StreamMuxStats port = platform_.mux.stats();
   board_.publish_slowly(driver_.core(), tick_interval(options_), [&](Status& status) {
     announcer_.report(status);
-    snapshots_.report(status);
     status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
     status.silent_voters = leadership_.silent_voters();
     status.foreign_caller = search_.foreign_caller();
@@ -398,6 +398,7 @@ void Assembly::publish_slowly() {
     status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(space_.forecast().full_in());
     status.compacting = compaction_.running();
     status.refusing = space_.refusal();
+    snapshots_.report(status);
     status.diverged = diverged;
     for (MemberProgress& member : status.progress) {
       member.short_of = space_watch_.shortage(member.id);

@@ -47,11 +47,18 @@ Snapshots::Snapshots(const Context& context, Parts parts, Events events)
                                                              .may_be_leader = may_be_leader});
 }
 
+/// A commit may need a voter that is being replaced, or one whose new address is not in the configuration yet.
+std::optional<MemberInfo> Snapshots::find(NodeId receiver) const {
+  const Address address = events_.address_of(receiver);
+  if (address.empty() || !parts_.driver.core().configuration().contains(receiver)) return std::nullopt;
+  return MemberInfo{.id = receiver, .address = address};
+}
+
 void Snapshots::send(NodeId receiver) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   raft::Core& core = parts_.driver.core();
-  const MemberInfo* member = core.configuration().find(receiver);
-  if (member == nullptr || member->address.empty() || !sender_ || fenced_) return core.snapshot_failed(receiver);
+  const std::optional<MemberInfo> member = find(receiver);
+  if (!member || !sender_ || fenced_) return core.snapshot_failed(receiver);
   sender_->send(*member, core.term(), core.facts().first_index);
 }
 
@@ -82,9 +89,9 @@ void Snapshots::install_taken(const state::Applied& received) {
 void Snapshots::heal(NodeId receiver, Index at_least) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = parts_.driver.core();
-  const MemberInfo* member = core.configuration().find(receiver);
+  const std::optional<MemberInfo> member = find(receiver);
   const bool able = core.role() == Role::leader && !fenced_ && parts_.store.applied_index() >= at_least;
-  if (!able || !sender_ || member == nullptr) return;
+  if (!able || !sender_ || !member) return;
   healing_[receiver] = context_.platform.loop.now();
   if (!sender_->sends_to(receiver)) sender_->send(*member, core.term(), at_least);
 }
@@ -166,7 +173,9 @@ void Snapshots::report(Status& status) const {
   status.snapshots_sent = sent_;
   status.snapshots.clear();
   if (sender_) sender_->report(status.snapshots);
-  if (receiver_) receiver_->report(status.snapshots);
+  if (!receiver_) return;
+  receiver_->report(status.snapshots);
+  if (const auto& why = receiver_->no_room(); why && parts_.driver.core().role() != Role::leader) status.refusing = why;
 }
 
 std::optional<Index> Snapshots::first_needed() const {

@@ -39,6 +39,7 @@ class Snapshots {
     std::function<void(const Applier::Report&)> installed;
     std::function<void(const Error&)> failed;   ///< a local fault
     std::function<void(const Error&)> damaged;  ///< see services::SnapshotSender::Events
+    std::function<Address(NodeId)> address_of;  ///< see services::Consensus::address_of()
   };
   /// A member without a port neither sends nor receives snapshots.
   Snapshots(const Context& context, Parts parts, Events events);
@@ -64,6 +65,7 @@ class Snapshots {
   void report(Status& status) const;
 
  private:
+  std::optional<MemberInfo> find(NodeId receiver) const;
   void sent(NodeId receiver, const raft::SnapshotMeta& meta);
   void install_taken(const state::Applied& received);
   void installed(const state::Applied& received, Result<Applier::Report> progress);

@@ -75,6 +75,7 @@ class Link::Impl final : public ChannelOwner {
     if (timer_ != 0) dial_after(wait);  // otherwise a dial has just begun
   }
 
+  const Address& address() const { return options_.address; }
   void set_address(const Address& address) {
     FLOTILLA_ASSERT_ON(loop_);
     if (address == options_.address) return;
@@ -198,6 +199,10 @@ bool Link::send(Frame frame) {
 
 std::size_t Link::unsent_bytes() const {
   return impl_->unsent_bytes();
+}
+
+const Address& Link::address() const {
+  return impl_->address();
 }
 
 void Link::set_address(const Address& address) {

@@ -62,6 +62,7 @@ class Link {
   /// not sent.
   bool send(Frame frame);
   std::size_t unsent_bytes() const;
+  const Address& address() const;
   /// The other member has moved. If the address differs, drops the connection and dials the new address.
   void set_address(const Address& address);
   /// The other member runs, because it has just sent something. Dials now instead of at the end of the delay. Dials are

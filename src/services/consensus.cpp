@@ -81,6 +81,11 @@ bool Consensus::all_connected() const {
   });
 }
 
+Address Consensus::address_of(NodeId member) const {
+  const auto at = receivers_.find(member);
+  return at == receivers_.end() ? Address() : at->second.link->address();
+}
+
 std::vector<NodeId> Consensus::unconnected() const {
   std::vector<NodeId> ids;
   for (const auto& [id, receiver] : receivers_) {

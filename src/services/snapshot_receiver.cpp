@@ -179,6 +179,12 @@ void SnapshotReceiver::take_chunk(ConnectionId connection, const net::ReceivedFr
 
 void SnapshotReceiver::written(const std::shared_ptr<Arriving>& arriving, Result<std::uint64_t> written) {
   if (arriving != arriving_) return;
+  no_room_.reset();
+  if (!written && written.error() == Errc::disk_full) {
+    no_room_ =
+        Error(Errc::disk_full, "the snapshot that this member needs cannot be written: " + written.error().message());
+    no_room_at_ = loop_.now();
+  }
   if (!written) {
     failures_.write(loop_.now(), context_.log_sink, LogLevel::warning,
                     "a snapshot could not be received: {}; the database is unchanged, and the leader will send another "
@@ -266,6 +272,7 @@ void SnapshotReceiver::tick() {
     report_progress();
   }
   if (arriving_ && arriving_->silent && loop_.now() - arriving_->lost_at > snapshot_patience) abandon();
+  if (loop_.now() - no_room_at_ > snapshot_patience) no_room_.reset();
   if (!complete_ || loop_.now() - complete_->at <= snapshot_patience) return;
   complete_.reset();
   remove_files();

@@ -41,6 +41,8 @@ class SnapshotReceiver final : public Service {
   std::optional<Index> complete() const { return complete_ ? std::optional(complete_->applied.index) : std::nullopt; }
   /// Adds the snapshot that is arriving, if any.
   void report(std::vector<SnapshotTransfer>& transfers) const;
+  /// Set while the leader offers a snapshot for which the disk has no room.
+  const std::optional<Error>& no_room() const { return no_room_; }
   /// Whether a snapshot is arriving or being installed.
   bool busy() const { return receives() || taken_; }
   void release() {
@@ -85,6 +87,8 @@ class SnapshotReceiver final : public Service {
   std::shared_ptr<Arriving> arriving_;
   std::optional<Complete> complete_;
   bool taken_ = false;
+  std::optional<Error> no_room_;
+  Duration no_room_at_{};
   RareLine arrivals_;
   RareLine resumptions_;
   RareLine failures_;

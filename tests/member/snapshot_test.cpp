@@ -90,6 +90,46 @@ TEST_CASE("a member that needs entries which the log has dropped receives a snap
   CHECK(cluster[away].status().snapshots_installed == 0);
 }
 
+TEST_CASE("a voter that has moved receives its snapshot although its new address cannot be committed without it") {
+  Cluster cluster(3, short_log);
+  const Index had = cluster[1].status().last_index;
+  cluster.stop(1);
+  write_past(cluster[0], had + 1);
+  cluster.stop(2);
+  cluster.options(1).listen = "127.0.0.2:0";
+  cluster.start(1);
+  eventually([&] { return cluster[1].status().snapshots_installed == 1; });
+  same_everywhere(cluster);
+}
+
+TEST_CASE("a voter that is being replaced receives a snapshot, because the change needs its vote") {
+  Cluster cluster(3, short_log);
+  const std::size_t successor = cluster.add_learner();
+  const NodeId old = cluster.id(1);
+  const Index had = cluster[1].status().last_index;
+  cluster.stop(1);
+  for (const std::size_t member : {std::size_t{0}, successor}) write_past(cluster[member], had + 1);
+  const std::size_t leader = cluster.leader();
+  const MemberInfo replacement{cluster.id(successor), cluster.options(successor).listen, true};
+  cluster.stop(leader == 0 ? 2 : 0);
+  auto replaced = cluster[leader].replace(old, replacement, {.timeout = std::chrono::seconds(30)});
+  cluster.start(1);
+  CHECK(replaced.get());
+}
+
+TEST_CASE("a member that has no room for the snapshot that it needs says so in its status") {
+  Cluster cluster(3, short_log);
+  const Index had = cluster[1].status().last_index;
+  cluster.stop(1);
+  write_past(cluster[0], had + 1);
+  cluster.options(1).disk_reserve_bytes = std::uint64_t{1} << 50;
+  cluster.start(1);
+  eventually([&] {
+    const auto why = cluster[1].status().refusing;
+    return why && why->message().find("snapshot that this member needs cannot be written") != std::string::npos;
+  });
+}
+
 TEST_CASE("a new member receives a snapshot and becomes a voter") {
   Cluster cluster(1, short_log);
   REQUIRE(cluster[0].command("append", {"k", "a"}).get());
