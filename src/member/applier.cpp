@@ -257,7 +257,7 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   }
   FLOTILLA_ASSERT(store_.applied().index == received.index);
   ++installed_;
-  if (fenced) go_on();
+  if (fenced || paused_) go_on();
   Report progress;
   progress.applied_index = received.index;
   progress.digest = store_.applied().digest;
