@@ -31,9 +31,7 @@ void Core::State::continue_transfer(const Progress& to) {
   std::optional<Transfer>& transfer = leading()->transfer;
   if (!transfer.has_value() || transfer->ordered) return;
   const bool wanted = transfer->to ? transfer->to == to.id() : configuration().is_voter(to.id());
-  // A follower that has lost entries gets no new ones, so it cannot have the whole log.
-  if (!wanted || to.match_index() != last_index()) return;
-  FLOTILLA_ASSERT(!to.rolled_back);
+  if (!wanted || to.match_index() != last_index() || to.rolled_back) return;
   transfer->ordered = true;
   if (!must_leave()) return send(to.id(), TimeoutNow{});
   flush();  // tells the others about the commit, which they may learn only from this leader

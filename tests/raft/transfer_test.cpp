@@ -127,4 +127,27 @@ TEST_CASE("a transfer keeps the entries that were proposed before it") {
   for (std::uint64_t id : {1, 2, 3}) CHECK(cluster.applied(id) == "a b c ");
 }
 
+TEST_CASE("a leader that demotes itself passes over a voter whose late refusal has raised doubts about its disk") {
+  Cluster cluster(4);
+  cluster.elect(1);
+  cluster.filter = [](const Message&) { return false; };
+  Configuration wanted = voters({1, 2, 3, 4});
+  wanted.members[0].voter = false;
+  REQUIRE(cluster.core(1).propose_configuration(wanted, 0).has_value());
+  cluster.settle();
+  const auto answer = [&](std::uint64_t from, const AppendReply& reply) {
+    cluster.core(1).step({node_id(from), node_id(1), cluster.core(1).term(), reply});
+  };
+  AppendReply accepted, refused;
+  accepted.accepted = true;
+  accepted.match_index = cluster.core(1).last_index();
+  refused.rejected_index = Index{1};
+  answer(2, accepted);
+  answer(2, refused);
+  REQUIRE(cluster.core(1).progress(node_id(2))->rolled_back);
+  answer(3, accepted);
+  answer(4, accepted);
+  CHECK(cluster.core(1).role() == Role::follower);
+}
+
 TEST_SUITE_END();
