@@ -87,7 +87,8 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .time = parts_.timekeeper.log_time(),
                                                          .patience_ticks = election_ticks(options_),
                                                          .agreement = &parts_.agreement,
-                                                         .asked_ticks = asked_ticks_.value_or(0)});
+                                                         .asked_ticks = asked_ticks_.value_or(0),
+                                                         .transfers = &transfers_});
   const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
   if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;
   return answer;

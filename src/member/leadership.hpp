@@ -64,6 +64,7 @@ class Leadership {
   const Address& advertised_;
   CommandSets command_sets_;
   SilentVoters silent_voters_;
+  Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView
 };
 

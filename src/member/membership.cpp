@@ -216,6 +216,13 @@ bool heard_of(const raft::Core& core, const MemberInfo& member, unsigned patienc
   return progress != nullptr && !progress->rolled_back && progress->silent_ticks < patience_ticks;
 }
 
+/// Commands wait during a transfer. So it is not repeated while its target lacks what it lacked the last time.
+bool is_still_behind(const LeaderView& view, NodeId member) {
+  if (view.transfers == nullptr || !view.transfers->contains(member)) return false;
+  const raft::Core::Position last = view.transfers->at(member);
+  return last.term == view.core.term() && view.core.match_index(member) < last.index;
+}
+
 /// Chooses the voter with the most complete log, because it can take over soonest.
 ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   raft::Core& core = view.core;
@@ -225,13 +232,17 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   for (const MemberInfo& line : core.configuration().members) {
     if (!line.voter || line.id == core.id() || (change.to && line.id != change.to)) continue;
     others = true;
-    if (!heard_of(core, line, view.patience_ticks)) continue;
+    if (!heard_of(core, line, view.patience_ticks) || is_still_behind(view, line.id)) continue;
     if (view.agreement != nullptr && view.agreement->differs(line.id)) continue;
     if (!best || core.match_index(line.id) > core.match_index(best)) best = line.id;
   }
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");
-  if (!best) return later("no other voter with the right data has answered the leader recently");
+  if (!best) {
+    return later(
+        fmt::format("{} is silent, is behind or has wrong data", change.to ? name_of(change.to) : "each other voter"));
+  }
   if (auto ordered = core.transfer_leadership(best); !ordered) return later(ordered.error().message());
+  if (view.transfers != nullptr) (*view.transfers)[best] = {core.term(), core.last_index()};
   return {Verdict::begun, {}, Error(Errc::overloaded, name_of(best) + " has not taken over yet")};
 }
 

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <vector>
 
@@ -25,6 +26,9 @@ bool is_done(const Change& change, const std::vector<MemberInfo>& members);
 /// Returns the leader, or nullptr if `core` knows none.
 const MemberInfo* find_leader(const raft::Core& core);
 
+/// Where the log ended when this member last began a transfer of leadership to each other member.
+using Transfers = std::map<NodeId, raft::Core::Position>;
+
 /// The state of a leader, as carry_out() needs it. Thread: loop.
 struct LeaderView {
   raft::Core& core;
@@ -36,6 +40,7 @@ struct LeaderView {
   const Agreement* agreement = nullptr;  ///< a voter whose data is wrong does not get it either
   /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
   unsigned asked_ticks = ~0u;
+  Transfers* transfers = nullptr;
 };
 
 /// Takes the next step of `change`. On a member that does not lead, the verdict is `later`.

@@ -412,6 +412,27 @@ TEST_CASE("a leader on a full disk transfers its leadership, and catches up once
   log.reset();
 }
 
+TEST_CASE("a transfer of leadership to a full member does not keep commands waiting until its deadline") {
+  std::size_t opened = 0;
+  std::unique_ptr<Mount> log;
+  Cluster cluster(3, [&](Options& options) {
+    options.segment_bytes = 256u << 10;
+    options.disk_reserve_bytes = 0;
+    if (opened++ == 2) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
+  });
+  REQUIRE(log->mounted());
+  const Ballast ballast(cluster.path() / "2" / "log");
+  ballast.fill();
+  for (int i = 0; i < 200; ++i) REQUIRE(cluster[0].command("put", {"k", std::string(value_bytes, 'x')}).get());
+  DB& leader = cluster[cluster.leader()];
+  auto transferred = leader.transfer_leadership(cluster.id(2), {.timeout = 60s});
+  for (int i = 0; i < 200; ++i) REQUIRE(leader.command("put", {"k", "v"}, {.timeout = 10s}).get());
+  ballast.release();
+  CHECK(transferred.get());
+  cluster.stop(2);
+  log.reset();
+}
+
 TEST_CASE("a leader refuses commands while full followers keep it from committing, and names them") {
   std::size_t opened = 0;
   std::unique_ptr<Mount> log;
