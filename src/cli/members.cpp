@@ -256,8 +256,9 @@ int run_replace(const MemberWords& words) {
   if (!health) return refuse(health.error());
   const auto old = find(*health, words.member);
   if (!old) return refuse(old.error());
-  const auto successor = new_member(words.connection, words.address, *health);
+  auto successor = new_member(words.connection, words.address, *health);
   if (!successor) return refuse(successor.error());
+  successor->voter = old->info.voter || old->info.joining;
   if (auto able = check_commands(*health, *successor); !able) return refuse(able.error());
   const bool votes = std::any_of(health->members.begin(), health->members.end(), [&](const MemberHealth& one) {
     return one.info.id == successor->id && one.info.voter;
@@ -269,10 +270,12 @@ int run_replace(const MemberWords& words) {
                           "If you want that: flotilla remove {}",
                           words.address, old->info.address)));
   }
-  say(
-      fmt::format("{} receives the data. Then it takes the place of {}, which keeps its vote until then. "
-                  "The cluster survives as many failures as before, or more.",
-                  name_of(*successor), name_of(old->info)));
+  say(old->info.voter
+          ? fmt::format("{} receives the data. Then it takes the place of {}, which keeps its vote until then. "
+                        "The cluster survives as many failures as before, or more.",
+                        name_of(*successor), name_of(old->info))
+          : fmt::format("{} takes the place of {}, and {}.", name_of(*successor), name_of(old->info),
+                        successor->voter ? "becomes a voter" : "is a learner too"));
   if (!confirmed("Replace it?", words.yes)) return not_confirmed();
   return finish(
       words.connection, words.address, fmt::format("{} is replaced.", old->info.address),

@@ -51,6 +51,14 @@ class Repairs(unittest.TestCase):
         wait_until('both vote', lambda: [one['voter'] for one in survivor.status()['members']] == [True, True])
         self.check_recovery_without_synced(survivor, lost)
 
+    def test_the_replacement_of_a_learner_is_a_learner(self):
+        voter = self.member('voter')
+        old, new = (self.member(name, '--join', voter.address, '--learner') for name in ('old', 'new'))
+        old.kill()
+        voter.run('replace', '--yes', old.address, new.address)
+        members = {one['address']: one['voter'] for one in voter.status()['members']}
+        self.assertEqual(members, {voter.address: True, new.address: False})
+
     def test_recover_does_not_count_a_member_that_lacks_synced_for_the_majority(self):
         self.check_recovery_without_synced(self.member('alone'))
 
