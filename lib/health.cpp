@@ -304,8 +304,9 @@ class Assessment {
     if (is_in_another_cluster(other)) {
       return report(
           fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
-          "If that cluster was made by `flotilla recover` or `flotilla restore`, stop the members of this "
-          "one: their data is old. The file `recovered` in a data directory shows where a recovery was made. "
+          "If somebody made that cluster with `flotilla recover` or `flotilla restore` to replace this one, stop the "
+          "members of this one and keep their directories. The file `recovered` in a data directory shows where a "
+          "recovery was made. "
           "Otherwise, move the data directory of that member away, and start it again with an empty one and with "
           "--join or --cluster (Options::join, Options::cluster).");
     }

@@ -264,7 +264,7 @@ TEST_CASE("with two clusters, the first member that was asked says which one is 
   CHECK(health.cluster_id == ClusterId{1, 2});
   CHECK(health.condition == Condition::degraded);
   says(health, "c belongs to another cluster");
-  says(health, "stop the members of this one: their data is old");
+  says(health, "to replace this one, stop the members of this one");
 }
 
 TEST_CASE("a stopped member does not count, and its fault decides what to do with its directory") {
