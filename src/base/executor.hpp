@@ -26,6 +26,8 @@ class Executor {
   /// Lets this thread take the next turn of the loop after the running task, if it has nothing else to do then. Until
   /// the task ends, what it posts does not wake the loop. Requires: at most one call per task, and no HoldWakes.
   virtual void continue_with(Loop&) {}
+  /// Lets later tasks wait up to this long, so that work accumulates for them. Thread: this executor's.
+  virtual void pause(Duration) {}
 };
 
 /// The executor of the loop thread, which also has a clock and timers.

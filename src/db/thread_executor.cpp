@@ -2,6 +2,7 @@
 
 #include <pthread.h>
 
+#include <algorithm>
 #include <csignal>
 #include <exception>
 #include <utility>
@@ -36,7 +37,8 @@ void ThreadPool::serve(ThreadExecutor& executor, std::unique_lock<std::mutex>& l
     lock.unlock();
     if (next != nullptr) next->release_wakes();  // this thread has more to do, so the loop works beside it
     next = executor.run_batch();
-    if (settings_.pause.count() > 0) std::this_thread::sleep_for(settings_.pause);
+    const Duration pause = std::max<Duration>(settings_.pause, std::exchange(executor.pause_, {}));
+    if (pause.count() > 0) std::this_thread::sleep_for(pause);
     lock.lock();
   }
   executor.busy_ = false;

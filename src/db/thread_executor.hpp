@@ -58,6 +58,7 @@ class ThreadExecutor final : public Executor {
   void post(Task task) override;
   bool is_current() const override;
   void continue_with(Loop& loop) override;
+  void pause(Duration time) override { pause_ = time; }
   /// Waits until the tasks that were posted so far have run. Later tasks are dropped. A second call does nothing.
   /// Requires: the caller is not a thread of the pool.
   void stop();
@@ -75,6 +76,7 @@ class ThreadExecutor final : public Executor {
   // Written by the thread that runs the tasks:
   std::vector<Task> batch_;
   Loop* next_ = nullptr;
+  Duration pause_{};  ///< after this batch
   std::atomic<std::thread::id> thread_id_;
 };
 

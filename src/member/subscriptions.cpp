@@ -2,15 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <exception>
 #include <limits>
-#include <optional>
-#include <string_view>
+#include <utility>
 
 #include "base/assert.hpp"
-#include "base/log_sink.hpp"
 
-namespace flotilla {
+namespace flotilla::member {
 namespace {
 
 bool is_timer(const Event& event) {
@@ -25,76 +22,32 @@ bool concerns(const Subscribe& wanted, const Event& event) {
   return event.operation == Write::Operation::clear || event.key.starts_with(wanted.prefix);
 }
 
-}  // namespace
-
-namespace detail {
-
-bool Subscriber::tell(const News& news, const LogSink& log_sink) {
-  FeedHandler last;  // destroyed after the lock is released, because it may own the subscription
-  const std::lock_guard lock(running_);
-  if (ended_) return true;
-  caller_ = std::this_thread::get_id();
-  std::optional<std::string> thrown;
-  try {
-    handler_(news);
-  } catch (const std::exception& exception) {
-    thrown = exception.what();
-  } catch (...) {
-    thrown = "something that is not a std::exception";
-  }
-  caller_ = std::thread::id();
-  if (ended_) last.swap(handler_);
-  if (thrown) log_line(log_sink, LogLevel::error, "a handler of the change feed threw an exception: {}", *thrown);
-  return !thrown;
-}
-
-void Subscriber::end() {
-  if (forked_since(fork_generation_)) return;  // a forked child has no thread that would release the mutex
-  if (caller_ == std::this_thread::get_id()) {
-    ended_ = true;  // tell() destroys the handler when it has returned
-    return;
-  }
-  FeedHandler last;  // as in tell()
-  const std::lock_guard lock(running_);
-  ended_ = true;
-  last.swap(handler_);
-}
-
-}  // namespace detail
-
-Subscription::Subscription(std::shared_ptr<detail::Subscriber> subscriber) : subscriber_(std::move(subscriber)) {}
-
-Subscription& Subscription::operator=(Subscription&& other) noexcept {
-  if (this != &other) {
-    if (subscriber_) subscriber_->end();
-    subscriber_ = std::move(other.subscriber_);
-  }
-  return *this;
-}
-
-Subscription::~Subscription() {
-  if (subscriber_) subscriber_->end();
-}
-
-Index Subscription::heard() const {
-  return subscriber_ ? subscriber_->heard() : Index();
-}
-
-namespace member {
-namespace {
-
 constexpr auto retry_after = std::chrono::milliseconds(100);
 constexpr std::size_t sweep_min = 64;
 /// Subscribers are told at the end of an entry if this many copies of events wait for them.
 constexpr std::size_t copies_wanted = 1u << 16;
+/// After this many subscribers were told at once, the next changes accumulate for a while. Each round costs a wake-up
+/// and a call for each subscriber, however few changes it has.
+constexpr std::size_t crowd_min = 100;
+constexpr auto crowd_pause = std::chrono::milliseconds(5);
+/// How many changes are prefetched together.
+constexpr std::size_t prefetched_together = 32;
 
-/// Gives the subscriber the changes that concern it, from its position up to the entry `through`.
-void collect(detail::Subscriber& subscriber, const state::Feed::Slice& slice, Index through) {
+/// Empties `list`, and gives its memory back unless that is little.
+template <class T>
+void recycle(std::vector<T>& list) {
+  constexpr std::size_t kept_max = 4096;
+  list.capacity() > kept_max ? void(std::vector<T>().swap(list)) : list.clear();
+}
+
+/// Appends the changes that concern the subscriber, from its position up to the entry `through`.
+void collect(const detail::Subscriber& subscriber, const state::Feed::Slice& slice, Index through,
+             std::vector<Event>& events) {
   for (const auto& block : slice.blocks) {
-    for (std::size_t i = 0; block->last > subscriber.position && i < block->events.size(); ++i) {
-      const Event event = block->events[i];
+    for (std::size_t i = 0; block.last > subscriber.position && i < block.events.size(); ++i) {
+      const Event event = block.events[i];
       if (event.index > through) return;
-      if (event.index > subscriber.position && concerns(subscriber.wanted, event)) subscriber.events.push_back(event);
+      if (event.index > subscriber.position && concerns(subscriber.wanted, event)) events.push_back(event);
     }
   }
 }
@@ -173,12 +126,16 @@ void Subscriptions::dispatch() {
   }
   // Copies are faster than a search for each subscriber, but their memory must not grow with the number of subscribers.
   copies_max_ = 2 * copies_wanted;
-  for (const auto& block : news.blocks) copies_max_ += 2 * block->events.size();
+  for (const auto& block : news.blocks) copies_max_ += 2 * block.events.size();
   Index sorted;
   for (const auto& block : news.blocks) {
-    for (std::size_t i = 0; i < block->events.size(); ++i) {
-      const Event event = block->events[i];
-      if (copies_ > copies_wanted && event.index != sorted) tell_changed(news, sorted);
+    for (std::size_t i = 0; i < block.events.size(); ++i) {
+      if (i % prefetched_together == 0) {
+        const std::size_t end = std::min(i + prefetched_together, block.events.size());
+        for (std::size_t ahead = i; ahead < end; ++ahead) index_.prefetch(block.events[ahead]);
+      }
+      const Event event = block.events[i];
+      if (copies_.size() > copies_wanted && event.index != sorted) tell_changed(news, sorted);
       sort(event);
       sorted = event.index;
     }
@@ -193,15 +150,21 @@ void Subscriptions::dispatch() {
 
 /// Tells the subscribers what sort() has found for them, up to the entry `through`.
 void Subscriptions::tell_changed(const state::Feed::Slice& news, Index through) {
-  const bool too_many = std::exchange(copies_, 0) > copies_max_;
+  const bool too_many = copies_.size() > copies_max_;
   const FeedPosition now = position_at(through);
-  for (Subscriber* const subscriber : std::exchange(changed_, {})) {
+  for (Subscriber* const subscriber : changed_) {
+    const std::uint32_t first = std::exchange(subscriber->first_copy, 0);
+    events_.clear();  // an exception may have left some
     if (too_many) {
-      subscriber->events.clear();
-      collect(*subscriber, news, through);
+      collect(*subscriber, news, through, events_);
+    } else {
+      for (std::uint32_t at = first; at != 0; at = copies_[at - 1].next) events_.push_back(copies_[at - 1].event);
     }
     tell(*subscriber, now);
   }
+  if (changed_.size() >= crowd_min) feed_.pause(crowd_pause);
+  recycle(changed_);
+  recycle(copies_);
   *dispatched_ = position_ = through;
 }
 
@@ -218,7 +181,7 @@ void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
   }
   Subscriber& added = *subscriber;
   all_.push_back(std::move(subscriber));
-  index(added);
+  index_.add(added);
   if (added.wanted.from) return catch_up(added);
   show(added);
 }
@@ -231,8 +194,9 @@ void Subscriptions::catch_up(Subscriber& subscriber) {
   const state::Feed::Slice missed = store_.feed().after(subscriber.position);
   const bool may_be_wrong = from.index <= missed.replaced_at && from.run != marked(run_, missed);
   if (!missed.complete || may_be_wrong) return show(subscriber);
-  collect(subscriber, missed, missed.end);
-  if (subscriber.events.empty()) {
+  events_.clear();
+  collect(subscriber, missed, missed.end, events_);
+  if (events_.empty()) {
     subscriber.needs_view = false;
   } else {
     tell(subscriber, position_at(missed.end));
@@ -241,54 +205,32 @@ void Subscriptions::catch_up(Subscriber& subscriber) {
   if (subscriber.needs_view) show(subscriber);  // its handler threw
 }
 
-void Subscriptions::index(Subscriber& subscriber) {
-  const Subscribe& wanted = subscriber.wanted;
-  if (!wanted.table.empty()) by_table_[wanted.table][wanted.prefix.size()][wanted.prefix].push_back(&subscriber);
-  if (!wanted.topic.empty()) by_topic_[wanted.topic].push_back(&subscriber);
-  if (wanted.table.empty() && wanted.topic.empty()) of_everything_.push_back(&subscriber);
-}
-
 void Subscriptions::remove_ended() {
   std::erase_if(all_, [](const auto& subscriber) { return subscriber->ended(); });
   swept_size_ = all_.size();
-  by_table_.clear();
-  by_topic_.clear();
-  of_everything_.clear();
-  for (const auto& subscriber : all_) index(*subscriber);
+  index_ = {};
+  for (const auto& subscriber : all_) index_.add(*subscriber);
 }
 
 /// Gives the change to all who want it. Beyond `copies_max_`, it only notes who they are.
 void Subscriptions::sort(const Event& event) {
   if (is_timer(event)) return;
-  const auto give = [&](const Subscribers& subscribers) {
-    for (Subscriber* const subscriber : subscribers) {
-      if (subscriber->needs_view || event.index <= subscriber->position || subscriber->ended()) continue;
-      const bool is_first = subscriber->events.empty();
-      if (is_first) changed_.push_back(subscriber);
-      if (++copies_ <= copies_max_ || is_first) subscriber->events.push_back(event);
-    }
-  };
-  give(of_everything_);
-  if (event.operation == Write::Operation::notify) {
-    if (const auto at = by_topic_.find(event.table); at != by_topic_.end()) give(at->second);
-    return;
-  }
-  const auto table = by_table_.find(event.table);
-  if (table == by_table_.end()) return;
-  for (const auto& [size, prefixes] : table->second) {
-    if (event.operation == Write::Operation::clear) {
-      for (const auto& [prefix, subscribers] : prefixes) give(subscribers);
-    } else if (const auto at = prefixes.find(event.key.substr(0, size)); at != prefixes.end()) {
-      give(at->second);
-    }
-  }
+  index_.find(event, [&](Subscriber& subscriber) {
+    if (subscriber.needs_view || event.index <= subscriber.position || subscriber.ended()) return;
+    const bool is_first = subscriber.first_copy == 0;
+    if (!is_first && copies_.size() > copies_max_) return;
+    copies_.push_back({event});
+    if (is_first) changed_.push_back(&subscriber);
+    std::uint32_t& link = is_first ? subscriber.first_copy : copies_[subscriber.last_copy - 1].next;
+    link = subscriber.last_copy = static_cast<std::uint32_t>(copies_.size());
+  });
 }
 
-/// Tells the subscriber its changes, after which it knows everything up to `now`.
+/// Tells the subscriber `events_`, after which it knows everything up to `now`.
 void Subscriptions::tell(Subscriber& subscriber, const FeedPosition& now) {
-  const std::vector<Event> events = std::exchange(subscriber.events, {});
   subscriber.position = std::max(subscriber.position, now.index);
-  subscriber.needs_view = !subscriber.tell({.position = now, .view = nullptr, .events = events}, log_sink_);
+  subscriber.needs_view = !subscriber.tell({.position = now, .view = nullptr, .events = events_}, log_sink_);
+  recycle(events_);
   if (subscriber.needs_view) views_due_ = true;
 }
 
@@ -313,5 +255,4 @@ void Subscriptions::show(Subscriber& subscriber) {
   loop_.post([this] { loop_.after(retry_after, [this] { schedule(); }); });
 }
 
-}  // namespace member
-}  // namespace flotilla
+}  // namespace flotilla::member

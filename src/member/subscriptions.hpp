@@ -5,58 +5,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
-#include <mutex>
-#include <string>
-#include <string_view>
-#include <thread>
-#include <unordered_map>
-#include <utility>
 #include <vector>
 
 #include "base/executor.hpp"
-#include "base/fork.hpp"
 #include "flotilla/feed.hpp"
 #include "flotilla/options.hpp"
+#include "member/subscriber.hpp"
+#include "member/subscriber_index.hpp"
 #include "state/feed.hpp"
 #include "state/store.hpp"
-
-namespace flotilla::detail {
-
-/// Thread: feed, unless a function says otherwise.
-class Subscriber {
- public:
-  /// `dispatched`: all subscribers have heard of the changes up to this entry, except those that need a view.
-  Subscriber(Subscribe what, FeedHandler handler, std::shared_ptr<const std::atomic<Index>> dispatched)
-      : wanted(std::move(what)), handler_(std::move(handler)), dispatched_(std::move(dispatched)) {}
-
-  /// Calls the handler, unless the subscription has ended. Returns false if it threw.
-  bool tell(const News& news, const LogSink& log_sink);
-  /// Ends the subscription, and waits until the handler is not running. Thread: any.
-  void end();
-  bool ended() const noexcept { return ended_; }
-  /// See Subscription::heard(). Thread: any.
-  Index heard() const {
-    const Index heard = *dispatched_;  // first: what is missing up to here was noted before
-    return needs_view ? Index() : heard;
-  }
-
-  const Subscribe wanted;
-  Index position;                       ///< it has heard of the changes up to here
-  std::atomic<bool> needs_view = true;  ///< the changes after `position` are not known
-  std::vector<Event> events;            ///< that it has to hear of
-
- private:
-  const std::uint64_t fork_generation_ = fork_generation();
-  std::mutex running_;  ///< held while the handler runs
-  FeedHandler handler_;
-  const std::shared_ptr<const std::atomic<Index>> dispatched_;
-  std::atomic<bool> ended_ = false;
-  std::atomic<std::thread::id> caller_;  ///< the thread that runs the handler, if any does
-};
-
-}  // namespace flotilla::detail
 
 namespace flotilla::member {
 
@@ -81,19 +39,16 @@ class Subscriptions {
   void stop();
 
  private:
-  using Subscribers = std::vector<Subscriber*>;
-  struct Hash : std::hash<std::string_view> {
-    using is_transparent = void;
+  struct Copy {
+    Event event;
+    std::uint32_t next = 0;  ///< for the same subscriber; see Subscriber::first_copy
   };
-  /// By the length of a prefix, then by the prefix.
-  using Prefixes = std::map<std::size_t, std::unordered_map<std::string, Subscribers, Hash, std::equal_to<>>>;
 
   void schedule();
   void dispatch();
   void tell_changed(const state::Feed::Slice& news, Index through);
   void admit(std::shared_ptr<Subscriber> subscriber);
   void catch_up(Subscriber& subscriber);
-  void index(Subscriber& subscriber);
   void remove_ended();
   void sort(const Event& event);
   void tell(Subscriber& subscriber, const FeedPosition& now);
@@ -108,18 +63,17 @@ class Subscriptions {
   const std::function<ClusterId()> cluster_id_;
   const std::uint64_t run_;
   const LogSink& log_sink_;
-  // More than ten fields, because four of them only help to find subscribers in all_ quickly.
+  // More than ten fields, because five of them only help to sort the changes by subscriber quickly.
   std::atomic<bool> any_ = false;        ///< there are subscribers
   std::atomic<bool> scheduled_ = false;  ///< a dispatch() is queued
 
   std::vector<std::shared_ptr<Subscriber>> all_;  ///< may include some that have ended
   bool stopped_ = false;
-  std::size_t swept_size_ = 0;  ///< size of all_ after the last remove_ended()
-  std::map<std::string, Prefixes, std::less<>> by_table_;
-  std::map<std::string, Subscribers, std::less<>> by_topic_;
-  Subscribers of_everything_;
-  Subscribers changed_;     ///< those whose `events` is not empty
-  std::size_t copies_ = 0;  ///< events that sort() has found for them
+  std::size_t swept_size_ = 0;        ///< size of all_ after the last remove_ended()
+  SubscriberIndex index_;             ///< of all_
+  std::vector<Subscriber*> changed_;  ///< those for which sort() has found a change
+  std::vector<Copy> copies_;          ///< of these changes, one for each subscriber that wants it
+  std::vector<Event> events_;         ///< for the next tell()
   std::size_t copies_max_ = 0;
   bool views_due_ = false;  ///< some `needs_view` is set
   Index position_;          ///< dispatch() has passed on the changes up to here

@@ -3,6 +3,8 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <cstring>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -12,6 +14,45 @@
 #include "flotilla/write.hpp"
 
 namespace flotilla::state {
+
+/// Changes in memory that something else owns.
+class EventSpan {
+ public:
+  struct Item {
+    Index index;
+    std::uint64_t time;
+    std::size_t table_at, table_size;  ///< in the bytes
+    std::size_t at;                    ///< of the key, which the value follows
+    std::size_t key_size, value_size;
+    Write::Operation operation;
+  };
+  EventSpan() = default;
+  EventSpan(std::span<const Item> items, std::string_view bytes) : items_(items), bytes_(bytes) {}
+
+  std::size_t size() const noexcept { return items_.size(); }
+  Event operator[](std::size_t position) const {
+    const Item& item = items_[position];
+    return {.index = item.index,
+            .time = LogTime(std::chrono::microseconds(static_cast<std::int64_t>(item.time))),
+            .operation = item.operation,
+            .table = bytes_.substr(item.table_at, item.table_size),
+            .key = bytes_.substr(item.at, item.key_size),
+            .value = bytes_.substr(item.at + item.key_size, item.value_size)};
+  }
+  /// The bytes that copy_to() needs. Another copy may follow them.
+  std::size_t copy_bytes() const noexcept {
+    return items_.size_bytes() + (bytes_.size() / alignof(Item) + 1) * alignof(Item);
+  }
+  EventSpan copy_to(char* memory) const {
+    std::memcpy(memory, items_.data(), items_.size_bytes());
+    char* const bytes = memory + items_.size_bytes();
+    return {{reinterpret_cast<const Item*>(memory), size()}, {bytes, bytes_.copy(bytes, bytes_.size())}};
+  }
+
+ private:
+  std::span<const Item> items_;
+  std::string_view bytes_;
+};
 
 class EventList {
  public:
@@ -36,17 +77,8 @@ class EventList {
     items_.resize(size);
     if (items_.empty()) bytes_.clear();
   }
-  /// The views are valid until the next call of a function that is not const.
-  Event operator[](std::size_t position) const {
-    const Item& item = items_[position];
-    const std::string_view all = bytes_;
-    return {.index = item.index,
-            .time = LogTime(std::chrono::microseconds(static_cast<std::int64_t>(item.time))),
-            .operation = item.operation,
-            .table = table_of(item),
-            .key = all.substr(item.at, item.key_size),
-            .value = all.substr(item.at + item.key_size, item.value_size)};
-  }
+  /// Valid until the next call of a function that is not const.
+  EventSpan span() const { return {items_, bytes_}; }
   /// Gives back the memory that was reserved for further changes.
   void shrink() {
     bytes_.shrink_to_fit();
@@ -55,14 +87,7 @@ class EventList {
   std::size_t memory() const noexcept { return sizeof(*this) + bytes_.capacity() + items_.capacity() * sizeof(Item); }
 
  private:
-  struct Item {
-    Index index;
-    std::uint64_t time;
-    std::size_t table_at, table_size;  ///< in bytes_
-    std::size_t at;                    ///< of the key, which the value follows
-    std::size_t key_size, value_size;
-    Write::Operation operation;
-  };
+  using Item = EventSpan::Item;
   std::string_view table_of(const Item& item) const {
     return std::string_view(bytes_).substr(item.table_at, item.table_size);
   }

@@ -1,6 +1,7 @@
 #include "state/feed.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <utility>
 
 #include "base/assert.hpp"
@@ -13,29 +14,41 @@ void Feed::begin(Index applied) {
   begin_ = end_ = applied;
 }
 
+/// Takes the changes out of `events`.
+Feed::Block Feed::keep(EventList& events, Index last) {
+  const std::size_t chunk_bytes = std::min<std::size_t>(1u << 20, bytes_max_ / 16);
+  const std::size_t needed = events.span().copy_bytes();
+  if (needed > chunk_bytes / 8) {
+    events.shrink();  // its reserve would take the place of older changes
+    const auto own = std::make_shared<const EventList>(std::exchange(events, {}));
+    return {last, own->span(), own, sizeof(Block) + own->memory()};
+  }
+  std::size_t wasted = 0;
+  if (needed > room_.size()) {
+    chunk_ = std::shared_ptr<char[]>(new char[chunk_bytes]);
+    wasted = std::exchange(room_, {chunk_.get(), chunk_bytes}).size();
+  }
+  const EventSpan copy = events.span().copy_to(room_.data());
+  room_ = room_.subspan(needed);
+  events.cut(0);
+  return {last, copy, chunk_, sizeof(Block) + needed + wasted};
+}
+
 void Feed::committed(EventList& events, Index last) {
   if (!recording_) return;
-  // A copy has no reserve for further changes, which would take the place of older ones. The next batch uses the original.
-  constexpr std::size_t reused_bytes_max = 1u << 20;
-  std::shared_ptr<Block> block;
-  if (events.memory() > reused_bytes_max) {
-    events.shrink();
-    if (!events.empty()) block = std::make_shared<Block>(Block{last, std::exchange(events, {})});
-  } else if (!events.empty()) {
-    block = std::make_shared<Block>(Block{last, events});
-    events.cut(0);
-  }
+  std::optional<Block> block;
+  if (!events.empty()) block = keep(events, last);
   {
     const std::lock_guard lock(mutex_);
     FLOTILLA_ASSERT(last > end_);
     end_ = last;
     if (block) {
-      bytes_ += block->events.memory();
-      blocks_.push_back(std::move(block));
+      bytes_ += block->bytes;
+      blocks_.push_back(std::move(*block));
     }
     while (bytes_ > bytes_max_) {
-      begin_ = blocks_.front()->last;
-      bytes_ -= blocks_.front()->events.memory();
+      begin_ = blocks_.front().last;
+      bytes_ -= blocks_.front().bytes;
       blocks_.pop_front();
     }
   }
@@ -62,7 +75,7 @@ void Feed::announce() {
 Feed::Slice Feed::after(Index position) const {
   const std::lock_guard lock(mutex_);
   const auto first = std::partition_point(blocks_.begin(), blocks_.end(),
-                                          [position](const auto& block) { return block->last <= position; });
+                                          [position](const auto& block) { return block.last <= position; });
   return {position >= begin_, {first, blocks_.end()}, end_, databases_, replaced_at_};
 }
 

@@ -8,6 +8,7 @@
 #include <functional>
 #include <memory>
 #include <mutex>
+#include <span>
 #include <vector>
 
 #include "flotilla/types.hpp"
@@ -22,11 +23,13 @@ class Feed {
   /// The changes of one committed transaction.
   struct Block {
     Index last;  ///< last log entry of the transaction
-    EventList events;
+    EventSpan events;
+    std::shared_ptr<const void> memory;  ///< of `events`
+    std::size_t bytes = 0;               ///< what counts against the limit
   };
   struct Slice {
     bool complete = false;  ///< false: some changes after the position are not known any more
-    std::vector<std::shared_ptr<const Block>> blocks;
+    std::vector<Block> blocks;
     Index end;                    ///< the changes up to here are complete
     std::uint64_t databases = 0;  ///< how often the database was replaced
     Index replaced_at;            ///< where the last replacement began; what was known up to there may be wrong
@@ -51,13 +54,18 @@ class Feed {
   Slice after(Index position) const;
 
  private:
+  Block keep(EventList& events, Index last);
+
   const std::size_t bytes_max_;
+  /// Small blocks share this memory. Thousands of small allocations that live long would slow down all others.
+  std::shared_ptr<char[]> chunk_;
+  std::span<char> room_;  ///< the unused end of chunk_
   std::function<void()> listener_;
   std::atomic<bool> recording_ = false;
   bool news_ = false;  ///< since the last announce()
   mutable std::mutex mutex_;
   // Guarded by mutex_:
-  std::deque<std::shared_ptr<const Block>> blocks_;
+  std::deque<Block> blocks_;
   std::size_t bytes_ = 0;
   Index begin_;  ///< the changes after this entry are known
   Index end_;

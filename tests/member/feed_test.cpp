@@ -416,6 +416,32 @@ TEST_CASE("subscribers hear everything once, however many others subscribe after
   CHECK(everything.heard == "view, k=1, room: hello");
 }
 
+TEST_CASE("each of many subscribers hears exactly the keys with its prefix, whatever the length of that") {
+  test::TempDir directory;
+  DB db = DB::open(test::test_options(directory / "db"), commands()).value();
+  constexpr int keys = 1000, subscribers = 300;
+  const auto prefix_of = [](int subscriber) { return subscriber == 0 ? "" : std::to_string(subscriber / 2); };
+  std::array<std::vector<std::string>, subscribers> heard;
+  std::vector<Subscription> subscriptions;
+  for (int i = 0; i < subscribers; ++i) {
+    const auto note = [&mine = heard[i]](const News& news) {
+      for (const Event& event : news.events) mine.emplace_back(event.key);
+    };
+    subscriptions.push_back(db.subscribe({.table = "t", .prefix = prefix_of(i)}, note).value());
+  }
+  test::eventually([&] { return db.command("put", {"other", "k", "v"}).get() && subscriptions.back().heard(); });
+  db.command("fill", {"t", std::to_string(keys), "v"}).get().value();
+  const Index filled = db.barrier().get().value();
+  test::eventually([&] { return subscriptions.back().heard() >= filled; });
+  for (int i = 0; i < subscribers; ++i) {
+    std::vector<std::string> expected;
+    for (int key = 0; key < keys; ++key) {
+      if (std::to_string(key).starts_with(prefix_of(i))) expected.push_back(std::to_string(key));
+    }
+    CHECK(heard[i] == expected);
+  }
+}
+
 TEST_CASE("a subscriber that continues on a member that is behind never gets an older view") {
   testing::Cluster cluster(commands(), small_ring());
   cluster.command(0, "say", {"room", "the first command also opens a session"}).value();

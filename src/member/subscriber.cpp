@@ -1,0 +1,63 @@
+#include "member/subscriber.hpp"
+
+#include <exception>
+#include <optional>
+#include <string>
+
+#include "base/log_sink.hpp"
+
+namespace flotilla {
+namespace detail {
+
+bool Subscriber::tell(const News& news, const LogSink& log_sink) {
+  FeedHandler last;  // destroyed after the lock is released, because it may own the subscription
+  const std::lock_guard lock(running_);
+  if (ended_) return true;
+  caller_ = std::this_thread::get_id();
+  std::optional<std::string> thrown;
+  try {
+    handler_(news);
+  } catch (const std::exception& exception) {
+    thrown = exception.what();
+  } catch (...) {
+    thrown = "something that is not a std::exception";
+  }
+  caller_ = std::thread::id();
+  if (ended_) last.swap(handler_);
+  if (thrown) log_line(log_sink, LogLevel::error, "a handler of the change feed threw an exception: {}", *thrown);
+  return !thrown;
+}
+
+void Subscriber::end() {
+  if (forked_since(fork_generation_)) return;  // a forked child has no thread that would release the mutex
+  if (caller_ == std::this_thread::get_id()) {
+    ended_ = true;  // tell() destroys the handler when it has returned
+    return;
+  }
+  FeedHandler last;  // as in tell()
+  const std::lock_guard lock(running_);
+  ended_ = true;
+  last.swap(handler_);
+}
+
+}  // namespace detail
+
+Subscription::Subscription(std::shared_ptr<detail::Subscriber> subscriber) : subscriber_(std::move(subscriber)) {}
+
+Subscription& Subscription::operator=(Subscription&& other) noexcept {
+  if (this != &other) {
+    if (subscriber_) subscriber_->end();
+    subscriber_ = std::move(other.subscriber_);
+  }
+  return *this;
+}
+
+Subscription::~Subscription() {
+  if (subscriber_) subscriber_->end();
+}
+
+Index Subscription::heard() const {
+  return subscriber_ ? subscriber_->heard() : Index();
+}
+
+}  // namespace flotilla

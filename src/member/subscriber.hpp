@@ -1,0 +1,51 @@
+// One subscription to the change feed.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <thread>
+#include <utility>
+
+#include "base/fork.hpp"
+#include "flotilla/feed.hpp"
+#include "flotilla/options.hpp"
+
+namespace flotilla::detail {
+
+/// Thread: feed, unless a function says otherwise.
+class Subscriber {
+ public:
+  /// `dispatched`: all subscribers have heard of the changes up to this entry, except those that need a view.
+  Subscriber(Subscribe what, FeedHandler handler, std::shared_ptr<const std::atomic<Index>> dispatched)
+      : wanted(std::move(what)), handler_(std::move(handler)), dispatched_(std::move(dispatched)) {}
+
+  /// Calls the handler, unless the subscription has ended. Returns false if it threw.
+  bool tell(const News& news, const LogSink& log_sink);
+  /// Ends the subscription, and waits until the handler is not running. Thread: any.
+  void end();
+  bool ended() const noexcept { return ended_; }
+  /// See Subscription::heard(). Thread: any.
+  Index heard() const {
+    const Index heard = *dispatched_;  // first: what is missing up to here was noted before
+    return needs_view ? Index() : heard;
+  }
+
+  const Subscribe wanted;
+  Index position;                       ///< it has heard of the changes up to here
+  std::atomic<bool> needs_view = true;  ///< the changes after `position` are not known
+  /// The changes that it has to hear of, as a list in Subscriptions::copies_. Positions count from 1; 0 means none.
+  std::uint32_t first_copy = 0, last_copy = 0;
+  Subscriber* next_with_prefix = nullptr;  ///< see SubscriberIndex
+
+ private:
+  const std::uint64_t fork_generation_ = fork_generation();
+  std::mutex running_;  ///< held while the handler runs
+  FeedHandler handler_;
+  const std::shared_ptr<const std::atomic<Index>> dispatched_;
+  std::atomic<bool> ended_ = false;
+  std::atomic<std::thread::id> caller_;  ///< the thread that runs the handler, if any does
+};
+
+}  // namespace flotilla::detail
