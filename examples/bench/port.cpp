@@ -6,10 +6,12 @@
 #include <array>
 #include <atomic>
 #include <chrono>
+#include <cmath>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
 #include <functional>
+#include <random>
 #include <stdexcept>
 #include <string>
 #include <thread>
@@ -31,7 +33,9 @@ using Tcp = asio::ip::tcp;
 
 namespace {
 
-constexpr auto round_time = 100ms;
+/// The speed of a disk changes within a second, so rounds are short. Those with new connections need longer.
+constexpr auto round_time = 25ms;
+constexpr int long_round = 4;
 constexpr int keys = 1000;
 constexpr std::size_t key_bytes = 5;
 const std::string value(100, 'v');
@@ -48,20 +52,26 @@ void require(const Result<void>& done) {
 /// Runs one round, and returns the operations per second.
 using Round = std::function<double()>;
 
+/// Prints the ratio of the two rates, and twice its standard error.
 void compare(std::string_view what, int rounds, const Round& with, const Round& without) {
   with();
   without();
-  std::vector<double> ratios;
-  double rate = 0;
-  for (int round = 0; round < rounds; ++round) {
-    const double first = round % 2 == 0 ? with() : without();
-    const double second = round % 2 == 0 ? without() : with();
-    ratios.push_back(round % 2 == 0 ? first / second : second / first);
-    rate += (round % 2 == 0 ? second : first) / rounds;
+  std::minstd_rand random;
+  std::vector<std::pair<double, double>> rates(rounds);
+  double all_with = 0, all_without = 0;
+  for (auto& [one, other] : rates) {
+    const bool with_first = random() % 2 == 0;
+    if (with_first) one = with();
+    other = without();
+    if (!with_first) one = with();
+    all_with += one;
+    all_without += other;
   }
-  std::sort(ratios.begin(), ratios.end());
-  fmt::print("{:<52} {:>6.2f} {:>8.2f} to {:.2f} {:>12.0f}\n", what, ratios[ratios.size() / 2],
-             ratios[ratios.size() / 4], ratios[ratios.size() * 3 / 4], rate);
+  const double ratio = all_with / all_without;
+  double squares = 0;
+  for (const auto& [one, other] : rates) squares += std::pow(one - ratio * other, 2);
+  fmt::print("{:<52} {:>6.3f} {:>6.3f} {:>12.0f}\n", what, ratio, 2 * std::sqrt(squares) / all_without,
+             all_without / rounds);
 }
 
 /// The first member leads.
@@ -93,9 +103,11 @@ double put_for_a_round(DB& db) {
       ended ? void(--callers) : put();
     });
   };
+  const auto begin = std::chrono::steady_clock::now();
   for (int left = callers; left > 0; --left) put();
   std::this_thread::sleep_for(round_time);
-  const double rate = static_cast<double>(done) / std::chrono::duration<double>(round_time).count();
+  const double rate =
+      static_cast<double>(done) / std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count();
   ended = true;
   while (callers > 0) std::this_thread::sleep_for(1ms);
   return rate;
@@ -173,8 +185,8 @@ double ask_for_a_round(const Tcp::endpoint& server, int pipeline, const std::fun
   }
   std::uint64_t answered = 0;
   for (Tcp::socket& socket : sockets) asio::co_spawn(context, ask(socket, pipeline, answered), asio::detached);
-  context.run_for(round_time);
-  return static_cast<double>(answered) / std::chrono::duration<double>(round_time).count();
+  context.run_for(long_round * round_time);
+  return static_cast<double>(answered) / std::chrono::duration<double>(long_round * round_time).count();
 }
 
 /// The other server has two threads of its own, as many as the port.
@@ -212,14 +224,14 @@ void compare_port(int rounds) {
 }  // namespace
 
 int main(int count, char** words) {
-  const int rounds = count > 1 ? std::max(1, std::atoi(words[1])) : 101;
+  const int rounds = count > 1 ? std::max(1, std::atoi(words[1])) : 400;
   std::filesystem::create_directories(directory);
-  fmt::print("{:<52} {:>6} {:>16} {:>12}\n", "", "ratio", "middle half", "without, /s");
+  fmt::print("{:<52} {:>6} {:>6} {:>12}\n", "", "ratio", "+/-", "without, /s");
   const std::string_view only = count > 2 ? words[2] : "";
   if (only.empty() || only == "tls") compare_tls(rounds);
   for (const unsigned members : {3, 1}) {
     if (only.empty() || only == "feed") compare_feed(rounds, members);
   }
-  if (only.empty() || only == "pipelines") compare_port(rounds);
+  if (only.empty() || only == "pipelines") compare_port(1 + rounds / long_round);
   std::filesystem::remove_all(directory);
 }
