@@ -130,7 +130,11 @@ TEST_CASE("a transfer keeps the entries that were proposed before it") {
 TEST_CASE("a leader that demotes itself passes over a voter whose late refusal has raised doubts about its disk") {
   Cluster cluster(4);
   cluster.elect(1);
-  cluster.filter = [](const Message&) { return false; };
+  NodeId successor;
+  cluster.filter = [&](const Message& message) {
+    if (body_of<TimeoutNow>(message) != nullptr) successor = message.to;
+    return false;
+  };
   Configuration wanted = voters({1, 2, 3, 4});
   wanted.members[0].voter = false;
   REQUIRE(cluster.core(1).propose_configuration(wanted, 0).has_value());
@@ -147,7 +151,8 @@ TEST_CASE("a leader that demotes itself passes over a voter whose late refusal h
   REQUIRE(cluster.core(1).progress(node_id(2))->rolled_back);
   answer(3, accepted);
   answer(4, accepted);
-  CHECK(cluster.core(1).role() == Role::follower);
+  cluster.settle();
+  CHECK(successor == node_id(3));
 }
 
 TEST_SUITE_END();
