@@ -144,10 +144,10 @@ Changed decode_flag(Result<Bytes> result);
 /// The standard commands as functions. Each blocks until the call has ended, at most until its deadline. Promises and
 /// errors are those of DB::command(). To have many calls in progress at the same time, use DB::command() instead.
 ///
-/// A StandardDB refers to the database, which must outlive it. Any thread may use it.
+/// A StandardDB holds a reference to the DB, which must outlive it. Any thread may use it.
 class StandardDB {
  public:
-  explicit StandardDB(DB& db) : db_(db.pinned()) {}
+  explicit StandardDB(DB& db) : db_(db) {}
 
   [[nodiscard]] Result<void> put(std::string_view table, std::string_view key, std::string_view value,
                                  CallOptions call = CallOptions());
