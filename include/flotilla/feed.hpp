@@ -95,7 +95,7 @@ struct Subscribe {
 };
 
 namespace detail {
-class Subscriber;  // src/member/subscriptions.hpp
+class Subscriber;  // src/member/subscriber.hpp
 }
 
 /// A subscription, which ends when this object is destroyed. Move-only.

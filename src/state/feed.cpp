@@ -36,8 +36,10 @@ Feed::Block Feed::keep(EventList& events, Index last) {
 
 void Feed::committed(EventList& events, Index last) {
   if (!recording_) return;
+  constexpr std::size_t reused_bytes_max = 1u << 20;
   std::optional<Block> block;
   if (!events.empty()) block = keep(events, last);
+  if (events.memory() > reused_bytes_max) events.shrink();  // a large command has failed
   {
     const std::lock_guard lock(mutex_);
     FLOTILLA_ASSERT(last > end_);
