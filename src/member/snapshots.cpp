@@ -175,7 +175,8 @@ void Snapshots::report(Status& status) const {
   if (sender_) sender_->report(status.snapshots);
   if (!receiver_) return;
   receiver_->report(status.snapshots);
-  if (const auto& why = receiver_->no_room(); why && parts_.driver.core().role() != Role::leader) status.refusing = why;
+  const auto why = receiver_->no_room(fenced_ ? Index() : parts_.store.applied_index());
+  if (why && parts_.driver.core().role() != Role::leader) status.refusing = why;
 }
 
 std::optional<Index> Snapshots::first_needed() const {

@@ -181,9 +181,9 @@ void SnapshotReceiver::written(const std::shared_ptr<Arriving>& arriving, Result
   if (arriving != arriving_) return;
   no_room_.reset();
   if (!written && written.error() == Errc::disk_full) {
-    no_room_ =
-        Error(Errc::disk_full, "the snapshot that this member needs cannot be written: " + written.error().message());
-    no_room_at_ = loop_.now();
+    const Error why(Errc::disk_full,
+                    "the snapshot that this member needs cannot be written: " + written.error().message());
+    no_room_ = {why, arriving->index, loop_.now()};
   }
   if (!written) {
     failures_.write(loop_.now(), context_.log_sink, LogLevel::warning,
@@ -272,7 +272,7 @@ void SnapshotReceiver::tick() {
     report_progress();
   }
   if (arriving_ && arriving_->silent && loop_.now() - arriving_->lost_at > snapshot_patience) abandon();
-  if (loop_.now() - no_room_at_ > snapshot_patience) no_room_.reset();
+  if (no_room_ && loop_.now() - no_room_->at > snapshot_patience) no_room_.reset();
   if (!complete_ || loop_.now() - complete_->at <= snapshot_patience) return;
   complete_.reset();
   remove_files();

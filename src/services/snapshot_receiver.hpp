@@ -41,8 +41,10 @@ class SnapshotReceiver final : public Service {
   std::optional<Index> complete() const { return complete_ ? std::optional(complete_->applied.index) : std::nullopt; }
   /// Adds the snapshot that is arriving, if any.
   void report(std::vector<SnapshotTransfer>& transfers) const;
-  /// Set while the leader offers a snapshot for which the disk has no room.
-  const std::optional<Error>& no_room() const { return no_room_; }
+  /// Returns an error while the leader offers a snapshot that ends after `applied`, and the disk has no room for it.
+  std::optional<Error> no_room(Index applied) const {
+    return no_room_ && applied < no_room_->index ? std::optional(no_room_->why) : std::nullopt;
+  }
   /// Whether a snapshot is arriving or being installed.
   bool busy() const { return receives() || taken_; }
   void release() {
@@ -58,6 +60,11 @@ class SnapshotReceiver final : public Service {
   struct Arriving;
   struct Complete {
     state::Applied applied;
+    Duration at{};
+  };
+  struct NoRoom {
+    Error why;
+    Index index;
     Duration at{};
   };
   enum class State : std::uint8_t { going_on, complete, refused };
@@ -87,8 +94,7 @@ class SnapshotReceiver final : public Service {
   std::shared_ptr<Arriving> arriving_;
   std::optional<Complete> complete_;
   bool taken_ = false;
-  std::optional<Error> no_room_;
-  Duration no_room_at_{};
+  std::optional<NoRoom> no_room_;
   RareLine arrivals_;
   RareLine resumptions_;
   RareLine failures_;

@@ -96,6 +96,7 @@ TEST_CASE("a voter that has moved receives its snapshot although its new address
   cluster.stop(1);
   write_past(cluster[0], had + 1);
   cluster.stop(2);
+  eventually([&] { return !cluster[0].is_leader(); });  // a new leader changes no address before its first commit
   cluster.options(1).listen = "127.0.0.2:0";
   cluster.start(1);
   eventually([&] { return cluster[1].status().snapshots_installed == 1; });
@@ -112,7 +113,9 @@ TEST_CASE("a voter that is being replaced receives a snapshot, because the chang
   const std::size_t leader = cluster.leader();
   const MemberInfo replacement{cluster.id(successor), cluster.options(successor).listen, true};
   cluster.stop(leader == 0 ? 2 : 0);
+  const Index before = cluster[leader].status().last_index;
   auto replaced = cluster[leader].replace(old, replacement, {.timeout = std::chrono::seconds(30)});
+  eventually([&] { return cluster[leader].status().last_index > before || !cluster[leader].is_leader(); });
   cluster.start(1);
   CHECK(replaced.get());
 }
