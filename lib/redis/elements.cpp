@@ -93,14 +93,16 @@ Elements::Elements(Space& space, std::string_view key, Type type, const std::opt
   if (large_) {
     id_ = payload.substr(0, 8);
     size_ = unsortable(payload.substr(8));
-    return;
+  } else {
+    bytes_ = payload.size();
+    while (!payload.empty()) {
+      const std::string_view name = take_part(payload);
+      small_.emplace_back(name, take_part(payload));
+    }
+    space.spend(64 * small_.size());
   }
-  bytes_ = payload.size();
-  while (!payload.empty()) {
-    const std::string_view name = take_part(payload);
-    small_.emplace_back(name, take_part(payload));
-  }
-  space.spend(64 * small_.size());
+  // An empty collection has no row, and each member of a sorted set has two elements.
+  if (empty() || (type == Type::sorted_set && size() % 2 != 0)) throw_malformed();
 }
 
 Elements Elements::replace(Space& space, std::string_view key, Type type) {

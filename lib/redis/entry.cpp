@@ -134,6 +134,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   if (replies.size() <= result_bytes_max) return replies;
   WriteTable kept = txn.table(replies_table);
   const std::string id = sortable(txn.index().value);
+  for (auto [name, planted] : kept.prefix(id)) kept.remove(name);  // any client can write to this table
   for (std::size_t at = 0; at < replies.size(); at += part_bytes) {
     kept.put(id + sortable(std::uint64_t{at}), std::string_view(replies).substr(at, part_bytes));
   }

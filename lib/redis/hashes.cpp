@@ -51,7 +51,8 @@ void get_many(Call& call) {
 void get_all(Call& call, bool fields, bool values) {
   const Elements hash = call.open(call.key(), Type::hash);
   fields&& values ? call.out.map(hash.size()) : call.out.array(hash.size());
-  for (auto at = hash.first(); at.valid(); at.next()) {
+  auto at = hash.first();
+  for (std::uint64_t fields_left = hash.size(); fields_left > 0; --fields_left, at.next()) {
     if (fields) call.out.bulk(text_of_hashed(at.name(), at.value()));
     if (values) call.out.bulk(value_of_hashed(at.name(), at.value()));
   }

@@ -66,7 +66,8 @@ void are_members(Call& call, bool many) {
 void members(Call& call) {
   const Elements set = call.open(call.key(), Type::set);
   call.out.set(set.size());
-  for (auto at = set.first(); at.valid(); at.next()) call.out.bulk(member_at(at));
+  auto at = set.first();
+  for (std::uint64_t left = set.size(); left > 0; --left, at.next()) call.out.bulk(member_at(at));
 }
 
 void pop(Call& call) {

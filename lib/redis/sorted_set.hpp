@@ -18,7 +18,7 @@ class SortedSet {
   class Place {
    public:
     explicit Place(Elements::Walk at) : at_(std::move(at)) {}
-    bool valid() const { return at_.valid() && at_.name()[0] == '\1'; }
+    bool valid() const { return at_.valid() && at_.name().starts_with('\1'); }
     double score() const { return score_of(at_.name().substr(1)); }
     std::string_view member() const { return text_of_sorted(at_.name().substr(9), at_.value()); }
     void next() { at_.next(); }

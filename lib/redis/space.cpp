@@ -331,6 +331,14 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
   Space space(txn, 0);
   WriteTable due = txn.duplicates_table(due_table);
   WriteTable gone = txn.table(gone_table);
+  const auto is_sound = [](std::string_view row) {  // one malformed row must not keep all others from expiring
+    try {
+      decode(row);
+      return true;
+    } catch (const std::runtime_error&) {
+      return false;
+    }
+  };
   int left = sweep_rows_max;
   Cursor at = due.cursor();
   for (bool more = at.first(); more && left > 0; more = at.next(), --left) {
@@ -338,7 +346,7 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
     if (static_cast<std::int64_t>(unsortable(when)) > space.now_) break;
     space.select_stored(static_cast<unsigned char>(when.at(8)));
     const std::string_view name = at.value();
-    if (const auto stored = space.rows().get(name)) {
+    if (const auto stored = space.rows().get(name); stored && is_sound(*stored)) {
       const Row row = decode(*stored);
       if (space.has_expired(row)) {
         if (row.large) space.forget_elements(row);

@@ -47,6 +47,7 @@ void refuse_rule(std::string_view rule, std::string_view why) {
 }
 
 User::User(std::string_view rules) {
+  if (rules.size() > rules_bytes_max) refuse("ERR the row of this user is malformed: its rules are too long");
   for (const std::string_view rule : split(rules)) apply(rule);
 }
 

@@ -115,6 +115,8 @@ std::string_view take_replies(std::string_view& replies, std::size_t count) {
     }
     const std::size_t end = replies.find(line_end, at);
     const std::string_view text = replies.substr(at + 1, end - at - 1);
+    const bool goes_back = (type == '$' || type == '=') && count_of(text) < -1;
+    if (end == std::string_view::npos || goes_back) throw std::runtime_error("a stored reply is malformed");
     at = end + line_end.size();
     --left;
     if (type == '$' || type == '=') {
