@@ -98,19 +98,21 @@ TEST_CASE("operations of an AsioStream fail after its port has closed") {
 
 namespace {
 
-asio::awaitable<void> call_for_ever(DB& db, std::promise<void>& begun) {
-  begun.set_value();
-  for (const Call put("put", "k", "v");;) static_cast<void>(co_await async_command(db, put, asio::use_awaitable));
+/// Not a coroutine, because clang 14 cannot compile those of Asio with sanitizers.
+void call_for_ever(DB& db, const asio::any_io_executor& thread) {
+  async_command(db, Call("put", "k", "v"),
+                asio::bind_executor(thread, [&db, thread](const Result<Bytes>&) { call_for_ever(db, thread); }));
 }
 
 }  // namespace
 
-TEST_CASE("a database closes although a coroutine of a service repeats each call that fails") {
+TEST_CASE("a database closes although a service repeats each call that fails") {
   test::Cluster cluster(1);
   DB& db = cluster[0];
   std::promise<void> begun;
   REQUIRE(db.service(0x80, [&](Stream stream) {
-    asio::co_spawn(AsioStream(std::move(stream)).get_executor(), call_for_ever(db, begun), asio::detached);
+    call_for_ever(db, AsioStream(std::move(stream)).get_executor());
+    begun.set_value();
   }));
   const Stream client = db.streams().dial(db.status().listen, 0x80).value();
   begun.get_future().wait();
