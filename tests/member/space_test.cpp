@@ -69,6 +69,15 @@ class Mount {
   bool mounted_ = false;
 };
 
+/// Puts the log of one member on a small file system, which `log` then owns.
+Cluster::Adjust with_small_log(std::size_t member, std::unique_ptr<Mount>& log) {
+  return [member, &log, opened = std::size_t{0}](Options& options) mutable {
+    options.segment_bytes = 256u << 10;
+    options.disk_reserve_bytes = 0;
+    if (opened++ == member) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
+  };
+}
+
 /// Takes all space of a file system, to the last block.
 class Ballast {
  public:
@@ -373,13 +382,8 @@ TEST_CASE("a member that is killed on a full disk loses no acknowledged command"
 }
 
 TEST_CASE("a leader on a full disk transfers its leadership, and catches up once there is space (I8)") {
-  std::size_t opened = 0;
   std::unique_ptr<Mount> log;
-  Cluster cluster(3, [&](Options& options) {
-    options.segment_bytes = 256u << 10;
-    options.disk_reserve_bytes = 0;
-    if (opened++ == 0) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
-  });
+  Cluster cluster(3, with_small_log(0, log));
   eventually([&] { return cluster.leader() == 0 || cluster[0].transfer_leadership(cluster.id(0)).get(); });
   REQUIRE(log->mounted());
   const Ballast ballast(cluster.path() / "0" / "log");
@@ -413,13 +417,8 @@ TEST_CASE("a leader on a full disk transfers its leadership, and catches up once
 }
 
 TEST_CASE("a transfer of leadership to a full member does not keep commands waiting until its deadline") {
-  std::size_t opened = 0;
   std::unique_ptr<Mount> log;
-  Cluster cluster(3, [&](Options& options) {
-    options.segment_bytes = 256u << 10;
-    options.disk_reserve_bytes = 0;
-    if (opened++ == 2) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
-  });
+  Cluster cluster(3, with_small_log(2, log));
   REQUIRE(log->mounted());
   const Ballast ballast(cluster.path() / "2" / "log");
   ballast.fill();
@@ -434,13 +433,8 @@ TEST_CASE("a transfer of leadership to a full member does not keep commands wait
 }
 
 TEST_CASE("a leader refuses commands while full followers keep it from committing, and names them") {
-  std::size_t opened = 0;
   std::unique_ptr<Mount> log;
-  Cluster cluster(2, [&](Options& options) {
-    options.segment_bytes = 256u << 10;
-    options.disk_reserve_bytes = 0;
-    if (opened++ == 0) log = std::make_unique<Mount>("-t tmpfs -o size=16m none", options.data_dir / "log");
-  });
+  Cluster cluster(2, with_small_log(0, log));
   eventually([&] { return cluster.leader() == 1 || cluster[1].transfer_leadership(cluster.id(1)).get(); });
   REQUIRE(log->mounted());
   const Ballast ballast(cluster.path() / "0" / "log");
