@@ -23,7 +23,7 @@ class Observer {
   explicit Observer(DB& db);
   ~Observer();
 
-  /// The observer goes on while a result of this function exists. Returns nullptr if it has ended.
+  /// Keeps the observer running while the returned pointer exists. Returns nullptr if it has already ended.
   std::shared_ptr<const Observer> hold();
 
   /// The newest message, and its number. Numbers grow by one.
@@ -83,7 +83,7 @@ class Page {
 
  private:
   std::mutex mutex_;
-  /// Outlives its last viewer, whose thread must not wait for a survey that waits for a silent member.
+  /// Kept after the last viewer leaves, because destroying it could block a service thread until its survey ends.
   std::unique_ptr<Observer> observer_;
 };
 

@@ -216,7 +216,7 @@ bool heard_of(const raft::Core& core, const MemberInfo& member, unsigned patienc
   return progress != nullptr && !progress->rolled_back && progress->silent_ticks < patience_ticks;
 }
 
-/// Commands wait during a transfer. So it is not repeated while its target lacks what it lacked the last time.
+/// A transfer blocks commands, so it is retried only after its target has stored the log as of the last attempt.
 bool is_still_behind(const LeaderView& view, NodeId member) {
   if (view.transfers == nullptr || !view.transfers->contains(member)) return false;
   const raft::Core::Position last = view.transfers->at(member);
@@ -239,7 +239,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");
   if (!best) {
     return later(
-        fmt::format("{} is silent, is behind or has wrong data", change.to ? name_of(change.to) : "each other voter"));
+        fmt::format("{} is silent, is behind or has wrong data", change.to ? name_of(change.to) : "every other voter"));
   }
   if (auto ordered = core.transfer_leadership(best); !ordered) return later(ordered.error().message());
   if (view.transfers != nullptr) (*view.transfers)[best] = {core.term(), core.last_index()};

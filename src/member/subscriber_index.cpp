@@ -47,7 +47,7 @@ void SubscriberIndex::prefetch(const Event& event) const {
   const Table& table = at->second;
   for (const std::size_t size : table.prefix_sizes) {
     if (size > event.key.size()) break;
-    // The slot after a collision is not worth a branch that waits for memory.
+    // Collisions are ignored, because checking for one would wait for memory.
     const Slot& slot = table.slots[hash_of(event.key.substr(0, size)) & (table.slots.size() - 1)];
     const auto address = reinterpret_cast<std::uintptr_t>(slot.first);
     for (std::size_t offset = 0; offset < sizeof(Subscriber); offset += cache_line_bytes) {

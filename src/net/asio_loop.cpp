@@ -254,7 +254,7 @@ void AsioLoop::shut_endpoints() {
   for (int round = 0; round < last_rounds; ++round) run_ready_handlers();
 }
 
-/// Does not run the handlers that these make ready.
+/// Runs the handlers that are ready now. Any that they post wait for the next call.
 void AsioLoop::run_ready_handlers() {
   guarded([this] {
     const auto ended = std::make_shared<bool>(false);

@@ -57,7 +57,7 @@ class Consensus final : public Service {
   void set_members(const std::vector<MemberInfo>& members);
   /// Whether this member is connected to each listed member, and each of them to this one.
   bool all_connected() const;
-  /// Where messages to this member go, which is its new address if it has moved. Empty if there is none.
+  /// Returns the current address of `member`, even before the configuration has it. Empty if the member is unknown.
   Address address_of(NodeId member) const;
   /// See Status::unreachable.
   std::vector<NodeId> unconnected() const;
