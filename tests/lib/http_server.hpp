@@ -20,6 +20,7 @@
 #include "flotilla/http.hpp"
 #include "flotilla/standard.hpp"
 #include "flotilla/typed.hpp"
+#include "support/eventually.hpp"
 #include "support/temp_dir.hpp"
 
 namespace flotilla::test {
@@ -40,7 +41,9 @@ class HttpServer {
   explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20)
       : db_(open(feed_bytes_max)), address_(db_.status().listen) {
     REQUIRE(serve_http(db_, std::move(http)).has_value());
-    REQUIRE(db_.barrier().get().has_value());  // now there is a leader
+    // The leader records its address with a log entry. That entry must not come between those of a test.
+    REQUIRE(eventually([&] { return db_.status().members.at(0).address == address_; }));
+    REQUIRE(db_.barrier().get().has_value());
   }
   DB& db() { return db_; }
   std::string path(const std::string& name) const { return directory_ / name; }
