@@ -24,6 +24,21 @@ Bytes flag(bool value) {
   return Bytes(1, value ? yes : no);
 }
 
+/// The rows of the Redis server depend on each other, and some of them hold the permissions of its users.
+Result<void> check_changeable(std::string_view table) {
+  if (!table.starts_with("redis:")) return {};
+  return fail(
+      Errc::invalid_argument,
+      "tables that begin with \"redis:\" belong to the Redis server, so nothing was changed. Use Redis commands");
+}
+
+/// Makes a command whose first argument is the table that it changes.
+template <Result<Bytes> (*run)(WriteTxn&, const Args&)>
+Result<Bytes> on_table(WriteTxn& txn, const Args& args) {
+  if (auto ok = check_changeable(args.size() == 0 ? "" : args[0]); !ok) return fail(ok.error());
+  return run(txn, args);
+}
+
 Result<Bytes> put(WriteTxn& txn, const Args& args) {
   if (auto ok = args.expect(3); !ok) return fail(ok.error());
   txn.table(args[0]).put(args[1], args[2]);
@@ -121,6 +136,7 @@ Result<std::vector<Step>> parse_steps(const Args& args) {
     step.table = args[at + 1];
     step.key = args[at + 2];
     if (step.has_value()) step.value = args[at + 3];
+    if (auto ok = check_changeable(step.is_change() ? step.table : ""); !ok) return fail(ok.error());
     steps.push_back(step);
     at += size;
   }
@@ -190,12 +206,12 @@ tl::unexpected<Error> foreign_result() {
 
 Commands standard_commands() {
   Commands commands;
-  commands.add("put", put)
-      .add("put_if_absent", put_if_absent)
-      .add("cas", cas)
-      .add("compare_and_swap", compare_and_swap)
-      .add_removing("compare_and_remove", compare_and_remove)
-      .add_removing("remove", remove)
+  commands.add("put", on_table<put>)
+      .add("put_if_absent", on_table<put_if_absent>)
+      .add("cas", on_table<cas>)
+      .add("compare_and_swap", on_table<compare_and_swap>)
+      .add_removing("compare_and_remove", on_table<compare_and_remove>)
+      .add_removing("remove", on_table<remove>)
       .add("batch", batch)
       .add_removing("remove_batch", remove_batch)
       .add_removing("noop", noop);

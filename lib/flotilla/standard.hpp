@@ -1,5 +1,5 @@
 // The standard commands: put, compare and swap, remove, and others. Each works on one plain table, which the first
-// write creates.
+// write creates. They refuse to change the tables of the Redis server, whose names begin with "redis:".
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>

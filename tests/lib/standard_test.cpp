@@ -34,6 +34,22 @@ TEST_SUITE("lib.standard") {
     CHECK(db.get("k") == "");
   }
 
+  TEST_CASE("no standard command changes a table of the Redis server") {
+    Standard db;
+    const auto is_refused = [&](std::string_view name, std::vector<std::string_view> args) {
+      const auto result = db.command(name, args);
+      return !result && result.error() == Errc::invalid_argument && db.Scratch::get("redis:users", "k") == std::nullopt;
+    };
+    for (const char* name : {"put", "put_if_absent", "cas", "compare_and_swap", "compare_and_remove"}) {
+      CHECK_MESSAGE(is_refused(name, {"redis:users", "k", "v"}), name);
+    }
+    CHECK(is_refused("remove", {"redis:users", "k"}));
+    CHECK(is_refused("batch", {"put", "t", "k", "v", "put", "redis:users", "k", "v"}));
+    CHECK(is_refused("remove_batch", {"remove", "redis:users", "k"}));
+    CHECK(db.get("k") == std::nullopt);
+    CHECK(db.ok("batch", {"absent", "redis:users", "k", "put", "redis", "k", "v"}) == yes);
+  }
+
   TEST_CASE("put_if_absent stores only the first value, and its result says whether it stored one") {
     Standard db;
     CHECK(db.ok("put_if_absent", {"t", "k", "first"}) == yes);

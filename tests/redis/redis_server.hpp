@@ -119,6 +119,10 @@ inline redis::Commands redis_test_commands() {
     txn.schedule(txn.time(), "visit", {args[0]});
     return redis::Reply::status("OK");
   });
+  commands.write("damage", 2, [](WriteTxn& txn, const Args& args) {
+    txn.table("redis:k0").put(args[0], args[1]);
+    return redis::Reply::status("OK");
+  });
   commands.read("number", 1, [](const redis::View&, const Args& args) {
     return redis::Reply::integer(std::stol(std::string(args[0])));
   });

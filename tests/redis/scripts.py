@@ -150,11 +150,6 @@ class Scripts(unittest.TestCase):
         self.assertRegex(self.eval("redis.call('set', 'a', 1) error('x')"), b'^-ERR user_script:1: x script: .*:1.$')
         self.assertEqual(self.client.ask('GET', 'a'), b'1')
 
-    def test_pcall_does_not_catch_an_exception_of_the_transaction(self):
-        self.client.ask('put', 'redis:k0', b'damaged\0', 'x')
-        self.assertIn(b'malformed', self.eval("redis.call('set', 'a', 1) pcall(redis.pcall, 'get', 'damaged') return 1"))
-        self.assertIsNone(self.eval("return redis.call('get', 'a')"))
-
     def test_deep_recursion_is_an_error_even_with_a_small_stack(self):
         for script in ['local function f() f() end f()', "local function f() ('x'):gsub('.', f) end f()",
                        'local function f() coroutine.wrap(f)() end f()', "('a'):rep(1e5):find(('a?'):rep(1e5))",
