@@ -4,6 +4,7 @@
 #include <chrono>
 #include <optional>
 
+#include "base/printable.hpp"
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "flotilla/stream.hpp"
@@ -22,7 +23,8 @@ Commands that only the lost members had stored are lost, even if they were repor
 the lost members do not come back. To be able to go back yourself, copy the directories before.
 
 If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
-follow it up to the damage. This also works for a cluster of one member.
+follow it up to the damage. If a key or value has changed on the disk, --salvage keeps it as it is now. Both also work
+for a cluster of one member.
 
 It refuses if something still answers at the address of a lost member.
 
@@ -52,6 +54,8 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     } else if (const auto doubt = found.log ? member::doubt_about(*found.log, found.directory) : std::nullopt) {
       lines.add("WARNING", "{}", *doubt);
     }
+    if (found.has_damaged_tables())
+      lines.add("WARNING", "{}", state::check_checksums(*found.content).error().message());
     if (found.lacks_synced) {
       lines.add("WARNING",
                 "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
@@ -79,6 +83,12 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 }
 
 Error offer_salvage(const member::Examination& found) {
+  if (!found.needs_salvage) {
+    return {Errc::damaged,
+            fmt::format("{} has a damaged key or value. Nothing was changed. To use another member instead, leave this "
+                        "one out. If no member, copy or backup has better data, repeat this with --salvage",
+                        found.directory.string())};
+  }
   return {
       Errc::damaged,
       fmt::format("the log of {} is damaged or missing, but the data up to entry {} can be saved. Nothing was changed. "
@@ -124,8 +134,13 @@ int run_recover(const RecoverWords& words) {
                           "with --ignore-answers",
                           *answers)));
   }
-  if (found.needs_salvage && !words.salvage) return refuse(offer_salvage(found));
+  if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
+  if (found.has_damaged_tables()) {
+    print(stdout, "The damaged keys or values count as right from now on. Check the data of these tables:\n");
+    for (const std::string& table : found.content->damaged_tables)
+      print(stdout, fmt::format("  {}\n", in_quotes(table)));
+  }
   if (!confirmed("Continue?", words.yes)) {
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
   }
@@ -141,8 +156,7 @@ void add_recover(Program& program) {
       "recover", "make a new cluster after a majority of the voters was lost for good", recover_details, run_recover);
   verb.add_option("DIR", words.directories, "the data directories of the members that are left")->required();
   verb.add_flag("--yes", words.yes, "do not ask");
-  verb.add_flag("--salvage", words.salvage,
-                "continue although the log is damaged, and give up what follows the damage");
+  verb.add_flag("--salvage", words.salvage, "continue although the log or a value is damaged, and save what is left");
   verb.add_flag("--ignore-answers", words.ignore_answers,
                 "continue although something answers, because it does not belong to this cluster any more");
 }

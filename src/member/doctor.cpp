@@ -171,7 +171,8 @@ class Examiner {
     if (!options_.content || !found_.checkpoint) return;
     const auto file = state::open_pages(database(), *found_.checkpoint, files_);
     if (!file) return problem("database", state::with_advice(file.error(), database()));
-    auto content = state::read_content(**file, found_.checkpoint->meta);
+    const auto read = options_.for_recovery ? state::read_unchecked_content : state::read_content;
+    auto content = read(**file, found_.checkpoint->meta);
     if (!content) {
       const state::MetaPage& meta = found_.checkpoint->meta;
       const bool refused = (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max;

@@ -72,6 +72,10 @@ struct Examination {
     if (!checkpoint) return {};
     return {.index = checkpoint->index, .term = checkpoint->term};
   }
+  /// Whether a table does not match its checksum, and ExamineOptions::for_recovery allows that.
+  bool has_damaged_tables() const { return content && !content->damaged_tables.empty(); }
+  /// Whether a recovery from this directory has to accept damage.
+  bool is_damaged() const { return needs_salvage || has_damaged_tables(); }
   bool sound() const { return problems.empty(); }
   /// Whether a start would fail.
   bool refused() const {
@@ -83,7 +87,7 @@ struct ExamineOptions {
   bool content = true;  ///< read and verify the whole database
   /// The member's Options::verify_bytes_max. A start does not verify a larger database file.
   std::uint64_t verify_bytes_max = Options().verify_bytes_max;
-  /// A start requires a complete log. A recovery does not, because it accepts that the newest entries may be lost.
+  /// A start requires a complete log and correct checksums. A recovery does not, because it saves whatever is left.
   bool for_recovery = false;
 };
 

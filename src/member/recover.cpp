@@ -13,6 +13,7 @@
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
+#include "state/store.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -28,7 +29,7 @@ bool is_interrupted(const Examination& found) {
 
 /// Whether the member can start as it is. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
-  return found.sound() && !found.lacks_synced && !found.needs_salvage;
+  return found.sound() && !found.lacks_synced && !found.is_damaged();
 }
 
 Result<void> check_survivor(const Examination& found, bool has_others) {
@@ -121,8 +122,8 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             found.directory.string(), survivors.front().directory.string()));
   }
   const auto is_behind = [](const Examination& left, const Examination& right) {
-    return std::tuple(left.last->term, left.last->index, !left.needs_salvage) <
-           std::tuple(right.last->term, right.last->index, !right.needs_salvage);
+    return std::tuple(left.last->term, left.last->index, !left.is_damaged()) <
+           std::tuple(right.last->term, right.last->index, !right.is_damaged());
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
   if (!is_interrupted(*chosen) && is_majority(survivors, chosen->configuration)) {
@@ -154,6 +155,11 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   }
   if (found.needs_salvage) {
     if (auto replaced = replace_log(files, found); !replaced) return replaced;
+  }
+  if (found.has_damaged_tables()) {
+    const auto accepted =
+        state::Store::accept_damage(found.directory / found.database, *found.checkpoint, *found.content, files);
+    if (!accepted) return accepted;
   }
   Identity identity = *found.identity;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.

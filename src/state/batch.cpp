@@ -322,6 +322,7 @@ Result<void> Batch::write_rows() {
   FLOTILLA_ASSERT(applied_.index > before_);
   const Rows rows = this->rows();
   int code = parts_.sessions.write(rows);
+  if (code == 0) code = state_.write_checksums();
   if (code == 0) {
     const std::size_t entries = applied_.index - before_;
     code = parts_.requests.remove_expired(rows, applied_.time, entries * Requests::removed_per_entry);

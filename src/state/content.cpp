@@ -9,7 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "state/catalog.hpp"
+#include "state/checksums.hpp"
 #include "state/content_hash.hpp"
 #include "state/file_claim.hpp"
 #include "state/lmdb.hpp"
@@ -34,7 +36,7 @@ enum class Kind : std::uint8_t { free_pages, tables, plain, sorted_duplicates, v
 bool is_sound_row(std::string_view key, std::string_view value) {
   if (key.starts_with(session_prefix)) return id_of_key(key, session_prefix) && decode_session_row(value);
   if (key.starts_with(node_prefix)) return id_of_key(key, node_prefix) && decode_node(value);
-  if (key.starts_with(table_prefix)) return decode_kind(value).has_value();
+  if (key.starts_with(table_prefix)) return decode_table(value).has_value();
   if (key.starts_with(request_prefix)) return decode_request(value).has_value();
   if (key.starts_with(expiry_prefix)) {
     return key.size() == expiry_key(0, Index{}).size() && !value.empty() && value.size() <= request_id_bytes_max;
@@ -98,6 +100,12 @@ class Walk {
   Result<void> take_table(std::uint64_t number, std::string_view name, std::string_view record, Place& in);
   Result<void> take_free(std::uint64_t number, std::string_view value, Place& in);
   Result<void> read_rows();
+
+  /// Takes the next pair of one of the application's tables.
+  void take_pair(std::string_view key, std::string_view value) {
+    hash_.pair(key, value);
+    content_.tables.back().checksum += checksum_of({key, value});
+  }
 
   /// Marks pages as reached. Returns false if one is outside the file, or was reached before.
   bool reach(std::uint64_t number, std::uint64_t count = 1) {
@@ -280,7 +288,7 @@ Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_
     case Kind::free_pages: return take_free(number, value, in);
     case Kind::values:
       if (!value.empty()) return damage(number, in, "a list of values contains something else");
-      hash_.pair(in.table, key);
+      take_pair(in.table, key);
       return {};
     case Kind::plain:
     case Kind::sorted_duplicates: break;
@@ -289,7 +297,7 @@ Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_
     return damage(number, in, "a value is too long for its table");
   }
   if (!reserved_) {
-    hash_.pair(key, value);
+    take_pair(key, value);
   } else if (!is_sound_row(key, value)) {
     return damage(number, in, "a row of the reserved table is malformed");
   } else if (!key.starts_with(session_prefix) && !key.starts_with(request_prefix) && !key.starts_with(expiry_prefix) &&
@@ -345,27 +353,46 @@ Result<void> Walk::read_rows() {
   });
   if (!applied) return fail(applied.error());
   content_.applied = std::move(*applied);
-  std::map<std::string, std::optional<TableKind>, std::less<>> recorded;
+  std::map<std::string, TableRow, std::less<>> recorded;
   for (const auto& [key, value] : rows_) {
-    if (key.starts_with(table_prefix)) recorded.emplace(key.substr(table_prefix.size()), decode_kind(value));
+    if (key.starts_with(table_prefix)) recorded.emplace(key.substr(table_prefix.size()), decode_table(value).value());
     const auto node = id_of_key(key, node_prefix);
     if (!node) continue;
     const auto row = decode_node(value);
     if (!row) return fail(Errc::damaged, fmt::format("the row of member {:016x} is malformed", *node));
     if (*row == MemberRow::removed()) content_.removed.insert(NodeId{*node});
   }
-  const bool same = std::equal(
-      recorded.begin(), recorded.end(), content_.tables.begin(), content_.tables.end(),
-      [](const auto& row, const Content::Table& table) { return row.first == table.name && row.second == table.kind; });
+  const bool same = std::equal(recorded.begin(), recorded.end(), content_.tables.begin(), content_.tables.end(),
+                               [](const auto& row, const Content::Table& table) {
+                                 return row.first == table.name && row.second.kind == table.kind;
+                               });
   if (!same) return fail(Errc::damaged, "the tables of data.mdb do not match the recorded ones");
+  for (const Content::Table& table : content_.tables) {
+    if (table.checksum != recorded.at(table.name).checksum) content_.damaged_tables.push_back(table.name);
+  }
   return {};
 }
 
 }  // namespace
 
-Result<Content> read_content(files::File& data_file, const MetaPage& meta) {
+Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta) {
   if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
   return Walk(data_file, meta).run();
+}
+
+Result<void> check_checksums(const Content& content) {
+  const std::vector<std::string>& damaged = content.damaged_tables;
+  if (damaged.empty()) return {};
+  return fail(Errc::damaged,
+              fmt::format("{} in table {}{}", wrong_checksum, printable(damaged.front()),
+                          damaged.size() == 1 ? "" : fmt::format(" and in {} more", damaged.size() - 1)));
+}
+
+Result<Content> read_content(files::File& data_file, const MetaPage& meta) {
+  auto content = read_unchecked_content(data_file, meta);
+  if (!content) return content;
+  if (auto sound = check_checksums(*content); !sound) return fail(sound.error());
+  return content;
 }
 
 Result<Content> read_live_content(const std::filesystem::path& directory) {
@@ -389,7 +416,7 @@ Result<Content> read_live_content(const std::filesystem::path& directory) {
     MDB_stat stat{};
     found = mdb_dbi_open(txn->get(), name.c_str(), 0, &table);
     if (found == 0) found = mdb_stat(txn->get(), table, &stat);
-    content.tables.push_back({name, decode_kind(value).value_or(TableKind::plain), stat.ms_entries});
+    content.tables.push_back({name, decode_table(value).value_or(TableRow()).kind, stat.ms_entries});
     return found == 0;
   });
   if (code != 0 || found != 0) return failure(code != 0 ? code : found);

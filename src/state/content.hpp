@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "flotilla/error.hpp"
@@ -19,11 +20,14 @@
 
 namespace flotilla::state {
 
+inline constexpr std::string_view wrong_checksum = "a checksum shows that a key or value has changed on the disk,";
+
 struct Content {
   struct Table {
     std::string name;
     TableKind kind = TableKind::plain;
     std::uint64_t pairs = 0;
+    std::uint64_t checksum = 0;  ///< of the pairs that were found; 0 if a process has the database open
   };
   struct Pages {
     std::uint32_t bytes = 0;  ///< size of a page
@@ -37,7 +41,8 @@ struct Content {
   std::vector<Table> tables;  ///< the application's tables, in order of their names
   // Only set if no process has the database open:
   std::optional<Pages> pages;
-  std::optional<std::uint64_t> hash;  ///< see Store::content_hash()
+  std::optional<std::uint64_t> hash;        ///< see Store::content_hash()
+  std::vector<std::string> damaged_tables;  ///< their pairs do not match their recorded checksum
 };
 
 /// Reads the transaction of `meta` in a data file that no process writes to.
@@ -46,11 +51,15 @@ struct Content {
 ///  - each page is where others point to, has the right kind, and is reached once;
 ///  - keys are in order, and counts are right;
 ///  - no page in use is listed as free;
-///  - the rows of the reserved table are well-formed.
+///  - the rows of the reserved table are well-formed;
+///  - the pairs of each of the application's tables match its checksum. This error names the table instead of a page.
 ///
-/// The bytes of keys and values have no checksum, so a flipped bit in one of them only changes the hash. Needs one bit
-/// of memory for each page.
+/// Needs one bit of memory for each page.
 [[nodiscard]] Result<Content> read_content(files::File& data_file, const MetaPage& meta);
+/// Like read_content(), but a wrong checksum is not an error. See Content::damaged_tables.
+[[nodiscard]] Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta);
+/// Returns `damaged` if the content has damaged tables. The message then begins with `wrong_checksum`.
+[[nodiscard]] Result<void> check_checksums(const Content& content);
 
 /// Reads the newest transaction of a database that another process has open, in a short read transaction of LMDB.
 [[nodiscard]] Result<Content> read_live_content(const std::filesystem::path& directory);

@@ -24,6 +24,16 @@ inline std::uint64_t next_digest(std::uint64_t previous, Index index, const Effe
   return XXH3_64bits(parts, sizeof parts);
 }
 
+/// The hashes of a key and of its value. The checksums of tables use them too.
+struct HashedPair {
+  HashedPair(std::string_view key_bytes = {}, std::string_view value_bytes = {}) noexcept
+      : key(XXH3_64bits(key_bytes.data(), key_bytes.size())),
+        value(XXH3_64bits(value_bytes.data(), value_bytes.size())) {}
+
+  std::uint64_t key;
+  std::uint64_t value;
+};
+
 /// A hash of the writes of one command that changed something, in their order.
 class WrittenHash {
  public:
@@ -33,9 +43,8 @@ class WrittenHash {
   static std::uint64_t table(std::string_view name, TableKind kind) noexcept {
     return XXH3_64bits_withSeed(name.data(), name.size(), static_cast<XXH64_hash_t>(kind));
   }
-  void add(Operation operation, std::uint64_t table, std::string_view key = {}, std::string_view value = {}) noexcept {
-    const std::uint64_t parts[] = {value_, static_cast<std::uint64_t>(operation), table,
-                                   XXH3_64bits(key.data(), key.size()), XXH3_64bits(value.data(), value.size())};
+  void add(Operation operation, std::uint64_t table, const HashedPair& pair) noexcept {
+    const std::uint64_t parts[] = {value_, static_cast<std::uint64_t>(operation), table, pair.key, pair.value};
     value_ = XXH3_64bits(parts, sizeof parts);
   }
   std::uint64_t value() const noexcept { return value_; }

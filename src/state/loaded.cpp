@@ -8,6 +8,7 @@
 
 #include "base/advice.hpp"
 #include "base/assert.hpp"
+#include "state/content.hpp"
 #include "state/lmdb.hpp"
 #include "state/new_checkpoint.hpp"
 #include "state/rows.hpp"
@@ -56,9 +57,9 @@ Result<Catalog> load_tables(MDB_txn* txn, const Rows& rows) {
   Catalog catalog;
   bool whole = true;
   int code = rows.each(table_prefix, [&](std::string_view key, std::string_view value) {
-    const auto kind = decode_kind(value);
-    whole = kind.has_value();
-    if (whole) catalog.emplace(key.substr(table_prefix.size()), TableEntry{0, *kind, 0});
+    const auto row = decode_table(value);
+    whole = row.has_value();
+    if (whole) catalog.emplace(key.substr(table_prefix.size()), TableEntry{0, row->kind, 0});
     return whole;
   });
   if (code != 0) return fail(lmdb::error_of(code, "read the table rows"));
@@ -198,8 +199,11 @@ Result<void> check_taken_back(const std::filesystem::path& directory, const Chec
 Error with_advice(const Error& error, const std::filesystem::path& directory) {
   if (error != Errc::damaged) return error;
   const bool named = error.message().find(directory.string()) != std::string::npos;
-  return {Errc::damaged, fmt::format("{}{}. No data was changed. To continue, {}",
-                                     named ? "" : directory.string() + ": ", error.message(), replace_directory)};
+  const bool can_salvage = error.message().find(wrong_checksum) != std::string::npos;
+  return {Errc::damaged,
+          fmt::format("{}{}. No data was changed. To continue, {}{}", named ? "" : directory.string() + ": ",
+                      error.message(), replace_directory,
+                      can_salvage ? ", or keep the wrong data with `flotilla recover --salvage DIR`" : "")};
 }
 
 Result<bool> is_unused(const std::filesystem::path& directory, files::FileSystem& files) {

@@ -1,5 +1,5 @@
-state_lib = static_library('state', 'backup.cpp', 'batch.cpp', 'checkpoint.cpp', 'compact_copy.cpp', 'content.cpp', 'data_file.cpp', 'database.cpp',
-  'databases.cpp', 'directory.cpp', 'encoding.cpp', 'environment.cpp', 'feed.cpp', 'file_claim.cpp', 'freed_pages.cpp', 'kept_views.cpp', 'keys.cpp',
+state_lib = static_library('state', 'backup.cpp', 'batch.cpp', 'checkpoint.cpp', 'checksums.cpp', 'compact_copy.cpp', 'content.cpp', 'data_file.cpp',
+  'database.cpp', 'databases.cpp', 'directory.cpp', 'encoding.cpp', 'environment.cpp', 'feed.cpp', 'file_claim.cpp', 'freed_pages.cpp', 'kept_views.cpp', 'keys.cpp',
   'last_checkpoint.cpp', 'lmdb.cpp', 'loaded.cpp', 'lock_file.cpp', 'new_checkpoint.cpp',
   'observed_commands.cpp', 'page.cpp', 'pages_in_use.cpp', 'payload.cpp', 'requests.cpp',
   'rows.cpp', 'sessions.cpp', 'snapshot.cpp', 'space.cpp', 'state_machine.cpp', 'store.cpp',

@@ -71,17 +71,18 @@ std::optional<std::uint32_t> decode_format(std::string_view bytes) {
   return version;
 }
 
-std::string encode(TableKind kind) {
+std::string encode(const TableRow& row) {
   std::string out;
-  Encoder(out).u8(static_cast<std::uint8_t>(kind));
+  Encoder(out).u8(static_cast<std::uint8_t>(row.kind)).u64(row.checksum);
   return out;
 }
 
-std::optional<TableKind> decode_kind(std::string_view bytes) {
+std::optional<TableRow> decode_table(std::string_view bytes) {
   Decoder in(bytes);
   const std::uint8_t kind = in.u8();
+  const std::uint64_t checksum = in.u64();
   if (!in.done() || kind > static_cast<std::uint8_t>(TableKind::sorted_duplicates)) return std::nullopt;
-  return static_cast<TableKind>(kind);
+  return TableRow{static_cast<TableKind>(kind), checksum};
 }
 
 std::string encode(const AppliedRow& row) {

@@ -17,7 +17,7 @@
 
 namespace flotilla::state {
 
-inline constexpr std::uint32_t format_version = 3;
+inline constexpr std::uint32_t format_version = 4;
 
 inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";
@@ -45,8 +45,12 @@ std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view pr
 std::string encode_format();
 std::optional<std::uint32_t> decode_format(std::string_view bytes);
 
-std::string encode(TableKind kind);
-std::optional<TableKind> decode_kind(std::string_view bytes);
+struct TableRow {
+  TableKind kind = TableKind::plain;
+  std::uint64_t checksum = 0;  ///< see checksums.hpp
+};
+std::string encode(const TableRow& row);
+std::optional<TableRow> decode_table(std::string_view bytes);
 
 /// See Applied.
 struct AppliedRow {

@@ -144,6 +144,24 @@ Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options,
   return std::unique_ptr<Store>(new Store(std::move(parts)));
 }
 
+Result<void> Store::accept_damage(const std::filesystem::path& directory, const Checkpoint& checkpoint,
+                                  const Content& content, files::FileSystem& files) {
+  constexpr std::size_t room_bytes = 64u << 20;
+  const std::size_t map_size = (checkpoint.meta.last_page() + 1) * checkpoint.meta.page_bytes() + room_bytes;
+  const auto store =
+      open_database({.directory = directory, .map_size = map_size, .verify_bytes_max = 0, .files = &files}, {});
+  if (!store) return fail(store.error());
+  const Environment& env = (*store)->parts_->databases.current()->environment();
+  auto txn = lmdb::Txn::begin_write(env.handle());
+  if (!txn) return fail(txn.error());
+  const Rows rows(txn->get(), env.reserved());
+  for (const Content::Table& table : content.tables) {
+    const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
+    if (code != 0) return fail(lmdb::error_of(code, "record a checksum"));
+  }
+  return txn->commit().and_then([&] { return (*store)->checkpoint(); });
+}
+
 void Store::close() {
   parts_->machine.close();
   parts_->commands = {};

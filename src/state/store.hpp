@@ -67,6 +67,10 @@ class Store {
   /// database open.
   static Result<std::unique_ptr<Store>> open(const StoreOptions& options, Commands commands);
   ~Store();
+  /// Makes the present contents of damaged tables count as right, durably. `content` is that of `checkpoint`, the one
+  /// in force in `directory`. Requires: the log is durable up to the checkpoint. Errors: see open().
+  [[nodiscard]] static Result<void> accept_damage(const std::filesystem::path& directory, const Checkpoint& checkpoint,
+                                                  const Content& content, files::FileSystem& files);
 
   // ---- applying
 

@@ -18,6 +18,7 @@
 namespace flotilla::detail {
 
 using state::lmdb::to_val;
+using state::lmdb::to_view;
 using Operation = Write::Operation;
 
 namespace {
@@ -94,15 +95,20 @@ void WriteTxnState::end_command() noexcept {
   kept_.end_command();
 }
 
-void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value) {
+void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
+                            const state::HashedPair& hashed) {
   kept_.changed(dbi, operation == Operation::put ? value.size() : 0);
-  written_.add(operation, table_hashes_[dbi], key, value);
+  written_.add(operation, table_hashes_[dbi], hashed);
   if (recorder_ != nullptr) recorder_->add(index_, time_, operation, name_of(dbi), key, value);
+}
+
+int WriteTxnState::write_checksums() const {
+  return checksums_.write(state::Rows(txn_, reserved_), *catalog_);
 }
 
 void WriteTxnState::notify(std::string_view topic, std::string_view message) {
   count_write(topic.size() + message.size());
-  written_.add(Operation::notify, state::WrittenHash::table(topic, TableKind::plain), {}, message);
+  written_.add(Operation::notify, state::WrittenHash::table(topic, TableKind::plain), {{}, message});
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::notify, topic, {}, message);
 }
 
@@ -125,7 +131,7 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
   before_write();
   wrote_ = timers_changed_ = true;
   if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
-  written_.add(Operation::schedule, 0, id, content);
+  written_.add(Operation::schedule, 0, {id, content});
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::schedule, command, id, {});
   return Bytes(id);
 }
@@ -143,7 +149,7 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
   wrote_ = timers_changed_ = true;
   if (code == 0) code = rows.remove(key);
   if (code != 0) return failed(code, "cancel a timer");
-  written_.add(Operation::cancel, 0, id);
+  written_.add(Operation::cancel, 0, {id});
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::cancel, {}, id, {});
   return true;
 }
@@ -257,7 +263,8 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   if (const int code = mdb_dbi_open(txn_, missing.name.c_str(), flags, &dbi); code != 0) {
     return failed(code, "make a table");
   }
-  if (const int code = state::Rows(txn_, reserved_).put(state::table_key(missing.name), state::encode(missing.kind));
+  if (const int code =
+          state::Rows(txn_, reserved_).put(state::table_key(missing.name), encode(state::TableRow{missing.kind}));
       code != 0) {
     return failed(code, "record a table");
   }
@@ -269,18 +276,35 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   return dbi;
 }
 
+/// Stores a pair, and takes the pair that it replaces out of the checksum. With a cursor, both need only one search.
+/// Returns LMDB's code.
+int WriteTxnState::store(MDB_dbi dbi, TableKind kind, std::string_view key, std::string_view value) {
+  MDB_cursor* raw = nullptr;
+  int code = mdb_cursor_open(txn_, dbi, &raw);
+  const state::lmdb::CursorOwner cursor(raw);
+  MDB_val key_val = to_val(key);
+  MDB_val value_val = to_val(value);
+  const bool plain = kind == TableKind::plain;
+  if (code == 0) code = mdb_cursor_put(raw, &key_val, &value_val, plain ? MDB_NOOVERWRITE : MDB_NODUPDATA);
+  if (code != MDB_KEYEXIST) return code;
+  // In a plain table, LMDB has returned the present value. Among duplicates, the pair replaces itself.
+  checksums_.remove(dbi, key, plain ? to_view(value_val) : value);
+  key_val = to_val(key);
+  value_val = to_val(value);
+  return plain ? mdb_cursor_put(raw, &key_val, &value_val, MDB_CURRENT) : 0;
+}
+
 Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
   if (auto checked = check(handle, kind, key, value); !checked) return checked;
   const auto dbi = ensure(handle);
   if (!dbi) return fail(dbi.error());
   before_write();
   wrote_ = true;
-  MDB_val key_val = to_val(key);
-  MDB_val value_val = to_val(value);
-  const int code = mdb_put(txn_, *dbi, &key_val, &value_val, 0);
-  if (code != 0) return failed(code, "put");
+  if (const int code = store(*dbi, kind, key, value); code != 0) return failed(code, "put");
   if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
-  changed(Operation::put, *dbi, key, value);
+  const state::HashedPair hashed(key, value);
+  checksums_.add(*dbi, hashed);
+  changed(Operation::put, *dbi, key, value, hashed);
   return {};
 }
 
@@ -296,17 +320,38 @@ Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_
   return true;
 }
 
-Result<bool> WriteTxnState::remove(unsigned handle, TableKind, std::string_view key) {
+/// Takes all values of a key out of the checksum of its table. Returns LMDB's code.
+int WriteTxnState::subtract_values(MDB_dbi dbi, TableKind kind, std::string_view key) {
+  MDB_val key_val = to_val(key);
+  MDB_val value{};
+  if (kind == TableKind::plain) {
+    const int code = mdb_get(txn_, dbi, &key_val, &value);
+    if (code == 0) checksums_.remove(dbi, key, to_view(value));
+    return code;
+  }
+  MDB_cursor* raw = nullptr;
+  int code = mdb_cursor_open(txn_, dbi, &raw);
+  const state::lmdb::CursorOwner cursor(raw);
+  if (code == 0) code = mdb_cursor_get(raw, &key_val, &value, MDB_SET);
+  if (code != 0) return code;
+  for (; code == 0; code = mdb_cursor_get(raw, &key_val, &value, MDB_NEXT_DUP)) {
+    checksums_.remove(dbi, key, to_view(value));
+  }
+  return code == MDB_NOTFOUND ? 0 : code;
+}
+
+Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key) {
   if (auto checked = check(handle, key); !checked) return fail(checked.error());
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   before_write();
-  MDB_val key_val = to_val(key);
-  const int code = mdb_del(txn_, known, &key_val, nullptr);
+  int code = subtract_values(known, kind, key);
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
+  MDB_val key_val = to_val(key);
+  if (code == 0) code = mdb_del(txn_, known, &key_val, nullptr);
   if (code != 0) return failed(code, "remove");
-  changed(Operation::remove, known, key);
+  changed(Operation::remove, known, key, {}, {key});
   return true;
 }
 
@@ -329,7 +374,8 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
   if (code != 0) return failed(code, "remove a pair");
-  changed(Operation::remove_pair, known, key, value);
+  checksums_.remove(known, key, value);
+  changed(Operation::remove_pair, known, key, value, {key, value});
   return true;
 }
 
@@ -344,7 +390,8 @@ Result<void> WriteTxnState::clear(unsigned handle) {
   before_write();
   wrote_ = true;
   if (const int code = mdb_drop(txn_, known, 0); code != 0) return failed(code, "clear a table");
-  changed(Operation::clear, known);
+  checksums_.clear(known);
+  changed(Operation::clear, known, {}, {}, {});
   return {};
 }
 

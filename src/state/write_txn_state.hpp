@@ -18,6 +18,7 @@
 #include "flotilla/txn.hpp"
 #include "flotilla/write.hpp"
 #include "state/catalog.hpp"
+#include "state/checksums.hpp"
 #include "state/digest.hpp"
 #include "state/event_list.hpp"
 #include "state/kept_views.hpp"
@@ -78,6 +79,9 @@ class WriteTxnState final : public TxnState {
   std::uint64_t time() const noexcept { return time_; }
   std::uint64_t random() noexcept;
 
+  /// Records the checksums of the tables that this transaction has changed. To be called once, before the commit.
+  /// Returns LMDB's code.
+  int write_checksums() const;
   /// Whether this transaction has created tables.
   bool made_tables() const noexcept { return staged_ != nullptr; }
   /// All tables as they will be after the commit.
@@ -99,7 +103,10 @@ class WriteTxnState final : public TxnState {
   Result<MDB_dbi> ensure(unsigned handle);
   Result<MDB_dbi> make_table(Missing& missing);
   /// To be called after each write that has changed something.
-  void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key = {}, std::string_view value = {});
+  void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
+               const state::HashedPair& hashed);
+  int store(MDB_dbi dbi, TableKind kind, std::string_view key, std::string_view value);
+  int subtract_values(MDB_dbi dbi, TableKind kind, std::string_view key);
   tl::unexpected<Error> misused(Errc code, std::string message);
   tl::unexpected<Error> failed(int code, std::string_view doing);
   /// To be called before each call of LMDB that may write.
@@ -111,6 +118,7 @@ class WriteTxnState final : public TxnState {
   const MDB_dbi reserved_;
   state::EventList* recorder_ = nullptr;
   state::KeptViews kept_;
+  state::ChecksumChanges checksums_;
   std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has created a table
   bool timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;

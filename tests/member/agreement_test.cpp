@@ -2,11 +2,10 @@
 // Three real members run in virtual time.
 #include <doctest/doctest.h>
 
-#include <fstream>
-#include <iterator>
 #include <map>
 
 #include "supervised.hpp"
+#include "support/change_bytes.hpp"
 
 using namespace flotilla;
 using namespace flotilla::sim;
@@ -42,18 +41,6 @@ struct Agreeing : Supervised {
   std::size_t leader = 0;
   std::size_t follower = 0;
 };
-
-/// Replaces these bytes wherever they are in the file. Returns how often that was.
-int change_bytes(const std::filesystem::path& path, std::string_view from, std::string_view to) {
-  std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  const std::string bytes{std::istreambuf_iterator<char>(file), {}};
-  int count = 0;
-  for (std::size_t at = bytes.find(from); at != std::string::npos; at = bytes.find(from, at + 1), ++count) {
-    file.seekp(static_cast<std::streamoff>(at));
-    file.write(to.data(), static_cast<std::streamsize>(to.size()));
-  }
-  return count;
-}
 
 }  // namespace
 
@@ -123,7 +110,8 @@ TEST_CASE("a value that was changed on the disk is found when a command uses it 
   members.write(members.leader, 10);
   members.scheduler.run_for(100ms);
   // The key "k" has the value "10 10": the length of the list and its newest operation.
-  REQUIRE(change_bytes(members[members.follower].options().data_dir / "state" / "data.mdb", "k10 10", "k90 10") > 0);
+  REQUIRE(test::change_bytes(members[members.follower].options().data_dir / "state" / "data.mdb", "k10 10", "k90 10") >
+          0);
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
   REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));

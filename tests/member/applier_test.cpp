@@ -55,10 +55,10 @@ std::atomic<int> commit_error = ENOSPC;
 
 // The linker replaces these functions of LMDB (see meson.build).
 extern "C" {
-int __real_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags);
-int __wrap_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags) {
+int __real_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsigned flags);
+int __wrap_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsigned flags) {
   if (transaction_is_full_in > 0 && --transaction_is_full_in == 0) return MDB_TXN_FULL;
-  return __real_mdb_put(txn, dbi, key, data, flags);
+  return __real_mdb_cursor_put(cursor, key, data, flags);
 }
 int __real_mdb_txn_commit(MDB_txn* txn);
 int __wrap_mdb_txn_commit(MDB_txn* txn) {

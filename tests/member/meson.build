@@ -3,7 +3,7 @@ member_tests = executable('test_member', 'applier_test.cpp', 'calls_test.cpp', '
   'log_writer_test.cpp', 'membership_test.cpp', 'proposals_test.cpp', 'reads_test.cpp', 'recently_test.cpp', 'slow_command_test.cpp',
   'runs_test.cpp', 'snapshot_test.cpp', 'start_test.cpp', 'status_board_test.cpp',
   'sync_order_test.cpp', 'thread_executor_test.cpp', 'transfer_test.cpp',
-  link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_txn_commit',  # applier_test.cpp
+  link_args: ['-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_txn_commit',  # applier_test.cpp
   '-Wl,--wrap=fsync', '-Wl,--wrap=fdatasync'],  # sync_order_test.cpp
   override_options: as_one,
   dependencies: [db_dep, files_testing_dep, test_dep], include_directories: include_directories('.'))
@@ -24,8 +24,8 @@ test('misuse',
                 dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
      suite: ['unit', 'threads'], timeout: 120)
 # Also runs the program `flotilla`, python3 and LMDB's tools.
-doctor_tests = executable('test_doctor', 'doctor_test.cpp', 'program_test.cpp', 'recovery_page_test.cpp',
-  'verdict_test.cpp', link_with: [cli_lib, standard_lib],
+doctor_tests = executable('test_doctor', 'doctor_test.cpp', 'flipped_bit_test.cpp', 'program_test.cpp',
+  'recovery_page_test.cpp', 'verdict_test.cpp', link_with: [cli_lib, standard_lib],
   dependencies: [db_dep, test_dep], include_directories: [include_directories('.'), lib_include])
 test('doctor', beside, args: [doctor_tests, sanitized ? '1' : '3'],
      env: {'FLOTILLA_PROGRAM': flotilla_program.full_path(),

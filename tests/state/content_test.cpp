@@ -37,7 +37,7 @@ Commands working_commands() {
       const std::string key = std::to_string(random() % 400) + std::string(random() % 20 == 0 ? 400 : 0, 'k');
       auto plain = txn.table("plain" + std::to_string(random() % 3));
       auto sorted = txn.duplicates_table("sorted" + std::to_string(random() % 2));
-      switch (random() % 8) {
+      switch (random() % 10) {
         case 0:
         case 1: static_cast<void>(plain.put(key, text(random() % 200))); break;
         case 2:
@@ -46,10 +46,14 @@ Commands working_commands() {
           break;
         case 3: static_cast<void>(plain.remove(key)); break;
         case 4:
-        case 5: static_cast<void>(sorted.put("few" + key, std::to_string(random() % 50))); break;
+        case 5: static_cast<void>(sorted.put("few" + key, std::to_string(random() % 5))); break;
         case 6: static_cast<void>(sorted.put("many", std::to_string(random()) + text(random() % 300))); break;
+        case 7: static_cast<void>(sorted.remove("few" + key, std::to_string(random() % 5))); break;
+        case 8: static_cast<void>(plain.insert(key, text(10))); break;
         default:
-          if (random() % 50 == 0) {
+          if (random() % 100 == 0) {
+            static_cast<void>(sorted.remove("many"));
+          } else if (random() % 50 == 0) {
             static_cast<void>(sorted.clear());
           } else {
             static_cast<void>(sorted.remove("few" + key));
@@ -156,8 +160,9 @@ TEST_CASE("a flipped bit in the number of a page in use is found, or changes the
   CHECK(noticed == whole->pages->used - 2);
 }
 
-TEST_CASE("a database with a flipped bit is either read to the end or refused with the number of the page") {
+TEST_CASE("a database with a flipped bit is refused, unless its tables are unchanged") {
   const Worked worked(3, 2);
+  const std::uint64_t whole = worked.hash();
   const auto meta = worked.meta();
   std::mt19937_64 random(first_seed());
   for (int i = 0; i < 3000; ++i) {
@@ -170,6 +175,7 @@ TEST_CASE("a database with a flipped bit is either read to the end or refused wi
     flip(worked.file, offset, bit);
     const auto content = content_of(worked.file, meta);
     if (!content) CHECK((content.error() == Errc::damaged || content.error() == Errc::version_unsupported));
+    if (content) CHECK(content->hash == whole);
     flip(worked.file, offset, bit);
   }
   CHECK(worked.content());

@@ -100,6 +100,11 @@ int __wrap_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsig
   if (const int code = put_plan.next(); code != 0) return code;
   return __real_mdb_put(txn, dbi, key, data, flags);
 }
+int __real_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsigned flags);
+int __wrap_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsigned flags) {
+  if (const int code = put_plan.next(); code != 0) return code;
+  return __real_mdb_cursor_put(cursor, key, data, flags);
+}
 int __real_mdb_txn_commit(MDB_txn* txn);
 int __wrap_mdb_txn_commit(MDB_txn* txn) {
   if (const int code = commit_plan.next(); code != 0) {

@@ -25,7 +25,7 @@ TEST_CASE("the reserved table has the documented rows") {
   const auto key = [](std::string_view text, std::string_view id = {}) {
     return to_hex(std::string(text)) + std::string(id);
   };
-  CHECK(rows.at(key("format")) == "03000000");
+  CHECK(rows.at(key("format")) == "04000000");
   CHECK(rows.at(key("applied")) ==
         "0700000000000000"
         "0100000000000000"
@@ -33,8 +33,8 @@ TEST_CASE("the reserved table has the documented rows") {
         "0100000000000000"
         "3c2ad6f38eecc837");
   CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)));
-  CHECK(rows.at(key("table/t")) == "00");
-  CHECK(rows.at(key("table/d")) == "01");
+  CHECK(rows.at(key("table/t")) == "008f6a2c7ea106eb29");
+  CHECK(rows.at(key("table/d")) == "018f6a2c7ea106eb29");
   CHECK(rows.at(key("node/", "0000000000000102")) ==
         "0300000000000000"
         "0504000000000000"
@@ -92,7 +92,7 @@ TEST_CASE("a database with another format, or made by another program, is refuse
     REQUIRE_FALSE(opened);
     return opened.error();
   };
-  CHECK(refused("__flotilla", "format", std::string("\4\0\0\0", 4)) == Errc::version_unsupported);
+  CHECK(refused("__flotilla", "format", std::string("\5\0\0\0", 4)) == Errc::version_unsupported);
   CHECK(refused("__flotilla", "applied", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "configuration", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "session/12345678", "short") == Errc::damaged);

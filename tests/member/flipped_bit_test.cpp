@@ -1,0 +1,100 @@
+// A bit of a value flips on the disk. The checksums of tables keep it from spreading.
+#include <doctest/doctest.h>
+
+#include "db_fixture.hpp"
+#include "support/change_bytes.hpp"
+#include "support/program.hpp"
+
+using namespace flotilla;
+using namespace flotilla::test;
+
+namespace {
+
+void put_balance(DB& db) {
+  REQUIRE(db.command("put", {"alice", "balance 100"}).get());
+}
+
+void flip_balance(const std::filesystem::path& data_dir) {
+  REQUIRE(change_bytes(data_dir / "state" / "data.mdb", "balance 100", "balance 900") > 0);
+}
+
+bool has(const std::string& text, std::string_view part) {
+  return text.find(part) != std::string::npos;
+}
+
+}  // namespace
+
+TEST_SUITE_BEGIN("member.flipped_bit");
+
+TEST_CASE("a value that has changed on the leader's disk does not spread by snapshot, and is repaired") {
+  Cluster cluster(3, short_log);
+  const std::size_t leader = cluster.leader();
+  const std::size_t behind = cluster.follower();
+  put_balance(cluster[leader]);
+  const Index held = cluster[leader].status().last_index;
+  cluster.stop(behind);
+  eventually([&] {
+    REQUIRE(cluster[leader].command("put", {"filler", std::string(20'000, 'f')}).get());
+    return cluster[leader].status().first_index > held + 10;
+  });
+  REQUIRE(cluster[leader].checkpoint().get());
+  flip_balance(cluster.options(leader).data_dir);
+  REQUIRE(get(cluster[leader], "alice") == "balance 900");
+  cluster.start(behind);
+  eventually([&] { return cluster[behind].status().snapshots_installed > 0; });
+  CHECK(get(cluster[behind], "alice") == "balance 100");
+  eventually([&] { return cluster[leader].status().snapshots_installed > 0 && cluster[leader].read(); });
+  CHECK(get(cluster[leader], "alice") == "balance 100");
+}
+
+TEST_CASE("a value that has changed on the disk does not get into a backup") {
+  const TempDir directory;
+  DB db = DB::open(test_options(directory / "data"), test_commands()).value();
+  put_balance(db);
+  flip_balance(directory / "data");
+  const auto made = db.backup(directory / "backup").get();
+  REQUIRE_FALSE(made);
+  CHECK(made.error() == Errc::damaged);
+  CHECK(has(made.error().message(), "in table t"));
+}
+
+TEST_CASE("a member does not start with a value that has changed on the disk, until a recovery accepts it") {
+  const TempDir directory;
+  const Options options = test_options(directory / "data");
+  {
+    DB db = DB::open(options, test_commands()).value();
+    put_balance(db);
+  }
+  flip_balance(options.data_dir);
+  const auto refused = DB::open(options, test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::damaged);
+  CHECK(has(refused.error().message(), "flotilla recover --salvage"));
+  CHECK(has(flotilla_program("doctor " + options.data_dir.string()).output, "in table t"));
+
+  const std::string recover = "recover --yes " + options.data_dir.string();
+  CHECK(flotilla_program(recover).status == 1);
+  CHECK_FALSE(DB::open(options, test_commands()));
+  const Ran salvaged = flotilla_program(recover + " --salvage");
+  REQUIRE_MESSAGE(salvaged.status == 0, salvaged.output);
+  DB db = DB::open(options, test_commands()).value();
+  CHECK(get(db, "alice") == "balance 900");
+  put_balance(db);
+  CHECK(db.backup(directory / "backup").get());
+}
+
+TEST_CASE("a recovery prefers a member whose values are sound") {
+  Cluster cluster(3);
+  put_balance(cluster[0]);
+  for (const std::size_t i : {1u, 2u}) {  // in this order, the second log is at least as long as the first
+    REQUIRE(cluster[i].barrier().get());
+    cluster.stop(i);
+  }
+  cluster.stop(0);
+  flip_balance(cluster.options(1).data_dir);
+  const std::string sound = cluster.options(2).data_dir.string();
+  const Ran ran = flotilla_program("recover --yes " + cluster.options(1).data_dir.string() + " " + sound);
+  CHECK_MESSAGE(has(ran.output, "Start the member of " + sound), ran.output);
+}
+
+TEST_SUITE_END();
