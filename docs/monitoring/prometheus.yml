@@ -6,8 +6,8 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: flotilla
-    # The file with the token. Members need none from programs on their own machine.
-    # authorization: {credentials_file: orders.token}
+    # The file with the token. A member that has a token requires it from every client.
+    authorization: {credentials_file: orders.token}
     # With certificates (Options::certificate_file):
     # scheme: https
     static_configs:

@@ -80,8 +80,9 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, co
   if (is_probe(request)) return std::nullopt;
   if (options.token.empty()) {
     if (is_this_machine(remote)) return std::nullopt;
-    return Objection{beast::status::forbidden,
-                     "other machines need a token, and this member has none: set HttpOptions::token"};
+    return Objection{
+        beast::status::forbidden,
+        "this member has no token, so it serves only loopback clients: set --http-token or HttpOptions::token"};
   }
   if (has_token(field_of(request, beast::field::authorization), options.token)) return std::nullopt;
   return Objection{beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`"};

@@ -118,7 +118,9 @@ asio::awaitable<void> Session::run() {
   const auto executor = client_.get_executor();
   Server::Client known{.address = client_.stream().remote(), .since = local_time(), .activity = activity_};
   if (server_->options.password.empty() && !is_this_machine(known.address)) {
-    refuse("DENIED other machines need a password, and this member has none: set redis::Options::password");
+    refuse(
+        "DENIED this member has no password, so it serves only loopback clients: set --redis-password or "
+        "redis::Options::password");
     open_ = false;
   }
   known.mailbox = mailbox_ = std::make_shared<Mailbox>(client_.stream(), [weak, executor] {

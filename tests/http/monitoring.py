@@ -31,6 +31,6 @@ json.loads(files[1].read_text())
 if not shutil.which('promtool'):
     print('promtool is not installed, so it has not checked the files (Debian: prometheus)')
     sys.exit(77)
-for command in ['check metrics'], ['check config', monitoring / 'prometheus.yml'], ['check rules', files[0]], \
+for command in ['check metrics'], ['check config', '--syntax-only', monitoring / 'prometheus.yml'], ['check rules', files[0]], \
         ['test rules', sources / 'tests/http/alerts_test.yml']:
     subprocess.run(['promtool', *command[0].split(), *command[1:]], input=answer, check=True)
