@@ -1,7 +1,7 @@
 # Tests with a `priority` take longest and start first. The highest mostly waits, so the others run beside it.
 # Suites: `process` starts real processes. `sim` runs in one thread. Only `threads` runs under the thread sanitizer.
 # `style` checks the sources. Only the release build runs `style`, `crash` and `release`.
-# `./dev test` runs `unit`, `process` and `style`, which find most mistakes. With --all, it runs everything.
+# `./dev test --most` runs `unit`, `process` and `style`, which find most mistakes. With --all, it runs everything.
 
 # Assertions are calls instead of inline try blocks, which halves the compile time of the tests. An exception from a
 # checked expression then ends its test case, which is also a failure.
