@@ -322,6 +322,7 @@ class ReadTxn {
   explicit ReadTxn(detail::ReadTxnStateOwner state);  // made by DB::read()
 
  private:
+  friend class detail::ReadTxnState;
   detail::ReadTxnState& state() const;  ///< throws if this was moved from, or in a forked child
   detail::ReadTxnStateOwner state_;
 };

@@ -25,19 +25,19 @@ std::size_t page_bytes_of(MDB_txn* txn) {
 
 KeptViews::KeptViews(MDB_txn* txn, std::string_view map) : map_(map), large_bytes_(page_bytes_of(txn) / 2) {}
 
-std::string_view KeptViews::keep(MDB_dbi dbi, std::string_view bytes) {
+std::string_view KeptViews::keep(MDB_dbi dbi, std::string_view key, std::string_view bytes) {
   if (!changed_tables_[dbi]) return bytes;
   const bool mapped =
       std::less_equal<>()(map_.data(), bytes.data()) && std::less<>()(bytes.data(), map_.data() + map_.size());
   if (mapped && writes_ < writes_without_spill) return bytes;
-  return bytes.size() < large_bytes_ ? copy(bytes) : keep_large(bytes);
+  return bytes.size() < large_bytes_ ? copy(bytes) : keep_large(key, bytes);
 }
 
-/// The pages of a large value are written only when it is stored. So a value is an old one in the map if none of its size
-/// was stored, and an address has the same value until another one of that size is stored.
-std::string_view KeptViews::keep_large(std::string_view bytes) {
+/// The pages of a large value are written only when it is stored. So a value is an old one in the map if its key got no
+/// large value, and an address has the same value until another one of that size is stored.
+std::string_view KeptViews::keep_large(std::string_view key, std::string_view bytes) {
+  if (knows_large_keys_ && !large_keys_.contains(std::hash<std::string_view>()(key))) return bytes;
   const std::uint32_t puts = large_puts_[bytes.size() % large_puts_.size()];
-  if (puts == 0) return bytes;
   LargeCopy& known = large_copies_[bytes.data()];
   const bool is_current = known.bytes.size() == bytes.size() && (known.puts == puts || known.bytes == bytes);
   known = {is_current ? known.bytes : copy(bytes), puts};
@@ -52,9 +52,15 @@ std::string_view KeptViews::copy(std::string_view bytes) {
   return {to, bytes.size()};
 }
 
-void KeptViews::changed(MDB_dbi dbi, std::size_t value_bytes) noexcept {
+void KeptViews::changed(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) noexcept {
   changed_tables_[dbi] = true;
-  if (value_bytes >= large_bytes_) ++large_puts_[value_bytes % large_puts_.size()];
+  if (value_bytes < large_bytes_) return;
+  ++large_puts_[value_bytes % large_puts_.size()];
+  try {
+    large_keys_.insert(std::hash<std::string_view>()(key));
+  } catch (const std::bad_alloc&) {
+    knows_large_keys_ = false;
+  }
 }
 
 void KeptViews::end_command() noexcept {

@@ -11,6 +11,7 @@
 #include <memory_resource>
 #include <string_view>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "flotilla/txn.hpp"
 #include "state/lmdb.hpp"
@@ -22,13 +23,13 @@ class KeptViews {
   /// `map`: the memory to which LMDB has mapped the file.
   KeptViews(MDB_txn* txn, std::string_view map);
 
-  /// Returns bytes that LMDB has just returned from this table, or a copy of them. Throws std::bad_alloc if there is
+  /// Returns bytes that LMDB has just returned for this key, or a copy of them. Throws std::bad_alloc if there is
   /// no memory, or if a command that shares its batch has very many copies.
-  std::string_view keep(MDB_dbi dbi, std::string_view bytes);
+  std::string_view keep(MDB_dbi dbi, std::string_view key, std::string_view bytes);
   /// To be called before each call of LMDB that may write.
   void before_write() noexcept { ++writes_; }
   /// To be called after each write that has changed a table. `value_bytes`: the size of the value that it has stored.
-  void changed(MDB_dbi dbi, std::size_t value_bytes) noexcept;
+  void changed(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) noexcept;
   /// Frees the copies.
   void end_command() noexcept;
   /// Whether earlier commands have written in this transaction. Without them, the running one may need fewer copies.
@@ -40,7 +41,7 @@ class KeptViews {
     std::string_view bytes;
     std::uint32_t puts = 0;  ///< of values of its size, when it was made
   };
-  std::string_view keep_large(std::string_view bytes);
+  std::string_view keep_large(std::string_view key, std::string_view bytes);
   std::string_view copy(std::string_view bytes);
 
   const std::string_view map_;
@@ -50,6 +51,8 @@ class KeptViews {
   std::bitset<tables_max + 3> changed_tables_;
   /// How many large values of each size were stored. Sizes share a counter, which only causes more copies.
   std::array<std::uint32_t, 509> large_puts_{};
+  std::unordered_set<std::size_t> large_keys_;  ///< hashes of the keys under which large values were stored
+  bool knows_large_keys_ = true;                ///< false if there was no memory for one of them
   // All of the running command:
   std::unordered_map<const char*, LargeCopy> large_copies_;  ///< by the address of the original
   std::size_t copied_bytes_ = 0;

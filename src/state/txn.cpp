@@ -167,7 +167,7 @@ std::optional<std::string_view> Table::get(std::string_view key) const {
   if (!in_command_ && kind_ == TableKind::plain) return static_cast<detail::ReadTxnState&>(state).find(handle_, key);
   const auto value = state.get(state.dbi(handle_), key);
   if (!value) return std::nullopt;
-  return state.keep(handle_, *value);
+  return state.keep(handle_, key, *value);
 }
 
 bool Table::contains(std::string_view key) const {

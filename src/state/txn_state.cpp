@@ -211,8 +211,8 @@ bool CursorState::move(MDB_cursor_op op, std::string_view key, std::string_view 
 
 bool CursorState::arrive(bool found) {
   if (found && txn_->writable()) {
-    key_ = txn_->keep(handle_, key_);
-    value_ = txn_->keep(handle_, value_);
+    key_ = txn_->keep(handle_, key_, key_);
+    value_ = txn_->keep(handle_, key_, value_);
   }
   return valid_ = found;
 }

@@ -47,7 +47,7 @@ class TxnState {
   virtual bool writable() const noexcept { return false; }
   /// Returns bytes that LMDB returned, or a copy of them, so that they do not change before the transaction or the
   /// command ends.
-  virtual std::string_view keep(unsigned /*handle*/, std::string_view bytes) { return bytes; }
+  virtual std::string_view keep(unsigned /*handle*/, std::string_view /*key*/, std::string_view bytes) { return bytes; }
 
   /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
   void fault(int code, std::string_view doing);
@@ -94,6 +94,8 @@ class ReadTxnState final : public TxnState {
   using Owner = std::unique_ptr<ReadTxnState, Retire>;
   /// Returns one that no database uses.
   static Owner make();
+  static ReadTxnState& of(const ReadTxn& txn) { return txn.state(); }
+  const state::Database& database() const noexcept { return *database_; }
 
   /// Changes when the transaction ends. Thread: any.
   std::uint64_t use() const noexcept { return use_.load(std::memory_order_relaxed); }

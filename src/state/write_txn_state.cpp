@@ -62,9 +62,9 @@ MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
 }
 
 /// The copies are not the command's own memory, and differ between members. So they never decide its result.
-std::string_view WriteTxnState::keep(unsigned handle, std::string_view bytes) {
+std::string_view WriteTxnState::keep(unsigned handle, std::string_view key, std::string_view bytes) {
   try {
-    return kept_.keep(dbi(handle), bytes);
+    return kept_.keep(dbi(handle), key, bytes);
   } catch (const std::bad_alloc&) {
     // The command runs again: in a smaller batch, or else when there is more memory.
     fault(kept_.shares_batch() ? MDB_TXN_FULL : ENOMEM,
@@ -97,7 +97,7 @@ void WriteTxnState::end_command() noexcept {
 
 void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
                             const state::HashedPair& hashed) {
-  kept_.changed(dbi, operation == Operation::put ? value.size() : 0);
+  kept_.changed(dbi, key, operation == Operation::put ? value.size() : 0);
   written_.add(operation, table_hashes_[dbi], hashed);
   if (recorder_ != nullptr) recorder_->add(index_, time_, operation, name_of(dbi), key, value);
 }
@@ -385,6 +385,7 @@ Result<void> WriteTxnState::clear(unsigned handle) {
   const MDB_dbi known = dbi(handle);
   if (known == 0 || size(known) == 0) {
     if (fault_) return fail(*fault_);
+    if (known != 0) checksums_.clear(known);  // right for an empty table, even if the command fails
     return {};
   }
   before_write();

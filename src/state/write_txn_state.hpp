@@ -36,7 +36,7 @@ class WriteTxnState final : public TxnState {
 
   bool writable() const noexcept override { return true; }
   MDB_dbi dbi(unsigned handle) const noexcept override;
-  std::string_view keep(unsigned handle, std::string_view bytes) override;
+  std::string_view keep(unsigned handle, std::string_view key, std::string_view bytes) override;
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time);
