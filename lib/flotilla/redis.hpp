@@ -48,7 +48,7 @@ class Writer;        // lib/redis/writer.hpp
 /// What a client gets as the result of a command.
 class Reply {
  public:
-  /// A short text without line breaks, such as "OK".
+  /// A short text, such as "OK". Line breaks become spaces.
   static Reply status(std::string_view text);
   /// `text` should begin with a code in capitals, such as "ERR" or "NOFUNDS". What the command wrote remains: see
   /// Commands::write().
@@ -97,7 +97,7 @@ struct Arguments {
 /// The commands that clients can call. Their names are compared without regard to case. Your command replaces a command
 /// for data of the same name, such as GET. serve() refuses the name of one for the connection or the member, such as INFO.
 ///
-/// The commands that you add here are also commands of the database, with the same names. So DB::command(), timers
+/// The commands that you add here are also commands of the database, with exactly the names that you pass. So DB::command(), timers
 /// (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error undoes what the command
 /// wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
 ///
@@ -109,9 +109,10 @@ class Commands {
   using ReadFn = std::function<Reply(const View&, const Args&)>;
 
   Commands();
-  /// Adds a command that may write. It runs on every member: see CommandFn. Several calls of one client can run in one
-  /// transaction. So an error that it returns does not undo what it wrote: check everything before you write. If it
-  /// throws, the writes of the whole transaction are undone.
+  /// Adds a command that may write. It runs on every member: see CommandFn. Each call is a log entry of its own, so a
+  /// pipeline waits for one call after the other. The calls within one MULTI share an entry, and therefore also
+  /// WriteTxn::index(). As in Redis, an error that the command returns does not undo what it wrote, so check everything
+  /// before you write. If it throws, the writes of the whole entry are undone.
   Commands& write(std::string_view name, Arguments arguments, WriteFn run) {
     return write(name, 1, arguments, std::move(run));
   }

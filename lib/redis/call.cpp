@@ -36,6 +36,12 @@ bool Call::at(std::size_t position, std::string_view word) const {
   return position < args.size() && is(args[position], word);
 }
 
+std::string Call::format(long double value) const {
+  std::string text = plain_text_of(value);
+  space.spend(text.size() * text.size() / 16);
+  return text;
+}
+
 void Call::put_string(std::string_view key, std::string_view bytes, std::int64_t expires,
                       std::string_view event) const {
   space.put(key, Type::string, bytes, expires);
@@ -90,7 +96,7 @@ ScanOptions scan_options(const Call& call, std::size_t first, bool has_type) {
 void scan_elements(Call& call, const Elements& elements, std::string_view prefix, bool with_values) {
   const ScanOptions options = scan_options(call, 1, false);
   const bool all = elements.size() <= 64;  // like Redis, this returns a small collection at once
-  Writer found;
+  Writer found(call.out.limit());
   std::size_t size = 0;
   std::uint64_t seen = 0;
   std::uint64_t next = 0;

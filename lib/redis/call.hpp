@@ -68,6 +68,8 @@ struct Call {
   /// The arguments from `position` on. Requires: position <= args.size().
   std::span<const std::string_view> from(std::size_t position) const { return {args.begin() + position, args.end()}; }
   /// Stores a string, and publishes the keyspace notification `event`.
+  /// Returns plain_text_of(value), and charges the time for it, which grows with the square of its length.
+  std::string format(long double value) const;
   void put_string(std::string_view key, std::string_view bytes, std::int64_t expires, std::string_view event) const;
 };
 
@@ -95,6 +97,8 @@ struct Command {
   /// The command of the database in whose entries it runs. One of the application has its own, because the cluster checks
   /// for each command of the database whether all members have it, and in which version.
   std::string entry = std::string(common_entry);
+  /// Outside of a transaction, each call gets a log entry of its own, because the command may use WriteTxn::index() as an id.
+  bool runs_alone = false;
 
   bool accepts(std::size_t words) const { return fits(words, arity); }
 };

@@ -105,13 +105,15 @@ Commands::Commands() : table_(std::make_shared<CommandTable>()) {
 struct Commands::Own {
   Command command;
   unsigned version = 1;
+  std::string name;  ///< as the application wrote it
 };
 
 Commands& Commands::write(std::string_view name, unsigned version, Arguments arguments, WriteFn run) {
   Command added{lower(name), arguments.words, Command::writes,
                 [run = std::move(run)](Call& call) { call.out.append(run(*call.txn, call.args).encoded()); }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
-  own_.push_back(std::make_shared<const Own>(Own{added, version}));
+  added.runs_alone = true;
+  own_.push_back(std::make_shared<const Own>(Own{added, version, std::string(name)}));
   table_->add(std::move(added));
   return *this;
 }
@@ -122,7 +124,7 @@ Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run)
                   call.out.append(run(view, call.args).encoded());
                 }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
-  own_.push_back(std::make_shared<const Own>(Own{added, 1}));
+  own_.push_back(std::make_shared<const Own>(Own{added, 1, std::string(name)}));
   table_->add(std::move(added));
   return *this;
 }
@@ -170,7 +172,7 @@ flotilla::Commands Commands::for_database() const {
     table.add(command);
     commands.add(command.entry, own->version, entries_of(std::make_shared<const CommandTable>(std::move(table))));
     if (command.kind != Command::writes) continue;
-    commands.add(command.name, own->version, [own](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    commands.add(own->name, own->version, [own](WriteTxn& txn, const Args& args) -> Result<Bytes> {
       if (!own->command.accepts(args.size() + 1))
         return tl::unexpected(Error(Errc::invalid_argument, "the number of arguments is wrong"));
       Space space(txn, 0);

@@ -2,7 +2,7 @@
 #pragma once
 
 #include <cstdint>
-#include <deque>
+#include <forward_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -66,7 +66,7 @@ class Elements {
 
  private:
   Pairs::const_iterator place_of(std::string_view name) const;
-  std::string_view keep(std::string_view bytes) { return own_.emplace_back(bytes); }
+  std::string_view keep(std::string_view bytes) { return own_.emplace_front(bytes); }
   void enlarge();
 
   Space* space_;
@@ -79,7 +79,7 @@ class Elements {
   // Of a small collection:
   Pairs small_;
   std::size_t bytes_ = 0;
-  std::deque<std::string> own_;  ///< names and values that were added
+  std::forward_list<std::string> own_;  ///< names and values that were added
   // Of a large one:
   std::string id_;
   std::uint64_t size_ = 0;

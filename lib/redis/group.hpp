@@ -18,6 +18,7 @@ class Group {
   bool takes(const Command& command) const {
     if (empty()) return true;
     if (writes_ == 0) return command.kind < Command::writes;
+    if (command.kind >= Command::writes && (command.runs_alone || runs_alone())) return false;
     return command.kind != Command::reads && (entry_ == common_entry || is_common(command) || entry_ == command.entry);
   }
   void add(const Command& command, const Words& words) {
@@ -42,6 +43,8 @@ class Group {
   std::string_view entry() const { return entry_; }
   /// The commands up to the last write. They belong into a log entry, and those after them read the database.
   std::size_t writes() const { return writes_; }
+  /// Whether its only write must not share its log entry. Requires: the group is not empty.
+  bool runs_alone() const { return command(0).runs_alone; }
   /// Whether any command needs data.
   bool reads() const { return reads_; }
   bool empty() const { return commands_.empty(); }

@@ -87,7 +87,7 @@ void add_number(Call& call) {
   if (!before) refuse("ERR hash value is not a float");
   const long double after = *before + *change;
   if (std::isnan(after) || std::isinf(after)) refuse("ERR increment would produce NaN or Infinity");
-  const std::string text = plain_text_of(after);
+  const std::string text = call.format(after);
   put(hash, call.args[1], text);
   hash.save("hincrbyfloat");
   call.out.bulk(text);

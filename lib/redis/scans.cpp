@@ -85,7 +85,7 @@ void scan(Call& call, Places& places) {
     if (call.read != nullptr) from = places.find(options.cursor);  // a command must not depend on this member
     if (from.empty()) from = find_name(call.space, options.cursor);
   }
-  Writer found;
+  Writer found(call.out.limit());
   std::size_t size = 0;
   std::uint64_t next = 0;
   std::uint64_t seen = 0;

@@ -74,12 +74,17 @@ auto async_run(DB& db, std::string_view name, std::span<const std::string_view> 
 void run_read(const Command& command, Call& call) {
   const std::size_t begin = call.out.size();
   const unsigned database = call.space.selected();
+  const auto threw = [&](std::string_view what) {
+    call.space.select(database);  // a script may have selected another one
+    call.out.cut(begin);
+    call.out.error(fmt::format("ERR the command {} threw an exception: {}", command.name, what));
+  };
   try {
     run(command, call);
   } catch (const std::exception& thrown) {
-    call.space.select(database);  // a script may have selected another one
-    call.out.cut(begin);
-    call.out.error(fmt::format("ERR the command {} threw an exception: {}", command.name, thrown.what()));
+    threw(thrown.what());
+  } catch (...) {
+    threw("something that is not a std::exception");
   }
 }
 

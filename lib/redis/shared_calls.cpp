@@ -16,7 +16,7 @@ void SharedCalls::write(unsigned database, std::string caller, const Group& grou
   const Kind kind{database, group.entry(), std::move(caller)};
   std::weak_ptr<Writes>& open = writes_[kind];
   std::shared_ptr<Writes> writes = open.lock();
-  if (!writes || writes->entry.size() + group.writes() > entry_commands_max ||
+  if (!writes || group.runs_alone() || writes->entry.size() + group.writes() > entry_commands_max ||
       writes->entry.bytes() + group.bytes() > entry_bytes_max) {
     writes = std::make_shared<Writes>(Writes{.kind = kind, .entry = Entry(database)});
     open = writes;

@@ -1,5 +1,5 @@
 // What the clients of one thread ask the cluster for at the same time. However many they are, their writes are one log
-// entry, and their reads wait for one barrier.
+// entry (but see Command::runs_alone), and their reads wait for one barrier.
 #pragma once
 
 #include <cstddef>

@@ -81,7 +81,7 @@ struct Selection {
 /// Writes members of a result, with or without scores.
 class MemberList {
  public:
-  MemberList(Writer& out, bool scores) : out_(out), scores_(scores) {}
+  MemberList(Writer& out, bool scores) : out_(out), found_(out.limit()), scores_(scores) {}
   void add(std::string_view member, double score);
   void end();
 

@@ -28,6 +28,7 @@ constexpr std::uint64_t step_bytes = 128;
 constexpr std::uint64_t spent_bytes_max = std::uint64_t{1} << 30;
 constexpr int sweep_rows_max = 1000;
 constexpr std::int64_t sweep_interval = 100;
+constexpr std::int64_t sweep_late_max = 60'000;
 /// No timer is set for a later time, which is about the year 10,900.
 constexpr std::int64_t timer_max = std::int64_t{1} << 48;
 
@@ -218,11 +219,19 @@ std::optional<Row> Space::find(std::string_view key) {
   return std::nullopt;
 }
 
+/// Reads a row that is about to be replaced or removed. The transaction may copy a small row, but not an old large one.
+std::optional<std::string_view> Space::replaced_row(std::string_view name) {
+  constexpr std::size_t copied_bytes_max = 2048;
+  const auto stored = rows().get(name);
+  if (stored) spend(std::min(stored->size(), copied_bytes_max));
+  return stored;
+}
+
 void Space::put(std::string_view key, Type type, std::string_view payload, std::int64_t expires, bool large) {
   const std::string name = row_name(key);
   std::int64_t expired_before = 0;
   bool is_new = true;
-  if (const auto stored = rows().get(name)) {
+  if (const auto stored = replaced_row(name)) {
     const Row before = decode(*stored);
     if (before.large && !(large && before.payload.substr(0, 8) == payload.substr(0, 8))) forget_elements(before);
     expired_before = before.expires;
@@ -252,7 +261,7 @@ void Space::put_row(const std::string& name, std::string_view key, Row row, std:
 
 bool Space::remove(std::string_view key, std::string_view event) {
   const std::string name = row_name(key);
-  const auto stored = rows().get(name);
+  const auto stored = replaced_row(name);
   if (!stored) return false;
   const Row row = decode(*stored);
   if (row.large) forget_elements(row);
@@ -317,17 +326,23 @@ void Space::swap(unsigned one, unsigned other) {
 void Space::expect_sweep(std::int64_t time) {
   if (time > timer_max) return;
   WriteTable meta = write_->table(meta_table);
-  const std::string when = sortable(static_cast<std::uint64_t>(time));
   if (const auto expected = meta.get("sweep")) {
-    if (expected->substr(0, 8) <= when) return;
+    const auto due = static_cast<std::int64_t>(unsortable(*expected));
+    const bool has_failed = due < now_ - sweep_late_max;  // a sweep that fails leaves its row, but no timer
+    if (due <= time && !has_failed) return;
+    if (has_failed) time = now_;
     write_->cancel(expected->substr(8));
   }
+  const std::string when = sortable(static_cast<std::uint64_t>(time));
   const LogTime at{std::chrono::milliseconds(time)};
   meta.put("sweep", when + write_->schedule(at, "redis_sweep", {}));
 }
 
 Result<Bytes> Space::sweep(WriteTxn& txn) {
-  txn.table(meta_table).remove("sweep");
+  WriteTable meta = txn.table(meta_table);
+  // If a client has called this command, the timer still exists.
+  if (const auto expected = meta.get("sweep")) txn.cancel(expected->substr(8));
+  meta.remove("sweep");
   Space space(txn, 0);
   WriteTable due = txn.duplicates_table(due_table);
   WriteTable gone = txn.table(gone_table);

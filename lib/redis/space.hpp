@@ -111,6 +111,7 @@ class Space {
   unsigned stored_as(unsigned database) const;
   void select_stored(unsigned stored);
   void open_tables();
+  std::optional<std::string_view> replaced_row(std::string_view name);
   void expect_sweep(std::int64_t time);
   void forget_elements(const Row& row);
   void put_row(const std::string& name, std::string_view key, Row row, std::int64_t expired_before);

@@ -44,7 +44,7 @@ void add_number(Call& call) {
   if (!before || !change) refuse(not_a_number);
   const long double after = *before + *change;
   if (std::isnan(after) || std::isinf(after)) refuse("ERR increment would produce NaN or Infinity");
-  const std::string text = plain_text_of(after);
+  const std::string text = call.format(after);
   store(call, row, text, "incrbyfloat");
   call.out.bulk(text);
 }

@@ -68,7 +68,8 @@ std::optional<double> number_of(std::string_view text) {
 }
 
 std::optional<long double> long_number_of(std::string_view text) {
-  return read_number<long double>(text);
+  constexpr std::size_t digits_max = 5 * 1024;  // as in Redis
+  return text.size() < digits_max ? read_number<long double>(text) : std::nullopt;
 }
 
 std::string text_of(double value) {

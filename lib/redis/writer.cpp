@@ -44,9 +44,9 @@ void Writer::count(char type, std::int64_t value) {
   append_count(text_, type, value);
 }
 
-void Writer::error(std::string_view text) {
+void Writer::text_line(char type, std::string_view text) {
   const std::size_t begin = text_.size();
-  line('-', text);
+  line(type, text);
   // A line break within the text would begin another reply.
   std::replace_if(
       text_.begin() + static_cast<std::ptrdiff_t>(begin), text_.end() - 2,

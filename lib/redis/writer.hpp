@@ -25,9 +25,10 @@ class Writer {
 
   /// Throws std::length_error if the replies become larger than `limit`.
   explicit Writer(std::size_t limit = bytes_max) : limit_(limit) {}
-  void status(std::string_view text) { line('+', text); }
+  std::size_t limit() const { return limit_; }
+  void status(std::string_view text) { text_line('+', text); }
   /// `text` begins with its code, such as "ERR".
-  void error(std::string_view text);
+  void error(std::string_view text) { text_line('-', text); }
   void integer(std::int64_t value) { count(':', value); }
   void bulk(std::string_view bytes);
   /// A number that is already written out.
@@ -66,6 +67,7 @@ class Writer {
   std::string_view view() const { return text_; }
 
  private:
+  void text_line(char type, std::string_view text);
   void line(char type, std::string_view text);
   void count(char type, std::int64_t value);
   void insert(char type, std::size_t begin, std::size_t size);

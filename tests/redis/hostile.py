@@ -104,6 +104,9 @@ def an_entry_that_needs_too_much_takes_no_effect(ours):
                     ['ZINTERSTORE', 'to', 1000, *['wide'] * 1000], ['SORT', 'many', 'ALPHA', *['GET', '#'] * 10_000, 'STORE', 'to']):
         reply = [ours.ask(*words) for words in (['MULTI'], ['SET', 'to', 1], command, ['EXEC'])][-1]
         assert b'at most 1 GiB' in reply and ours.ask('EXISTS', 'to') == b':0', (command[0], reply)
+    ours.ask('SET', 'huge', '1.1e4932')
+    reply = [ours.ask(*words) for words in (['MULTI'], *[['INCRBYFLOAT', 'huge', 1]] * 1000, ['EXEC'])][-1]
+    assert b'at most 1 GiB' in reply, reply[:100]
     assert b'exceeds' in ours.ask('BITFIELD', 'to', 'SET', 'u8', 2**32 - 8, 1)
     assert restore(ours, sealed(b'\0\xc3\2' + length(2**32 - 1) + b'\0a')) == b'-ERR Bad data format'
 

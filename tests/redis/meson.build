@@ -1,5 +1,6 @@
 # As for the HTTP server, the thread sanitizer cannot follow its coroutines.
-test('redis', executable('test_redis', 'redis_test.cpp', 'rows_test.cpp', dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit', timeout: 120)
+test('redis', executable('test_redis', 'redis_test.cpp', 'rows_test.cpp', 'sweep_test.cpp',
+  dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit', timeout: 120)
 # The same random commands for a real redis-server.
 test('redis_compare', find_program('compare.py'), args: [flotilla_program, '20000', '1'], suite: 'release', timeout: 120)
 test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program, '5000', '1', '4'], suite: 'release', timeout: 120)

@@ -123,6 +123,12 @@ inline redis::Commands redis_test_commands() {
     txn.table("redis:k0").put(args[0], args[1]);
     return redis::Reply::status("OK");
   });
+  commands.write("NewId", 0,
+                 [](WriteTxn& txn, const Args&) { return redis::Reply::status(std::to_string(txn.index().value)); });
+  commands.read("quote", 1, [](const redis::View&, const Args& args) {
+    if (args[0] == "throw") throw 1;
+    return redis::Reply::status(args[0]);
+  });
   commands.read("number", 1, [](const redis::View&, const Args& args) {
     return redis::Reply::integer(std::stol(std::string(args[0])));
   });

@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <future>
+#include <set>
 #include <string>
 #include <thread>
 
@@ -115,6 +116,27 @@ TEST_CASE("a pipeline is answered in order, and a read sees the writes before it
     if (i % 10 == 0) REQUIRE(client.read() == count);
     if (i % 100 == 0) REQUIRE(client.read().starts_with("-WRONGTYPE"));
   }
+}
+
+TEST_CASE("each call of an application's command has an index of its own, also in pipelines of many clients") {
+  RedisServer server;
+  std::vector<RedisClient> clients;
+  for (int i = 0; i < 10; ++i) clients.push_back(server.client());
+  for (RedisClient& client : clients) client.send("newid\r\nSET a 1\r\nnewid\r\nnewid\r\n");
+  std::set<std::string> replies;
+  for (RedisClient& client : clients) {
+    for (int i = 0; i < 4; ++i) replies.insert(client.read());
+  }
+  CHECK(replies.size() == 3 * clients.size() + 1);  // and "OK"
+  CHECK(server.db().command("NewId", {}).get());
+}
+
+TEST_CASE("a command of an application gets one reply, whatever it returns or throws") {
+  RedisServer server;
+  RedisClient client = server.client();
+  CHECK(client.ask({"quote", "a\r\n+b"}) == "a  +b");
+  CHECK(client.ask({"quote", "throw"}).starts_with("-ERR the command quote threw"));
+  CHECK(client.ask({"PING"}) == "PONG");
 }
 
 TEST_CASE("an application's own commands can be called, and a failure undoes nothing but itself") {
