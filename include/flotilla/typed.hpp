@@ -160,14 +160,28 @@ std::pair<K, V> decode_row(const KeyValue& row) {
   return {std::move(key), decode_row_value<V>(row.second)};
 }
 
+/// Whether `given` keeps its value as a `To`. Only integers are examined.
+template <class To, class From>
+constexpr bool can_hold(const From& given) {
+  if constexpr (std::is_integral_v<To> && std::is_integral_v<From>) {
+    return static_cast<From>(static_cast<To>(given)) == given && (static_cast<To>(given) > To{}) == (given > From{});
+  }
+  return true;
+}
+template <class To, class From>
+constexpr bool can_hold(const Result<From>& given) {
+  if constexpr (std::is_integral_v<From>) return !given || can_hold<To>(*given);
+  return true;
+}
+
+/// Whether a `From` becomes a `To` only by losing its meaning, as a text that becomes `true` or a fraction that is cut off.
+template <class From, class To>
+concept LosesMeaning = std::is_integral_v<To> &&(std::is_pointer_v<From> || std::is_floating_point_v<From>);
+
 /// Converts a part of a key. A number that does not fit would select the rows of another one.
 template <class To, class From>
 To key_part(const From& given) {
-  if constexpr (std::is_integral_v<To> && std::is_integral_v<From>) {
-    if (static_cast<From>(static_cast<To>(given)) != given || (static_cast<To>(given) > To{}) != (given > From{})) {
-      throw std::out_of_range("a number in prefix() does not fit its part of the key");
-    }
-  }
+  if (!can_hold<To>(given)) throw std::out_of_range("a number in prefix() does not fit its part of the key");
   return To(given);
 }
 
@@ -233,7 +247,8 @@ class Command<R(P...)> {
 
   static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>()}; }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
-  /// it fails with invalid_argument on every member, and `run` is not called.
+  /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not
+  /// fit the declared result, the command fails with command_failed.
   template <class F>
   static CommandFn function(F run) {
     static_assert(
@@ -262,7 +277,8 @@ class Command<R(P...)> {
   static constexpr bool fits() {
     if constexpr (std::is_invocable_v<F&, WriteTxn&, P&...>) {
       using Returned = std::invoke_result_t<F&, WriteTxn&, P&...>;
-      return std::is_same_v<Returned, R> || std::is_convertible_v<Returned, Result<R>>;
+      return std::is_same_v<Returned, R> ||
+             (std::is_convertible_v<Returned, Result<R>> && !detail::LosesMeaning<std::decay_t<Returned>, R>);
     } else {
       return false;
     }
@@ -273,7 +289,11 @@ class Command<R(P...)> {
     if constexpr (std::is_void_v<decltype(run(txn, values...))>) {
       run(txn, values...);
     } else {
-      Result<R> returned = run(txn, values...);
+      auto given = run(txn, values...);
+      if (!detail::can_hold<R>(given)) {
+        return fail(Errc::command_failed, "the result does not fit the type that the Command declares");
+      }
+      Result<R> returned = std::move(given);
       if (!returned) return fail(std::move(returned.error()));
       if constexpr (!std::is_void_v<R>) return encode_value(*returned);
     }

@@ -301,6 +301,18 @@ TEST_CASE("a wrong number or type of arguments is refused before the command run
   CHECK(call(rig, small, -128) == -128);
 }
 
+TEST_CASE("a typed command fails if its result does not fit the declared type") {
+  static constexpr Command<std::uint8_t(long)> plain{"plain"}, wrapped{"wrapped"};
+  Commands commands;
+  commands.add(plain, [](WriteTxn&, long number) { return number; });
+  commands.add(wrapped, [](WriteTxn&, long number) { return Result<long>(number); });
+  Rig rig(commands);
+  for (const auto& command : {plain, wrapped}) {
+    CHECK(call(rig, command, 255).value() == 255);
+    for (const long number : {256, -1}) CHECK_FALSE(call(rig, command, number).has_value());
+  }
+}
+
 TEST_CASE("errors and exceptions of a typed command are reported like those of any other command") {
   Rig rig(typed_commands());
   const auto negative = call(rig, transfer, "a", "b", -1);
