@@ -128,12 +128,13 @@ class Cluster {
 
   // ---- calls
 
-  /// Calls a command on `member`, as DB::command() does. `done` may be empty.
+  /// Calls a command on `member`, as DB::command() does. `done` may be empty. If it throws, the function that lets time
+  /// pass throws the same exception at its end. This also holds for the handlers of subscribe().
   void command(std::size_t member, std::string_view name, std::initializer_list<std::string_view> args, Completion done,
                const CallOptions& call = {});
   void command(std::size_t member, std::string_view name, std::span<const std::string_view> args, Completion done,
                const CallOptions& call = {});
-  /// Calls a command, and lets time pass until its result arrives.
+  /// Calls a command, and lets time pass until its result arrives. If the member ends first, the error is outcome_unknown.
   [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
                                       std::initializer_list<std::string_view> args);
   [[nodiscard]] Result<Bytes> command(std::size_t member, std::string_view name,
@@ -195,7 +196,8 @@ class Cluster {
   /// tables. Errors:
   /// - diverged: a command behaved differently on one member than on another, or when it ran again after a restart. The
   ///   message names the first such command and the difference.
-  /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why.
+  /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why. First stop
+  ///   clients and timers that call commands every few milliseconds, because they keep the members from catching up.
   /// - any error from starting a member.
   [[nodiscard]] Result<void> settle();
 

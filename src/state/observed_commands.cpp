@@ -48,20 +48,25 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
 
 }  // namespace
 
-Commands observed(const Commands& commands, const std::function<void(CommandRun)>& ran) {
+Commands wrapped(const Commands& commands, const std::function<CommandFn(const std::string&, const CommandFn&)>& wrap) {
   Commands result;
   for (const auto& [name, versions] : commands.all()) {
     for (const auto& [number, version] : versions) {
-      const auto observe = [label = command_label(name, number), command = version.run, ran](
-                               WriteTxn& txn, const Args& args) { return run(label, command, ran, txn, args); };
+      const CommandFn function = wrap(command_label(name, number), version.run);
       if (version.removes) {
-        result.add_removing(name, number, observe);
+        result.add_removing(name, number, function);
       } else {
-        result.add(name, number, observe);
+        result.add(name, number, function);
       }
     }
   }
   return result;
+}
+
+Commands observed(const Commands& commands, const std::function<void(CommandRun)>& ran) {
+  return wrapped(commands, [&ran](const std::string& label, const CommandFn& command) -> CommandFn {
+    return [label, command, ran](WriteTxn& txn, const Args& args) { return run(label, command, ran, txn, args); };
+  });
 }
 
 }  // namespace flotilla::state

@@ -27,5 +27,7 @@ struct CommandRun {
 
 /// Returns commands that do the same and then pass each run to `ran`, on the thread of the command.
 Commands observed(const Commands& commands, const std::function<void(CommandRun)>& ran);
+/// Returns the same commands, but each with the function that `wrap` makes from its label and its own function.
+Commands wrapped(const Commands& commands, const std::function<CommandFn(const std::string&, const CommandFn&)>& wrap);
 
 }  // namespace flotilla::state

@@ -1,5 +1,6 @@
 // The simulated cluster of flotilla::testing::Cluster.
 #include <algorithm>
+#include <exception>
 #include <set>
 #include <stdexcept>
 #include <string>
@@ -52,7 +53,8 @@ struct Cluster::Parts {
   void add(std::size_t member, const Commands& commands, const ClusterOptions& options);
   Result<void> start(std::size_t member);
   void start_later(std::size_t member);
-  [[noreturn]] void refuse(const std::string& why);
+  template <class Function>
+  auto noting_exceptions(Function function);
   template <class Pass>
   auto pass_time(Pass pass);
   void outside_members(std::function<void()> act);
@@ -67,8 +69,8 @@ struct Cluster::Parts {
   std::vector<Commands> programs;
   std::optional<Error> failed_start;  ///< of a member that a fault had stopped
   Duration begin{};
-  bool passing = false;  ///< time passes
-  std::string misuse;    ///< see refuse()
+  bool passing = false;       ///< time passes
+  std::exception_ptr thrown;  ///< see noting_exceptions()
 };
 
 void Cluster::Parts::add(std::size_t member, const Commands& commands, const ClusterOptions& options) {
@@ -99,22 +101,29 @@ void Cluster::Parts::add(std::size_t member, const Commands& commands, const Clu
 }
 
 Result<void> Cluster::Parts::start(std::size_t member) {
-  if (scheduler.current() != nullptr) refuse("a completion must not start a member; use after()");
+  if (scheduler.current() != nullptr) throw std::logic_error("a completion must not start a member; use after()");
   if (auto valid = programs[member].check(); !valid) return valid;
   return stopped(member).start(referee.watch(programs[member], fmt::format("member {}", member)));
 }
 
-/// The database catches what a completion throws, so pass_time() throws it again.
-void Cluster::Parts::refuse(const std::string& why) {
-  misuse = why;
-  throw std::logic_error(why);
+/// The database catches what a completion or a handler throws. That may be a failed check of the test, so pass_time()
+/// throws it again.
+template <class Function>
+auto Cluster::Parts::noting_exceptions(Function function) {
+  return [this, function = std::move(function)](auto&& argument) {
+    try {
+      function(std::forward<decltype(argument)>(argument));
+    } catch (...) {
+      if (!thrown) thrown = std::current_exception();
+      throw;
+    }
+  };
 }
 
 /// Runs `pass`, which lets time pass.
 template <class Pass>
 auto Cluster::Parts::pass_time(Pass pass) {
-  if (passing) refuse("a completion or a task of after() must not let time pass");
-  misuse.clear();
+  if (passing) throw std::logic_error("a completion or a task of after() must not let time pass");
   struct Passing {
     explicit Passing(bool& state) : flag(state) { flag = true; }
     ~Passing() { flag = false; }
@@ -122,7 +131,7 @@ auto Cluster::Parts::pass_time(Pass pass) {
   };
   const Passing now(passing);
   auto result = pass();
-  if (!misuse.empty()) throw std::logic_error(std::exchange(misuse, {}));
+  if (thrown) std::rethrow_exception(std::exchange(thrown, nullptr));
   return result;
 }
 
@@ -227,7 +236,8 @@ void Cluster::command(std::size_t member, std::string_view name, std::span<const
                       Completion done, const CallOptions& call) {
   if (!done) done = [](const Result<Bytes>&) {};
   if (!is_running(member)) return done(fail(Errc::closed, fmt::format("member {} does not run", member)));
-  parts_->at(member).member().command(name, args, member::Done(std::move(done)), call);
+  parts_->at(member).member().command(name, args, member::Done(Completion(parts_->noting_exceptions(std::move(done)))),
+                                      call);
 }
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name,
@@ -240,7 +250,9 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::s
   command(member, name, args, [&result](Result<Bytes> outcome) { result = std::move(outcome); });
   // Every call ends by its deadline, unless the member does. Its calls then never end.
   run_until([&] { return result || !is_running(member); }, std::chrono::hours(24 * 365));
-  return result.value_or(fail(Errc::closed, fmt::format("member {} ended before the result arrived", member)));
+  return result.value_or(
+      fail(Errc::outcome_unknown,
+           fmt::format("member {} ended before the result arrived; the command may still take effect", member)));
 }
 
 ReadResult Cluster::read(std::size_t member) const {
@@ -253,7 +265,7 @@ Result<std::optional<Bytes>> Cluster::get(std::size_t member, std::string_view t
 }
 
 Subscription Cluster::subscribe(std::size_t member, Subscribe what, FeedHandler handler) {
-  return parts_->running(member).member().subscribe(std::move(what), std::move(handler));
+  return parts_->running(member).member().subscribe(std::move(what), parts_->noting_exceptions(std::move(handler)));
 }
 
 // ---- time

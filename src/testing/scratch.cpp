@@ -11,6 +11,7 @@
 #include "base/random.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
+#include "state/observed_commands.hpp"
 #include "state/payload.hpp"
 #include "state/read_value.hpp"
 #include "state/store.hpp"
@@ -27,7 +28,6 @@ constexpr std::size_t batch_entries_max = 64;
 
 struct Database {
   Database(const Commands& commands, Referee& referee, const std::string& runner) {
-    if (auto valid = commands.check(); !valid) throw std::runtime_error(valid.error().message());
     state::StoreOptions options;
     options.directory = directory / "state";
     options.map_size = std::size_t{1} << 30;
@@ -41,10 +41,20 @@ struct Database {
   std::unique_ptr<state::Store> store;
 };
 
+/// Copies of the result share their functions. So if a function keeps state in its captures, its second run differs.
+Commands sharing_state(const Commands& commands) {
+  if (auto valid = commands.check(); !valid) throw std::runtime_error(valid.error().message());
+  return state::wrapped(commands, [](const std::string&, const CommandFn& command) -> CommandFn {
+    return [shared = std::make_shared<CommandFn>(command)](WriteTxn& txn, const Args& args) {
+      return (*shared)(txn, args);
+    };
+  });
+}
+
 }  // namespace
 
 struct Scratch::Parts {
-  explicit Parts(const Commands& all) : commands(all), database(all, referee, "the first run") {}
+  explicit Parts(const Commands& all) : commands(sharing_state(all)), database(commands, referee, "the first run") {}
 
   Result<std::vector<state::Outcome>> apply(raft::EntryType type, SharedBytes payload, unsigned version = 1) {
     raft::Entry entry;

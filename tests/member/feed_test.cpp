@@ -263,8 +263,8 @@ TEST_CASE("a handler that throws is told the state again") {
     listener.handler()(news);
   });
   cluster.run_for(1s);
-  cluster.command(0, "put", {"t", "a", "1"}).value();
-  cluster.run_for(1s);
+  cluster.command(0, "put", {"t", "a", "1"}, {});
+  CHECK_THROWS_AS(cluster.run_for(1s), std::runtime_error);
   cluster.command(0, "put", {"t", "b", "1"}).value();
   cluster.run_for(1s);
   CHECK(listener.heard == "view, view, b=1");
@@ -484,7 +484,7 @@ TEST_CASE("a handler that throws while it catches up gets a view, even if the ex
     if (news.view == nullptr) throw std::runtime_error("");
     second.hear("view");
   });
-  cluster.run_for(1s);
+  CHECK_THROWS_AS(cluster.run_for(1s), std::runtime_error);
   CHECK(second.heard == "view");
 }
 

@@ -226,6 +226,28 @@ TEST_CASE("a completion can stop a member, but must not let time pass") {
   REQUIRE(cluster.settle().has_value());
 }
 
+TEST_CASE("running again finds a command that keeps state in its captures") {
+  Scratch scratch(with([runs = 0](WriteTxn&, const Args&) mutable -> Result<Bytes> { return std::to_string(++runs); }));
+  REQUIRE(scratch.command("try", {}));
+  CHECK_FALSE(scratch.run_again().has_value());
+}
+
+TEST_CASE("what a completion or a handler throws reaches the test") {
+  Cluster cluster(standard_commands());
+  cluster.command(0, "put", {"t", "k", "1"}, [](const Result<Bytes>&) { throw std::range_error("a failed check"); });
+  CHECK_THROWS_AS(cluster.run_for(1s), std::range_error);
+  CHECK_NOTHROW(cluster.run_for(1s));
+  const Subscription feed = cluster.subscribe(1, {}, [](const News&) { throw std::range_error("a failed check"); });
+  CHECK_THROWS_AS(cluster.run_for(1s), std::range_error);
+}
+
+TEST_CASE("the outcome of a command is unknown if its simulated member ends first") {
+  Cluster cluster(standard_commands());
+  cluster.pause(0, 1s);
+  cluster.after(500ms, [&] { cluster.kill(0); });
+  CHECK(cluster.command(0, "put", {"t", "k", "1"}).error() == Errc::outcome_unknown);
+}
+
 TEST_CASE("invalid commands and options are refused") {
   CHECK_THROWS_AS(Scratch(Commands().add("", nullptr)), std::runtime_error);
   CHECK_THROWS_AS(Cluster(Commands().add("", nullptr)), std::runtime_error);
