@@ -3,6 +3,8 @@
 
 #include <atomic>
 #include <cstdint>
+#include <memory>
+#include <utility>
 
 namespace flotilla {
 
@@ -16,6 +18,11 @@ std::uint64_t fork_generation() noexcept;
 /// Thread: any.
 inline bool forked_since(std::uint64_t generation) noexcept {
   return detail::forks.load(std::memory_order_relaxed) != generation;
+}
+/// Keeps an object alive forever. A forked child must not destroy what threads of its parent were using.
+template <class T>
+void abandon(std::shared_ptr<T> object) {
+  static_cast<void>(new std::shared_ptr<T>(std::move(object)));
 }
 
 }  // namespace flotilla

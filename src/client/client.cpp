@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 
 #include "base/detached.hpp"
+#include "base/fork.hpp"
 #include "base/log_sink.hpp"
 #include "client/connector.hpp"
 #include "client/errands.hpp"
@@ -120,6 +121,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
 
   /// `body`: what follows the head of the request. `lifetime`: see Call.
   void ask(Ask kind, std::string body, Done done, milliseconds timeout, std::uint64_t lifetime = 0) {
+    if (forked()) return done(fail(Error(Errc::forked)));
     timeout = std::clamp(timeout, milliseconds(0), longest);
     Call call{kind, std::move(body), std::move(done), Clock::now() + timeout, lifetime};
     std::uint64_t id = 0;
@@ -142,7 +144,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   Result<Bytes> ask_and_wait(Ask kind, std::string body, milliseconds timeout) {
-    if (calls_port_.is_own_thread()) return fail(Error(Errc::would_deadlock));
+    if (is_in_completion()) return fail(Error(Errc::would_deadlock));
     std::promise<Result<Bytes>> promise;
     auto future = promise.get_future();
     ask(
@@ -151,6 +153,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   Result<void> start(const std::shared_ptr<Errand>& errand) {
+    if (forked()) return fail(Error(Errc::forked));
     const client::Link::Options known = link_->known();
     {
       const std::lock_guard lock(mutex_);
@@ -170,6 +173,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   const ClientOptions& options() const { return options_; }
+  bool forked() const { return forked_since(fork_generation_); }
+  bool is_in_completion() const { return calls_port_.is_own_thread(); }
   bool is_own_thread() const {
     return calls_port_.is_own_thread() || (errands_port_ && errands_port_->is_own_thread());
   }
@@ -351,6 +356,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     return true;
   }
 
+  const std::uint64_t fork_generation_ = fork_generation();
   const ClientOptions options_;
   const std::shared_ptr<net::SecretFile> secrets_;
   std::string name_;  ///< the beginning of the names that this client gives to requests
@@ -413,22 +419,6 @@ constexpr std::chrono::milliseconds no_deadline = std::chrono::hours(24);
 
 }  // namespace
 
-ClientSubscription::ClientSubscription(std::shared_ptr<detail::RemoteFeed> feed) : feed_(std::move(feed)) {}
-ClientSubscription& ClientSubscription::operator=(ClientSubscription&& other) noexcept {
-  if (this != &other) {
-    const ClientSubscription old(std::move(*this));
-    feed_ = std::move(other.feed_);
-  }
-  return *this;
-}
-ClientSubscription::~ClientSubscription() {
-  if (feed_) feed_->end();
-}
-Result<void> ClientSubscription::connected() const {
-  if (!feed_) return fail(Errc::closed, "this subscription was moved from; use the one that it was moved to");
-  return feed_->connected();
-}
-
 Result<Client> Client::open(ClientOptions options) {
   if (options.addresses.empty()) return fail(Errc::invalid_argument, "ClientOptions::addresses is empty");
   const bool has_all =
@@ -464,7 +454,9 @@ Client& Client::operator=(Client&& other) noexcept {
 }
 Client::~Client() {
   if (!impl_) return;
-  if (impl_->is_own_thread()) {  // a thread cannot wait for its own end
+  if (impl_->forked()) {
+    abandon(std::move(impl_));
+  } else if (impl_->is_own_thread()) {  // a thread cannot wait for its own end
     run_detached([impl = std::move(impl_)] { impl->close(); });
   } else {
     impl_->close();
@@ -480,8 +472,12 @@ std::future<Result<Bytes>> Client::command(std::string_view name, std::span<cons
                                            CallOptions call) {
   auto promise = std::make_shared<std::promise<Result<Bytes>>>();
   auto future = promise->get_future();
-  command(
-      name, args, [promise](Result<Bytes> result) { promise->set_value(std::move(result)); }, std::move(call));
+  const auto done = [promise](Result<Bytes> result) { promise->set_value(std::move(result)); };
+  if (impl_ && impl_->is_in_completion()) {
+    done(fail(Error(Errc::would_deadlock)));
+  } else {
+    command(name, args, done, std::move(call));
+  }
   return future;
 }
 

@@ -15,6 +15,7 @@
 
 #include <fmt/format.h>
 
+#include "base/fork.hpp"
 #include "base/log_sink.hpp"
 #include "client/link.hpp"
 #include "client/protocol.hpp"
@@ -32,10 +33,14 @@ class Errand {
   virtual void end() = 0;
   virtual void tick() { link_->tick(std::chrono::steady_clock::now()); }
   bool ended() const { return ended_; }
+  bool forked() const { return forked_since(fork_generation_); }
 
  protected:
   std::shared_ptr<client::Link> link_;
   std::atomic<bool> ended_ = false;
+
+ private:
+  const std::uint64_t fork_generation_ = fork_generation();
 };
 
 class RemoteFeed final : public Errand, public std::enable_shared_from_this<RemoteFeed> {

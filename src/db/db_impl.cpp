@@ -319,7 +319,7 @@ void DbImpl::fail_stop(const Error& error) {
 void DbImpl::release_forked() {
   static_cast<void>(member_.release());
   static_cast<void>(threads_.release());
-  static_cast<void>(new std::shared_ptr<net::Port>(std::move(port_)));
+  abandon(std::move(port_));
   static_cast<void>(new std::optional<StreamMux>(std::move(streams_)));
   streams_.reset();
 }

@@ -1,0 +1,28 @@
+// ClientSubscription of flotilla/client.hpp.
+#include <utility>
+
+#include "base/fork.hpp"
+#include "client/errands.hpp"
+#include "flotilla/client.hpp"
+
+namespace flotilla {
+
+ClientSubscription::ClientSubscription(std::shared_ptr<detail::RemoteFeed> feed) : feed_(std::move(feed)) {}
+ClientSubscription& ClientSubscription::operator=(ClientSubscription&& other) noexcept {
+  if (this != &other) {
+    const ClientSubscription old(std::move(*this));
+    feed_ = std::move(other.feed_);
+  }
+  return *this;
+}
+ClientSubscription::~ClientSubscription() {
+  if (!feed_) return;
+  feed_->forked() ? abandon(std::move(feed_)) : feed_->end();
+}
+Result<void> ClientSubscription::connected() const {
+  if (!feed_) return fail(Errc::closed, "this subscription was moved from; use the one that it was moved to");
+  if (feed_->forked()) return fail(Error(Errc::forked));
+  return feed_->connected();
+}
+
+}  // namespace flotilla
