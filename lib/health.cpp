@@ -41,6 +41,11 @@ bool has_full_disk(const Status& status) {
   return write_failed || status.free_disk_bytes < Options().segment_bytes;
 }
 
+/// Such a member waits for a copy of the database. Its error has the same code as that of members that only know of it.
+bool is_fenced(const Status& status) {
+  return status.diverged && status.diverged->message().find("serves no reads") != std::string::npos;
+}
+
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
 /// A leader that was cut off may still believe that it leads, but its term is older.
 const Status* best_informed(const std::vector<MemberAnswer>& answers) {
@@ -196,6 +201,12 @@ class Assessment {
       report(fmt::format("The leader refuses new commands: {}", sentence(*best_.refusing)));
       return false;
     }
+    if (leads(best_) && is_fenced(best_)) {
+      report("The leader completes no commands, because its data is wrong or old.",
+             "Another voter usually takes over within seconds. If none does, start a voter whose data is right, or see "
+             "\"Members have different data\" in docs/troubleshooting.md.");
+      return false;
+    }
     const bool majority = health_.working >= health_.needed || (leads(best_) && heard_ >= health_.needed);
     const auto full = std::count_if(health_.members.begin(), health_.members.end(), [](const MemberHealth& member) {
       return member.info.voter && member.status && has_full_disk(*member.status);
@@ -265,7 +276,10 @@ class Assessment {
       report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),
              "Restart voters with programs that share a version.");
     }
-    if (status.diverged) report(fmt::format("{} reports different data: {}", name, sentence(*status.diverged)));
+    if (status.diverged) {
+      const std::string_view kind = *status.diverged == Errc::damaged ? "damaged" : "different";
+      report(fmt::format("{} reports {} data: {}", name, kind, sentence(*status.diverged)));
+    }
     if (member.info.joining && !member.lacks.empty()) {
       report(fmt::format("{} cannot become a voter: {}.", name, member.lacks),
              "Restart it with the program that the voters run.");

@@ -29,6 +29,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has stopped because of a fault."
           description: "`flotilla status` and the log of the member have the reason. Repair it, then start the member again."
+      - alert: FlotillaDataDiffers
+        expr: flotilla_diverged == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} knows of damaged or differing data."
+          description: "`flotilla status` says which member is wrong, and whether it can repair itself."
       - alert: FlotillaDiskFills
         expr: >-
           flotilla_free_disk_bytes < 512 * 1024 * 1024

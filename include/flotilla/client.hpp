@@ -175,8 +175,9 @@ class Client : public TypedCalls<Client> {
   [[nodiscard]] Result<void> compact(CallOptions call = CallOptions());
   [[nodiscard]] Result<void> checkpoint(CallOptions call = CallOptions());
   /// Reads all data of the member, as of now, or as of exactly the entry `at`. To compare several members while
-  /// commands run, ask them all for the same entry, a little ahead of the newest one. Error: invalid_argument, if the
-  /// member has already applied later entries. Without a timeout in `call`, this waits for as long as it takes.
+  /// commands run, ask them all for the same entry, a little ahead of the newest one. Errors: invalid_argument, if the
+  /// member has already applied later entries; damaged, if a table does not match its checksum. The member then repairs
+  /// itself. Without a timeout in `call`, this waits for as long as it takes.
   [[nodiscard]] Result<Content> content(Index at = Index(), CallOptions call = CallOptions());
   /// Makes a backup on the member and copies it into the new file `path` on this machine. Calls `progress` with the
   /// bytes that have arrived, and the size of the file. By default, the backup contains every command that completed

@@ -157,7 +157,8 @@ struct Status {
   std::optional<Error> refusing;
   /// * Set if this member knows that the members' data differs. The message names the members and the log entry.
   /// Members compare the effects of their commands about once per second. The code is `unknown_command` if this member
-  /// has fallen behind because its program lacks a command.
+  /// has fallen behind because its program lacks a command. It is `damaged` if this member has found its database
+  /// damaged, but still serves it because no sound voter leads.
   std::optional<Error> diverged;
   /// The old versions of commands in this program.
   std::vector<OldVersion> old_versions;

@@ -44,6 +44,8 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_has_leader", "Whether this member knows a leader.", status.leader.has_value());
   out.gauge("flotilla_stopped", "Whether this member has stopped because of a fault.", status.fault.has_value());
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
+  out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
+            status.diverged.has_value());
   out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
   out.gauge("flotilla_term", "The term of this member.", status.term.value);
   out.gauge("flotilla_commit_index", "Newest log entry that is known to be committed.", status.commit_index.value);
@@ -94,9 +96,10 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
   const Status status = exchange.db.status();
   if (path == "healthz" || path == "readyz") {
     // Alive: restarting the process would not help. Ready: it can serve clients.
-    const bool good = !status.fault && (path == "healthz" || (status.leader && !status.diverged));
+    const bool serves = !status.diverged || *status.diverged == Errc::damaged;
+    const bool good = !status.fault && (path == "healthz" || (status.leader && serves));
     std::string text = good ? "ok" : "this member knows no leader";
-    if (!good && status.diverged) text = status.diverged->message();
+    if (!good && !serves) text = status.diverged->message();
     if (!good && status.fault) text = status.fault->message();
     text += "\n";
     const auto code = good ? beast::status::ok : beast::status::service_unavailable;

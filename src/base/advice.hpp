@@ -7,7 +7,8 @@ namespace flotilla {
 
 /// What to do with a data directory from which a member must not start. Continues a sentence.
 inline constexpr std::string_view replace_directory =
-    "move the data directory away. If the cluster has other members, start this one again with an empty directory. "
-    "Otherwise, restore a backup with `flotilla restore FILE DIR`";
+    "move the data directory away. If a majority of the voters still works, start this one again with an empty "
+    "directory. "
+    "Otherwise, keep the directory for `flotilla recover`, or restore a backup with `flotilla restore FILE DIR`";
 
 }  // namespace flotilla

@@ -18,7 +18,7 @@ namespace {
 
 constexpr auto compare_details =
     R"(Each member reads all of its data as of the same log entry, while commands run. That finds a byte that has changed on a
-disk, and writes that no command has made. The members already compare their commands by themselves.
+disk. A member whose checksums are wrong then repairs itself. The members already compare their commands by themselves.
 
 If a few commands run meanwhile, this adds some that change nothing (the standard command `noop`), so that the entry comes
 soon.
@@ -78,6 +78,23 @@ Table differences(const Contents& contents) {
   return table;
 }
 
+/// Prints the members whose checksums are wrong. Returns whether there are any.
+bool report_damage(const Contents& contents) {
+  bool found = false;
+  for (const auto& [address, content] : contents) {
+    if (content || content.error() != Errc::damaged) continue;
+    print(stdout, fmt::format("DAMAGED {}: {}.\n", address, printable(content.error().message())));
+    found = true;
+  }
+  if (found) {
+    print(
+        stdout,
+        "A damaged member now gets the data of a sound voter by itself. Run `flotilla status` to see whether that has\n"
+        "worked, and then compare again. Test the disk and the memory of that machine.\n");
+  }
+  return found;
+}
+
 int run_compare(const CompareWords& words) {
   const Health health = Survey(client_options(words.connection)).ask().health;
   Members members;
@@ -99,6 +116,7 @@ int run_compare(const CompareWords& words) {
     }
     const Index at = newest + distance;
     const auto contents = read_all(members, at);
+    if (report_damage(contents)) return Exit::refused;
     const auto failed = std::find_if(contents.begin(), contents.end(), [](const auto& one) { return !one.second; });
     if (failed != contents.end()) {
       if (failed->second.error() == Errc::invalid_argument && distance < distance_max) continue;

@@ -23,8 +23,8 @@ Commands that only the lost members had stored are lost, even if they were repor
 the lost members do not come back. To be able to go back yourself, copy the directories before.
 
 If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
-follow it up to the damage. If a key or value has changed on the disk, --salvage keeps it as it is now. Both also work
-for a cluster of one member.
+follow it up to the damage. If a table has a wrong checksum, --salvage keeps the table as it is now. Both also work for a
+cluster of one member.
 
 It refuses if something still answers at the address of a lost member.
 
@@ -55,7 +55,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
       lines.add("WARNING", "{}", *doubt);
     }
     if (found.has_damaged_tables())
-      lines.add("WARNING", "{}", state::check_checksums(*found.content).error().message());
+      lines.add("WARNING", "{}", state::check_checksums(found.content->damaged_tables).error().message());
     if (found.lacks_synced) {
       lines.add("WARNING",
                 "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
@@ -84,10 +84,13 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 
 Error offer_salvage(const member::Examination& found) {
   if (!found.needs_salvage) {
-    return {Errc::damaged,
-            fmt::format("{} has a damaged key or value. Nothing was changed. To use another member instead, leave this "
-                        "one out. If no member, copy or backup has better data, repeat this with --salvage",
-                        found.directory.string())};
+    return {
+        Errc::damaged,
+        fmt::format("{0} has the longest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
+                    "NEW --backup FILE` rebuilds the correct data with all commands, if the log reaches back to "
+                    "the backup. Otherwise, repeat this with --salvage to keep the damaged data, or leave this "
+                    "member out and lose the entries that only it has",
+                    found.directory.string())};
   }
   return {
       Errc::damaged,
@@ -140,6 +143,13 @@ int run_recover(const RecoverWords& words) {
     print(stdout, "The damaged keys or values count as right from now on. Check the data of these tables:\n");
     for (const std::string& table : found.content->damaged_tables)
       print(stdout, fmt::format("  {}\n", in_quotes(table)));
+    if (found.last->index > found.checkpoint->index) {
+      print(stdout,
+            fmt::format(
+                "The commands after entry {} run again on this data. If one of them reads a damaged value, it may\n"
+                "have another effect. The member then starts only with the option accept_changed_replay.\n",
+                found.checkpoint->index.value));
+    }
   }
   if (!confirmed("Continue?", words.yes)) {
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));

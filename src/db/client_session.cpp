@@ -18,8 +18,10 @@
 #include "db/client_feed.hpp"
 #include "db/db_impl.hpp"
 #include "services/change.hpp"
+#include "state/checksums.hpp"
 #include "state/content_hash.hpp"
 #include "state/read_value.hpp"
+#include "state/store.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -70,7 +72,12 @@ Result<Content> content_of(const ReadTxn& txn) {
     const Table table = txn.table(name);
     state::ContentHash hash;
     hash.table(name, table.kind(), table.size());
-    for (const auto& [key, value] : table.all()) hash.pair(key, value);
+    std::uint64_t checksum = 0;
+    for (const auto& [key, value] : table.all()) {
+      hash.pair(key, value);
+      checksum += state::checksum_of({key, value});
+    }
+    if (auto sound = state::Store::check_table(txn, name, checksum); !sound) return fail(sound.error());
     content.tables.push_back({name, table.size(), hash.digest()});
   }
   if (txn.error()) return fail(*txn.error());

@@ -181,7 +181,11 @@ void Assembly::open_services() {
                 driver_.schedule();
               },
           .clock = [this](NodeId member, std::uint64_t time) { timekeeper_.heard(member, time); },
-          .mark = [this](NodeId member, const DigestAt& mark) { agreement_.heard(member, mark); },
+          .mark =
+              [this](NodeId member, const DigestAt& mark) {
+                agreement_.heard(member, mark);
+                healing_.heard(member, mark);
+              },
           .copy_wanted = [this](NodeId member, Index at_least) { snapshots_.heal(member, at_least); },
           .shortage = [this](NodeId member, std::optional<Errc> why) { space_watch_.heard(member, why); },
           .unreachable =
@@ -380,7 +384,7 @@ void Assembly::publish() {
 
 /// Publishes what commands must not wait for.
 void Assembly::publish_slowly() {
-  const auto diverged = healing_.reason() ? healing_.reason() : agreement_.differences();
+  const auto diverged = healing_.trouble() ? healing_.trouble() : agreement_.differences();
   announcer_.diverged(diverged);
   const StreamMuxStats port = platform_.mux.stats();
   board_.publish_slowly(driver_.core(), tick_interval(options_), [&](Status& status) {

@@ -112,6 +112,7 @@ class Examiner {
     look_at_content();
     if (found_.sound()) agree();
     if (options_.for_recovery && only_log_is_damaged()) salvage();
+    look_at_checksums();
     if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (!found_.sound()) found_.start.clear();
@@ -171,16 +172,27 @@ class Examiner {
     if (!options_.content || !found_.checkpoint) return;
     const auto file = state::open_pages(database(), *found_.checkpoint, files_);
     if (!file) return problem("database", state::with_advice(file.error(), database()));
-    const auto read = options_.for_recovery ? state::read_unchecked_content : state::read_content;
-    auto content = read(**file, found_.checkpoint->meta);
+    auto content = state::read_unchecked_content(**file, found_.checkpoint->meta);
     if (!content) {
-      const state::MetaPage& meta = found_.checkpoint->meta;
-      const bool refused = (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max;
-      return found_.problems.push_back({"database", state::with_advice(content.error(), database()), refused});
+      return found_.problems.push_back({"database", state::with_advice(content.error(), database()), start_verifies()});
     }
     const auto as_said = state::check_taken_back(database(), *found_.checkpoint, content->txn_id, content->applied);
     if (!as_said) problem("database", state::with_advice(as_said.error(), database()));
     found_.content = std::move(*content);
+  }
+
+  bool start_verifies() const {
+    const state::MetaPage& meta = found_.checkpoint->meta;
+    return (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max;
+  }
+
+  void look_at_checksums() {
+    if (options_.for_recovery || !found_.has_damaged_tables()) return;
+    const Error damage = state::check_checksums(found_.content->damaged_tables).error();
+    found_.repairs_itself =
+        start_verifies() && found_.sound() && found_.configuration.has_other_voters(found_.identity->node_id);
+    found_.problems.push_back({"database", found_.repairs_itself ? damage : state::with_advice(damage, database()),
+                               start_verifies() && !found_.repairs_itself});
   }
 
   state::Applied applied_at_start() const { return found_.content ? found_.content->applied : found_.checkpointed(); }

@@ -48,9 +48,10 @@ struct Examination {
   std::vector<log::SegmentStart> segments;
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
   std::optional<TornTail> torn_tail;
-  bool lacks_synced = false;           ///< log/synced is missing, and ExamineOptions::for_recovery allows that
-  bool needs_salvage = false;          ///< the same for a damaged log; `log` and `last` describe what can be saved
-  std::string database;                ///< "state.N", the target of the link data/state
+  bool lacks_synced = false;    ///< log/synced is missing, and ExamineOptions::for_recovery allows that
+  bool needs_salvage = false;   ///< the same for a damaged log; `log` and `last` describe what can be saved
+  bool repairs_itself = false;  ///< a table is damaged, but the member would start and ask another voter for the data
+  std::string database;         ///< "state.N", the target of the link data/state
   std::vector<std::string> leftovers;  ///< files of interrupted changes, which a start removes
   std::optional<state::Checkpoint> checkpoint;
   std::optional<state::Content> content;  ///< as of the checkpoint; for a live member, the newest
@@ -72,7 +73,7 @@ struct Examination {
     if (!checkpoint) return {};
     return {.index = checkpoint->index, .term = checkpoint->term};
   }
-  /// Whether a table does not match its checksum, and ExamineOptions::for_recovery allows that.
+  /// Whether a table does not match its checksum. With ExamineOptions::for_recovery, this is not among the problems.
   bool has_damaged_tables() const { return content && !content->damaged_tables.empty(); }
   /// Whether a recovery from this directory has to accept damage.
   bool is_damaged() const { return needs_salvage || has_damaged_tables(); }

@@ -7,7 +7,6 @@
 #include <string>
 
 #include "base/executor.hpp"
-#include "base/rare_line.hpp"
 #include "flotilla/options.hpp"
 #include "member/agreement.hpp"
 #include "member/applier.hpp"
@@ -38,17 +37,23 @@ class Healing {
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   void begin(const Error& why, Index at_least);
-  /// Begins healing because of damaged pages, if another voter has a database to give.
+  /// The database is damaged, but can still be used. All voters may be damaged, so this member fences itself only when
+  /// another one leads and serves. Until then it goes on, but sends no snapshots.
   void replace_damaged(const Error& damage);
+  /// A member has applied the entry of this digest.
+  void heard(NodeId member, const DigestAt& mark);
   /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
   void end(const DigestAt& copy);
   /// Why this member is fenced; nullopt if it is not.
   const std::optional<Error>& reason() const { return reason_; }
+  /// Like reason(), but also returns damage for which this member is not fenced yet.
+  const std::optional<Error>& trouble() const { return reason_ ? reason_ : damage_; }
 
  private:
   void transfer_leadership();
+  void offer_leadership();
 
   const Parts parts_;
   const Options& options_;
@@ -60,7 +65,10 @@ class Healing {
   NodeId successor_;  ///< the voter that was last asked to lead
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
-  RareLine damages_;
+  std::optional<Error> damage_;
+  std::string finding_;  ///< what is damaged
+  Duration offer_at_{};  ///< see offer_leadership()
+  Duration offer_pause_{};
 };
 
 }  // namespace flotilla::member

@@ -25,6 +25,11 @@ std::uint64_t microseconds_of(LogTime time) {
   return static_cast<std::uint64_t>(std::max<std::int64_t>(time.time_since_epoch().count(), 0));
 }
 
+bool is_sound(files::FileSystem& files, const std::filesystem::path& database, const state::Checkpoint& checkpoint) {
+  const auto pages = state::open_pages(database, checkpoint, files);
+  return pages && state::read_content(**pages, checkpoint.meta);
+}
+
 /// The options that a start uses when it applies entries again.
 Options start_options(const ReplayOptions& options) {
   Options result;
@@ -180,7 +185,7 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   const std::filesystem::path database = options_.member_dir / fmt::format("state.{}", found->number);
   const auto checkpoint = state::checkpoint_of(database, files_);
   const bool usable = checkpoint && *checkpoint && (*checkpoint)->index <= wanted_;
-  if (!usable && from_the_first) return {};
+  if (from_the_first && (!usable || !is_sound(files_, database, **checkpoint))) return {};
   if (!checkpoint) return fail(checkpoint.error());
   const state::Checkpoint base = checkpoint->value_or(state::Checkpoint());
   const std::string name = fmt::format("the database of {}", options_.member_dir.string());
@@ -241,9 +246,10 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
                                    .verify_bytes_max = ~std::uint64_t{0},
                                    .log_sink = log_sink_or_default(options_.log_sink)},
                                   commands);
-  if (!store && store.error() == Errc::damaged) {
-    return fail(Errc::damaged, fmt::format("the database of {} is damaged: `flotilla doctor` says where. Use a backup",
-                                           options_.member_dir.string()));
+  if (store ? (*store)->damage().has_value() : store.error() == Errc::damaged) {
+    return fail(Errc::damaged,
+                fmt::format("the database of {} is damaged: `flotilla doctor` says where. Add --backup FILE",
+                            options_.member_dir.string()));
   }
   if (!store) return store;
   const auto last = last_wanted((*store)->applied());

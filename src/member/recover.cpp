@@ -27,9 +27,9 @@ bool is_interrupted(const Examination& found) {
   return found.problems.size() == 1 && found.problems.front().part == "recovery";
 }
 
-/// Whether the member can start as it is. Requires: check_survivor() accepts it.
+/// Whether the member can start and vote, if it has other members to repair its tables. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
-  return found.sound() && !found.lacks_synced && !found.is_damaged();
+  return found.sound() && !found.lacks_synced && !found.needs_salvage;
 }
 
 Result<void> check_survivor(const Examination& found, bool has_others) {
@@ -122,11 +122,14 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             found.directory.string(), survivors.front().directory.string()));
   }
   const auto is_behind = [](const Examination& left, const Examination& right) {
-    return std::tuple(left.last->term, left.last->index, !left.is_damaged()) <
-           std::tuple(right.last->term, right.last->index, !right.is_damaged());
+    return std::tuple(left.last->term, left.last->index, !left.has_damaged_tables(), !left.needs_salvage) <
+           std::tuple(right.last->term, right.last->index, !right.has_damaged_tables(), !right.needs_salvage);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
-  if (!is_interrupted(*chosen) && is_majority(survivors, chosen->configuration)) {
+  const bool has_sound_data = std::any_of(survivors.begin(), survivors.end(), [](const Examination& one) {
+    return can_start(one) && !one.has_damaged_tables();
+  });
+  if (!is_interrupted(*chosen) && has_sound_data && is_majority(survivors, chosen->configuration)) {
     return fail(Errc::invalid_argument, how_to_continue(survivors));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());

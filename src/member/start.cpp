@@ -468,6 +468,15 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
       !agree) {
     return fail(agree.error());
   }
+  const std::optional<Error> damage = started->store->damage();
+  if (damage) {  // only another voter can repair it
+    auto restored = restore(started->store->applied(), *started->log);
+    if (!restored) return fail(restored.error());
+    started->restored = std::move(*restored);
+    if (!newest_configuration(*started).has_other_voters(started->identity.node_id)) {
+      return fail(state::with_advice(*damage, started->directory->path()));
+    }
+  }
   const auto& recovered = started->log->recovered();
   // An entry that was applied is committed, even if no block says so yet.
   const Index applied_before = recovered.marks.empty() ? Index{} : recovered.marks.back().index;
@@ -486,7 +495,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
         return fail(diverged ? done.error() : start_old_program(done.error()));
       }
       started->store->fence(diverged ? Errc::diverged : Errc::unknown_command);
-      started->needs_copy = done.error();
+      started->needs_copy = diverged && damage ? Error(Errc::diverged, damage->message()) : done.error();
       return started;
     }
     if (started->restored.entries.empty() || !alone(*started)) return started;

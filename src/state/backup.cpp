@@ -94,11 +94,7 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
   // A copy repeats the damage of its original, and a restore would be too late to find that out.
   const auto content = read_content(**file, *meta);
   files::release_cache(**file, copied.bytes);
-  if (content) return {};
-  if (content.error() != Errc::damaged) return fail(content.error());
-  return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
-                                         "another member, and keep your earlier backups",
-                                         content.error().message()));
+  return content.map([](const Content&) {});
 }
 
 }  // namespace

@@ -333,7 +333,7 @@ Result<void> Batch::write_rows() {
   }
   if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
   if (code == 0 && configuration_changed_) {
-    code = rows.put(configuration_key, raft::encode(applied_.configuration));
+    code = rows.put(configuration_key, encode_configuration_row(applied_.configuration));
   }
   if (code == 0 && versions_changed_) code = rows.put(versions_key, encode(*applied_.versions));
   if (code != 0) return fail(lmdb::error_of(code, "record what was applied"));

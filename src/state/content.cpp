@@ -380,8 +380,7 @@ Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& m
   return Walk(data_file, meta).run();
 }
 
-Result<void> check_checksums(const Content& content) {
-  const std::vector<std::string>& damaged = content.damaged_tables;
+Result<void> check_checksums(const std::vector<std::string>& damaged) {
   if (damaged.empty()) return {};
   return fail(Errc::damaged,
               fmt::format("{} in table {}{}", wrong_checksum, printable(damaged.front()),
@@ -391,7 +390,7 @@ Result<void> check_checksums(const Content& content) {
 Result<Content> read_content(files::File& data_file, const MetaPage& meta) {
   auto content = read_unchecked_content(data_file, meta);
   if (!content) return content;
-  if (auto sound = check_checksums(*content); !sound) return fail(sound.error());
+  if (auto sound = check_checksums(content->damaged_tables); !sound) return fail(sound.error());
   return content;
 }
 

@@ -92,8 +92,8 @@ std::string_view map_around(MDB_txn* txn, MDB_dbi dbi, std::string_view row) {
 }
 
 /// Makes `checkpoint` the only transaction of the data file. It changes no page of the checkpoint, so after a crash it
-/// can be done again.
-Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& checkpoint) {
+/// can be done again. A wrong checksum is only noted in `damage`, because LMDB can still use the file.
+Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& checkpoint, std::optional<Error>& damage) {
   const MetaPage& meta = checkpoint.meta;
   const auto data = options.files->open(options.directory / "data.mdb", files::FileSystem::Mode::open);
   if (!data) return fail(data.error());
@@ -104,10 +104,11 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
                                            pages_path(options.directory, checkpoint.copy).string(), what));
   };
   if ((meta.last_page() + 1) * meta.page_bytes() <= options.verify_bytes_max) {
-    const auto content = read_content(**pages, meta);
+    const auto content = read_unchecked_content(**pages, meta);
     if (!content && content.error() == Errc::damaged && checkpoint.copy != 0)
       return damaged_copy(content.error().message());
     if (!content) return fail(content.error());
+    if (auto sound = check_checksums(content->damaged_tables); !sound) damage = sound.error();
   }
   if (checkpoint.copy != 0) {
     const auto complete = copy_pages(**pages, meta, **data);
@@ -137,12 +138,25 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
   if (auto taken = renew_lock_file(options.directory, options.readers_max + reserved_readers); !taken) {
     return fail(taken.error());
   }
+  std::optional<Error> damage;
   if (options.back_to) {
-    if (auto taken_back = take_back(options, *options.back_to); !taken_back) return fail(taken_back.error());
+    if (auto taken_back = take_back(options, *options.back_to, damage); !taken_back) return fail(taken_back.error());
   }
   auto env = open_env(options);
   if (!env) return fail(env.error());
-  return std::shared_ptr<Environment>(new Environment(std::move(*env), std::move(*claim), options));
+  std::shared_ptr<Environment> opened(new Environment(std::move(*env), std::move(*claim), options));
+  if (damage) opened->note_damage(*damage);
+  return opened;
+}
+
+void Environment::note_damage(const Error& damage) const {
+  const std::lock_guard lock(damage_mutex_);
+  if (!damage_) damage_ = damage;
+}
+
+std::optional<Error> Environment::damage() const {
+  const std::lock_guard lock(damage_mutex_);
+  return damage_;
 }
 
 Environment::Environment(lmdb::Env env, FileClaim claim, const EnvironmentOptions& options)

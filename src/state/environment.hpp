@@ -32,7 +32,7 @@ struct EnvironmentOptions {
   std::size_t map_size = 0;
   unsigned readers_max = 0;
   std::optional<Checkpoint> back_to;   ///< the transaction to return to; LMDB then knows of no other
-  std::uint64_t verify_bytes_max = 0;  ///< read_content() checks all pages of a file up to this size first
+  std::uint64_t verify_bytes_max = 0;  ///< all pages of a file up to this size are checked first; see also damage()
   files::FileSystem* files = &files::posix_file_system();
 };
 
@@ -121,6 +121,10 @@ class Environment {
   /// Frees the slots of processes that died while they read.
   void sweep_readers() noexcept;
 
+  /// Records that a check has found this database damaged. The first report stays.
+  void note_damage(const Error& damage) const;
+  std::optional<Error> damage() const;
+
  private:
   Environment(lmdb::Env env, FileClaim claim, const EnvironmentOptions& options);
 
@@ -141,6 +145,8 @@ class Environment {
   mutable FreedPages freed_;
   mutable std::mutex loss_mutex_;
   mutable int loss_ = 0;  // guarded by loss_mutex_; an errno
+  mutable std::mutex damage_mutex_;
+  mutable std::optional<Error> damage_;  // guarded by damage_mutex_
 };
 
 }  // namespace flotilla::state

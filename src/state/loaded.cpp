@@ -200,10 +200,12 @@ Error with_advice(const Error& error, const std::filesystem::path& directory) {
   if (error != Errc::damaged) return error;
   const bool named = error.message().find(directory.string()) != std::string::npos;
   const bool can_salvage = error.message().find(wrong_checksum) != std::string::npos;
+  constexpr std::string_view salvage =
+      "rebuild the data with `flotilla replay DIR NEW`, adding `--backup FILE` if the log was trimmed. If that is "
+      "impossible, `flotilla recover --salvage DIR` keeps the damaged data";
   return {Errc::damaged,
-          fmt::format("{}{}. No data was changed. To continue, {}{}", named ? "" : directory.string() + ": ",
-                      error.message(), replace_directory,
-                      can_salvage ? ", or keep the wrong data with `flotilla recover --salvage DIR`" : "")};
+          fmt::format("{}{}. No data was changed. To continue, {}", named ? "" : directory.string() + ": ",
+                      error.message(), can_salvage ? salvage : replace_directory)};
 }
 
 Result<bool> is_unused(const std::filesystem::path& directory, files::FileSystem& files) {

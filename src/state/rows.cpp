@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
+#include "base/crc32c.hpp"
 #include "state/payload.hpp"
 
 namespace flotilla::state {
@@ -18,6 +19,21 @@ std::string id_key(std::string_view prefix, std::uint64_t id) {
   std::string key(prefix);
   append_ordered(key, id);
   return key;
+}
+
+/// Appends a checksum to a row.
+std::string sealed(std::string row) {
+  const std::uint32_t crc = crc32c(row);
+  Encoder(row).u32(crc);
+  return row;
+}
+
+/// Returns the row without its checksum; nullopt if that is wrong.
+std::optional<std::string_view> unsealed(std::string_view bytes) {
+  if (bytes.size() < sizeof(std::uint32_t)) return std::nullopt;
+  const std::string_view row = bytes.substr(0, bytes.size() - sizeof(std::uint32_t));
+  if (crc32c(row) != get_fixed<std::uint32_t>(row.data() + row.size())) return std::nullopt;
+  return row;
 }
 
 }  // namespace
@@ -87,18 +103,22 @@ std::optional<TableRow> decode_table(std::string_view bytes) {
 
 std::string encode(const AppliedRow& row) {
   std::string out;
-  out.reserve(5 * sizeof(std::uint64_t));
+  out.reserve(5 * sizeof(std::uint64_t) + sizeof(std::uint32_t));
   Encoder(out)
       .u64(row.index.value)
       .u64(row.term.value)
       .u64(row.time)
       .u64(row.configuration_index.value)
       .u64(row.digest);
-  return out;
+  return sealed(std::move(out));
+}
+
+std::string encode_configuration_row(const raft::Configuration& configuration) {
+  return sealed(raft::encode(configuration));
 }
 
 bool decode_applied(std::string_view bytes, AppliedRow& row) {
-  Decoder in(bytes);
+  Decoder in(unsealed(bytes).value_or(""));
   row.index.value = in.u64();
   row.term.value = in.u64();
   row.time = in.u64();
@@ -185,7 +205,7 @@ Result<Applied> read_applied(const GetRow& get) {
   Applied applied{row.index, row.term, row.time, {}, row.configuration_index, row.digest};
   int code = get(configuration_key, bytes);
   if (code == 0) {
-    auto configuration = raft::decode_configuration(bytes);
+    auto configuration = raft::decode_configuration(unsealed(bytes).value_or(""));
     if (!configuration) return fail(Errc::damaged, "the configuration row is malformed");
     applied.configuration = std::move(*configuration);
   } else if (code != MDB_NOTFOUND) {

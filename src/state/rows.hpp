@@ -63,6 +63,8 @@ struct AppliedRow {
 std::string encode(const AppliedRow& row);
 bool decode_applied(std::string_view bytes, AppliedRow& row);
 
+std::string encode_configuration_row(const raft::Configuration& configuration);
+
 std::string encode(const VersionsInUse& versions);
 std::optional<VersionsInUse> decode_versions(std::string_view bytes);
 

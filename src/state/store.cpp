@@ -23,6 +23,7 @@
 #include "state/running_command.hpp"
 #include "state/state_machine.hpp"
 #include "state/timers.hpp"
+#include "state/txn_state.hpp"
 
 namespace flotilla::state {
 
@@ -271,9 +272,15 @@ Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_
 Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& cluster_id,
                            std::uint64_t reserve_bytes) {
   if (const auto why = fenced()) return fail(*why, "the data of this member is wrong or old. Back up another member");
-  return write_backup(*parts_->options.files, path, cluster_id, [&](const std::filesystem::path& copy) {
+  const auto database = parts_->databases.get();
+  auto written = write_backup(*parts_->options.files, path, cluster_id, [&](const std::filesystem::path& copy) {
     return copy_newest(parts_->databases, copy, reserve_bytes, false);
   });
+  if (written || written.error() != Errc::damaged) return written;
+  database->environment().note_damage(written.error());
+  return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
+                                         "another member, and keep your earlier backups",
+                                         written.error().message()));
 }
 
 Result<void> Store::compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes) {
@@ -360,7 +367,23 @@ Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {
   return hash.digest();
 }
 
+Result<void> Store::check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum) {
+  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
+  const Environment& env = state.database().environment();
+  const auto row = decode_table(state.get(env.reserved(), table_key(table)).value_or(""));
+  if (txn.error()) return fail(*txn.error());
+  if (row && row->checksum == checksum) return {};
+  auto damage = check_checksums({table});
+  env.note_damage(damage.error());
+  return damage;
+}
+
 // --- What this store knows
+
+std::optional<Error> Store::damage() const {
+  const auto database = parts_->databases.get();
+  return database == nullptr ? std::nullopt : database->environment().damage();
+}
 
 std::optional<RunningCommandName> Store::running() const {
   return parts_->machine.running();

@@ -64,7 +64,7 @@ class Store {
  public:
   /// Returns the database to its checkpoint. If the directory has no database, creates one with its first checkpoint.
   /// Errors: io_error, disk_full, map_full, damaged, version_unsupported; in_use, if this or another process has the
-  /// database open.
+  /// database open. A wrong checksum is not an error, so the caller must look at damage().
   static Result<std::unique_ptr<Store>> open(const StoreOptions& options, Commands commands);
   ~Store();
   /// Makes the present contents of damaged tables count as right, durably. `content` is that of `checkpoint`, the one
@@ -176,6 +176,11 @@ class Store {
   /// Hash of all tables of the application. Two databases have the same hash if and only if their tables have the same
   /// contents, whatever their pages look like. Reads all tables.
   static Result<std::uint64_t> content_hash(const ReadTxn& txn);
+  /// Compares the checksum that a reader has computed for a table with the recorded one. Errors: damaged, which
+  /// damage() then returns too, or an error of LMDB.
+  [[nodiscard]] static Result<void> check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum);
+  /// What a start, a backup or check_table() has found wrong with the present database. It can still be used.
+  std::optional<Error> damage() const;
   /// Closes the database, or leaves that to its last read transaction, and releases the commands. While this runs, no
   /// function but read() may be called; afterwards, read() returns `closed`.
   void close();

@@ -25,7 +25,7 @@ def dump(file):
 def of_file(file):
     tables = dump(file)
     reserved = dict(tables.pop(RESERVED))
-    index, _, _, _, digest = struct.unpack('<5Q', reserved['applied'].encode('latin-1'))
+    index, _, _, _, digest = struct.unpack_from('<5Q', reserved['applied'].encode('latin-1'))
     timers = {key: value for key, value in reserved.items() if key.startswith('timer/')}
     return {'index': index, 'digest': f'{digest:016x}', 'timers': timers, 'tables': tables}
 

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
+#include "flotilla/standard.hpp"
 #include "support/change_bytes.hpp"
 #include "support/program.hpp"
 
@@ -16,6 +17,10 @@ void put_balance(DB& db) {
 
 void flip_balance(const std::filesystem::path& data_dir) {
   REQUIRE(change_bytes(data_dir / "state" / "data.mdb", "balance 100", "balance 900") > 0);
+}
+
+bool is_repaired(DB& db) {
+  return db.status().snapshots_installed > 0 && !db.status().diverged && db.read();
 }
 
 bool has(const std::string& text, std::string_view part) {
@@ -43,7 +48,7 @@ TEST_CASE("a value that has changed on the leader's disk does not spread by snap
   cluster.start(behind);
   eventually([&] { return cluster[behind].status().snapshots_installed > 0; });
   CHECK(get(cluster[behind], "alice") == "balance 100");
-  eventually([&] { return cluster[leader].status().snapshots_installed > 0 && cluster[leader].read(); });
+  eventually([&] { return is_repaired(cluster[leader]); });
   CHECK(get(cluster[leader], "alice") == "balance 100");
 }
 
@@ -58,7 +63,7 @@ TEST_CASE("a value that has changed on the disk does not get into a backup") {
   CHECK(has(made.error().message(), "in table t"));
 }
 
-TEST_CASE("a member does not start with a value that has changed on the disk, until a recovery accepts it") {
+TEST_CASE("a sole voter does not start with a value that has changed on the disk, until a recovery accepts it") {
   const TempDir directory;
   const Options options = test_options(directory / "data");
   {
@@ -83,14 +88,87 @@ TEST_CASE("a member does not start with a value that has changed on the disk, un
   CHECK(db.backup(directory / "backup").get());
 }
 
-TEST_CASE("a recovery prefers a member whose values are sound") {
+TEST_CASE("a member that starts with a changed value repairs itself, even if it has the only complete log") {
   Cluster cluster(3);
+  cluster.stop(2);
+  put_balance(cluster[0]);
+  REQUIRE(cluster[1].barrier().get());
+  for (const std::size_t i : {0u, 1u}) cluster.stop(i);
+  flip_balance(cluster.options(0).data_dir);
+  CHECK(has(flotilla_program("doctor " + cluster.options(0).data_dir.string()).output, "Start the member"));
+  const std::string both = cluster.options(0).data_dir.string() + " " + cluster.options(2).data_dir.string();
+  CHECK(has(flotilla_program("recover --yes --salvage " + both).output, "Start them"));
+  for (const std::size_t i : {0u, 2u}) cluster.start(i);
+  eventually([&] { return is_repaired(cluster[0]); });
+  for (const std::size_t i : {0u, 2u})
+    CHECK(cluster[i].get("t", "alice", Consistency::linearizable).value() == "balance 100");
+}
+
+TEST_CASE("a member repairs itself after a backup or a comparison has found a changed value") {
+  const TempDir directory;
+  Cluster cluster(3);
+  put_balance(cluster[0]);
+  for (const std::size_t i : {1u, 2u}) {
+    REQUIRE(cluster[i].barrier().get());
+    flip_balance(cluster.options(i).data_dir);
+  }
+  CHECK_FALSE(cluster[1].backup(directory / "backup").get());
+  eventually([&] { return is_repaired(cluster[1]); });
+  put_balance(cluster[2]);  // now only the checksum shows the damage
+  const Ran compared = flotilla_program("compare --connect " + cluster.options(0).listen);
+  CHECK_MESSAGE(has(compared.output, "DAMAGED " + cluster.options(2).listen), compared.output);
+  eventually([&] { return is_repaired(cluster[2]); });
+}
+
+TEST_CASE("if all voters have changed values, one of them keeps serving and says so") {
+  const TempDir directory;
+  Cluster cluster(3);
+  put_balance(cluster[0]);
+  for (std::size_t i = 0; i < 3; ++i) {
+    REQUIRE(cluster[i].barrier().get());
+    flip_balance(cluster.options(i).data_dir);
+  }
+  for (std::size_t i = 0; i < 3; ++i) CHECK_FALSE(cluster[i].backup(directory / "backup").get());
+  const auto serves = [&](std::size_t i) { return cluster[i].read().has_value(); };
+  eventually([&] { return serves(0) + serves(1) + serves(2) <= 1; });
+  const std::size_t last = serves(0) ? 0 : serves(1) ? 1 : 2;
+  CHECK(cluster[last].command("put", {"bob", "1"}, {.timeout = std::chrono::seconds(30)}).get());
+  CHECK(cluster[last].status().diverged.value() == Errc::damaged);
+}
+
+TEST_CASE("a member does not start if its list of members has changed on the disk") {
+  Cluster cluster(2);
+  cluster.stop(0);
+  const std::filesystem::path file = cluster.options(0).data_dir / "state" / "data.mdb";
+  REQUIRE(change_bytes(file, "127.0.0.1:", "127.0.0.3:") > 0);
+  const auto refused = DB::open(cluster.options(0), test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::damaged);
+}
+
+TEST_CASE("a replay rebuilds a changed value from a complete log") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  {
+    DB db = DB::open(options, standard_commands()).value();
+    REQUIRE(db.command("put", {"t", "alice", "balance 100"}).get());
+  }
+  flip_balance(options.data_dir);
+  options.data_dir = directory / "new";
+  const Ran ran = flotilla_program("replay " + (directory / "data").string() + " " + options.data_dir.string());
+  REQUIRE_MESSAGE(ran.status == 0, ran.output);
+  DB db = DB::open(options, standard_commands()).value();
+  CHECK(get(db, "alice") == "balance 100");
+}
+
+TEST_CASE("a recovery prefers a member whose values are sound") {
+  Cluster cluster(5);
   put_balance(cluster[0]);
   for (const std::size_t i : {1u, 2u}) {  // in this order, the second log is at least as long as the first
     REQUIRE(cluster[i].barrier().get());
     cluster.stop(i);
   }
-  cluster.stop(0);
+  for (const std::size_t i : {0u, 3u, 4u}) cluster.stop(i);
   flip_balance(cluster.options(1).data_dir);
   const std::string sound = cluster.options(2).data_dir.string();
   const Ran ran = flotilla_program("recover --yes " + cluster.options(1).data_dir.string() + " " + sound);

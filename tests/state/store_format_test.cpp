@@ -31,8 +31,9 @@ TEST_CASE("the reserved table has the documented rows") {
         "0100000000000000"
         "47420f0000000000"
         "0100000000000000"
-        "3c2ad6f38eecc837");
-  CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)));
+        "3c2ad6f38eecc837"
+        "3a9b405f");
+  CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)) + "a44ed928");
   CHECK(rows.at(key("table/t")) == "008f6a2c7ea106eb29");
   CHECK(rows.at(key("table/d")) == "018f6a2c7ea106eb29");
   CHECK(rows.at(key("node/", "0000000000000102")) ==
