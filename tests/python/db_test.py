@@ -54,6 +54,21 @@ class DbTest(Case):
             os._exit(0)""")
         self.assertRegex(printed, rb"'0 0\.33333+' handled")
 
+    def test_commands_that_run_again_at_a_start_see_no_settings_of_earlier_commands(self):
+        printed = self.start_twice("""
+            import decimal, os, sys, flotilla
+            commands = flotilla.Commands()
+            @commands.add
+            def third(txn):
+                txn.table("t")["k"] = str(decimal.Decimal(1) / 3)
+                decimal.getcontext().prec = 3
+            db = flotilla.DB(sys.argv[1] + "/data", commands)
+            print(db.get("t", "k"), flush=True)
+            for _ in range(2):
+                db.command("third")
+            os._exit(0)""")
+        self.assertIn(b"0.33333", printed)
+
     def test_commands_that_run_again_at_a_start_may_import_the_module_that_opens_the_database(self):
         printed = self.start_twice("""
             import os, sys, flotilla

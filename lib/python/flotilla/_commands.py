@@ -1,4 +1,5 @@
 """Commands that are written in Python."""
+import contextvars
 import functools
 from ctypes import c_uint32
 
@@ -41,7 +42,8 @@ def _run(context, handle, args, count):
     try:
         lease = Lease(handle)
         try:
-            result = _c.contexts[context](WriteTxn(lease), *[args[i].copy() for i in range(count)])
+            # Settings such as the precision of decimal must come neither from the caller nor from an earlier command.
+            result = contextvars.Context().run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
         finally:
             lease.end()
         if not isinstance(result, (bytes, bytearray, memoryview, str, type(None))):

@@ -1,6 +1,5 @@
 """A member of a cluster."""
 import contextlib
-import contextvars
 import json
 import os
 import signal
@@ -49,10 +48,10 @@ class DB(_c.Uncopyable):
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
             try:
-                # Opening runs commands of the log again. Signals and settings of the caller, such as the precision of
-                # decimal, must not change them. On another thread, they would wait for an import that calls this.
+                # Opening runs commands of the log again. Signals of the caller must not change them. On another
+                # thread, they would wait for an import that calls this.
                 with _signals_postponed():
-                    contextvars.Context().run(self._open, {"data_dir": data_dir, **options}, commands or Commands())
+                    self._open({"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:
                 self.close()
