@@ -10,6 +10,11 @@ namespace flotilla::http {
 /// Equal values have equal names: 32 hexadecimal digits in quotes. Nobody can find two values with the same name.
 std::string etag(std::string_view value);
 
+/// Whether `list` can match anything. An ETag without quotes never does.
+inline bool is_tag_list(std::string_view list) {
+  return list == "*" || (!list.starts_with('*') && list.find('"') != std::string_view::npos);
+}
+
 /// How the names in a list are compared. A weak one, W/"...", stands for values that are similar (RFC 9110, 8.8.3.2).
 enum class Compare { strong, weak };
 

@@ -49,6 +49,11 @@ std::string Exchange::header(std::string_view name) const {
 }
 
 std::optional<Error> Exchange::check_parameters(std::string_view known) const {
+  if (is(beast::verb::post) && has_condition()) {
+    return Error(Errc::invalid_argument,
+                 "POST takes no If-Match or If-None-Match, so nothing was changed. Use the steps "
+                 "`match` and `no_match` of POST /batch");
+  }
   for (const auto& [name, value] : target.query) {
     if (!name.empty() && fmt::format(" {},", known).find(fmt::format(" {},", name)) != std::string::npos) continue;
     return Error(Errc::invalid_argument, fmt::format("the parameter `{}` is not known here. There {}", name,

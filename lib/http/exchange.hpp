@@ -60,7 +60,10 @@ struct Exchange {
   std::string header(std::string_view name) const;
   bool reads() const { return request.method() == beast::verb::get || request.method() == beast::verb::head; }
   bool is(beast::verb method) const { return request.method() == method; }
-  /// Returns an error if the target has other parameters than `known`, such as "from, to".
+  bool has_condition() const {
+    return request.count(beast::field::if_match) + request.count(beast::field::if_none_match) > 0;
+  }
+  /// Returns an error if the target has other parameters than `known`, such as "from, to", or if a POST has a condition.
   std::optional<Error> check_parameters(std::string_view known) const;
 
   /// Adds a header with a log entry that includes what the request did.

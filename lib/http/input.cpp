@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "http/etag.hpp"
 #include "http/text.hpp"
 #include "http/value.hpp"
 
@@ -37,6 +38,8 @@ std::string add_step(Json& step, std::vector<std::string>& args) {
     if (!decode_bytes(value) || !value.is_string())
       return fmt::format("its `{}` must be a text or {{\"base64\": ...}}", name);
     args.push_back(value.get<std::string>());
+    if (name == std::string_view("etag") && !is_tag_list(args.back()))
+      return R"(an ETag stands in quotes, also inside a JSON string: "etag": "\"...\"")";
     step.erase(name);
   }
   return step.empty() ? "" : fmt::format("it has the field {}, which is not known here", json(step.begin().key()));

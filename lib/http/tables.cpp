@@ -111,15 +111,10 @@ Batch conditional_change(const Exchange& exchange, const std::string& match, con
   return steps;
 }
 
-/// A header with an ETag that has no quotes would never match.
-bool is_valid(const std::string& etags) {
-  return etags == "*" || (!etags.starts_with('*') && etags.find('"') != std::string::npos);
-}
-
 /// PUT and DELETE with If-Match or If-None-Match.
 asio::awaitable<void> change_if(Exchange& exchange, const std::string& match, const std::string& no_match) {
   const auto is_wrong = [&](beast::field name, const std::string& etags) {
-    return exchange.request.count(name) > 0 && !is_valid(etags);
+    return exchange.request.count(name) > 0 && !is_tag_list(etags);
   };
   if (is_wrong(beast::field::if_match, match) || is_wrong(beast::field::if_none_match, no_match)) {
     co_return co_await exchange.send(Error(Errc::invalid_argument, "an ETag stands in quotes: If-Match: \"...\""));
@@ -142,9 +137,7 @@ asio::awaitable<void> change_value(Exchange& exchange) {
   if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
   const std::string match = exchange.header("If-Match");
   const std::string no_match = exchange.header("If-None-Match");
-  const bool has_condition =
-      exchange.request.count(beast::field::if_match) + exchange.request.count(beast::field::if_none_match) > 0;
-  if (has_condition) co_return co_await change_if(exchange, match, no_match);
+  if (exchange.has_condition()) co_return co_await change_if(exchange, match, no_match);
   const bool removes = exchange.is(beast::verb::delete_);
   Call call(removes ? "remove" : "put", exchange.target.second, exchange.target.rest);
   if (!removes) call.args.push_back(exchange.request.body());
