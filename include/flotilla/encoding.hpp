@@ -8,7 +8,8 @@
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
-// gain new optional fields at its end, and its bytes stay the same until one of them is set.
+// gain new optional fields at its end, and its bytes stay the same until one of them is set. A program without the new field
+// cannot decode it then; docs/commands.md explains what that means for upgrades.
 #pragma once
 
 #include <array>

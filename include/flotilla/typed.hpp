@@ -140,7 +140,7 @@ V decode_row_value(std::string_view bytes) {
     if (decode_value(bytes, value)) return value;
     throw std::runtime_error(
         "a stored value does not fit the type of its TableOf. If the structure has new fields, they must be "
-        "std::optional and at its end");
+        "std::optional and at its end. An older program cannot read a row in which such a field is set");
   }
 }
 
@@ -160,23 +160,32 @@ std::pair<K, V> decode_row(const KeyValue& row) {
   return {std::move(key), decode_row_value<V>(row.second)};
 }
 
+/// T without any Result or std::optional around it.
+template <class T>
+struct Bare : std::type_identity<T> {};
+template <class T>
+struct Bare<std::optional<T>> : Bare<T> {};
+template <class T>
+struct Bare<Result<T>> : Bare<T> {};
+
 /// Whether `given` keeps its value as a `To`. Only integers are examined.
 template <class To, class From>
 constexpr bool can_hold(const From& given) {
-  if constexpr (std::is_integral_v<To> && std::is_integral_v<From>) {
-    return static_cast<From>(static_cast<To>(given)) == given && (static_cast<To>(given) > To{}) == (given > From{});
+  using Number = typename Bare<To>::type;
+  if constexpr (!std::is_integral_v<Number> || !std::is_integral_v<typename Bare<From>::type>) {
+    return true;
+  } else if constexpr (std::is_integral_v<From>) {
+    const auto held = static_cast<Number>(given);
+    return static_cast<From>(held) == given && (held > Number{}) == (given > From{});
+  } else {
+    return !given.has_value() || can_hold<To>(*given);
   }
-  return true;
-}
-template <class To, class From>
-constexpr bool can_hold(const Result<From>& given) {
-  if constexpr (std::is_integral_v<From>) return !given || can_hold<To>(*given);
-  return true;
 }
 
 /// Whether a `From` becomes a `To` only by losing its meaning, as a text that becomes `true` or a fraction that is cut off.
 template <class From, class To>
-concept LosesMeaning = std::is_integral_v<To> &&(std::is_pointer_v<From> || std::is_floating_point_v<From>);
+concept LosesMeaning = std::is_integral_v<typename Bare<To>::type> &&
+    (std::is_pointer_v<typename Bare<From>::type> || std::is_floating_point_v<typename Bare<From>::type>);
 
 /// Converts a part of a key. A number that does not fit would select the rows of another one.
 template <class To, class From>

@@ -306,7 +306,10 @@ TEST_CASE("a typed command fails if its result does not fit the declared type") 
   Commands commands;
   commands.add(plain, [](WriteTxn&, long number) { return number; });
   commands.add(wrapped, [](WriteTxn&, long number) { return Result<long>(number); });
+  static constexpr Command<std::optional<std::uint8_t>(long)> maybe{"maybe"};
+  commands.add(maybe, [](WriteTxn&, long number) { return std::optional(number); });
   Rig rig(commands);
+  CHECK_FALSE(call(rig, maybe, 256).has_value());
   for (const auto& command : {plain, wrapped}) {
     CHECK(call(rig, command, 255).value() == 255);
     for (const long number : {256, -1}) CHECK_FALSE(call(rig, command, number).has_value());
