@@ -78,6 +78,9 @@ struct Replayed {
   LogTime time;  ///< its log time
   /// Log time of the next entry, which was left out; nullopt if no later entry is known to be committed.
   std::optional<LogTime> next_time;
+  /// If there is no such entry: how many entries were left out because this member does not know whether they were
+  /// committed. Another member may have reported them as successful.
+  std::uint64_t uncertain_entries = 0;
 };
 
 /// Makes a new cluster of one member in `new_dir`, with the data as it was after an earlier entry. Open it with

@@ -61,6 +61,12 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   if (!words.time.empty()) options.last_time = parse_time(words.time);
   const auto replayed = flotilla::replay(options, commands);
   if (!replayed) return refuse(replayed.error());
+  if (replayed->uncertain_entries > 0) {
+    print(stdout,
+          fmt::format("WARNING: the last entries of this log ({}) were left out, because its member does not know\n"
+                      "whether they were committed. The log of another member may get further.\n",
+                      replayed->uncertain_entries));
+  }
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "{}\n"
                             "Start this member first.\n{}",

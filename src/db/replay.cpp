@@ -27,6 +27,8 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
     const auto next = history.entry(applied.index.next());
     if (!next) return fail(next.error());
     replayed.next_time = log_time(std::max(next->time, applied.time));
+  } else {
+    replayed.uncertain_entries = history.last_index() - applied.index;
   }
   if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());

@@ -74,7 +74,7 @@ struct Log::Impl {
 
   Result<void> settle(const Chain& chain);
   Result<void> open_synced_position(bool is_new);
-  Result<void> open_applied_position(Recovered& recovered);
+  Result<void> open_applied_position(Recovered& recovered, files::FileSystem::Mode mode);
 
   void begin_group();
   void gather(std::span<const Write> writes);
@@ -154,8 +154,8 @@ Result<void> Log::Impl::open_synced_position(bool is_new) {
   return {};
 }
 
-Result<void> Log::Impl::open_applied_position(Recovered& recovered) {
-  auto file = files.open(synced_position_path(options.directory), files::FileSystem::Mode::open);
+Result<void> Log::Impl::open_applied_position(Recovered& recovered, files::FileSystem::Mode mode) {
+  auto file = files.open(synced_position_path(options.directory), mode);
   if (!file) return fail(std::move(file.error()));
   applied_position = std::move(*file);
   const auto bytes = applied_position->read_at(synced_position_bytes, applied_position_bytes);
@@ -384,7 +384,8 @@ Result<std::unique_ptr<Log>> Log::open(files::FileSystem& files, const LogOption
     return log;
   }
   if (Result<void> done = log->impl_->settle(*chain); !done) return fail(std::move(done.error()));
-  if (auto done = log->impl_->open_applied_position(log->recovered_); !done) return fail(std::move(done.error()));
+  if (auto done = log->impl_->open_applied_position(log->recovered_, files::FileSystem::Mode::open); !done)
+    return fail(std::move(done.error()));
   return log;
 }
 
@@ -400,6 +401,10 @@ std::unique_ptr<Log> Log::read_only(files::FileSystem& files, const LogOptions& 
                               .marks = chain.marks,
                               .blocks = chain.number};
   return log;
+}
+
+Result<void> Log::read_newest_mark() {
+  return impl_->open_applied_position(recovered_, files::FileSystem::Mode::read);
 }
 
 void Log::applied(const DigestAt& mark) {

@@ -1,6 +1,7 @@
 // The Raft log on disk: a stream of blocks in segment files. FORMAT.md has the byte layout and the rules of recovery.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -37,6 +38,11 @@ class Log {
     bool garbled_synced = false;  ///< the file `synced` was unreadable, so the log may have lost its end unnoticed
     /// The marks of all blocks and of the last note_applied(), in ascending order of their indexes.
     std::vector<DigestAt> marks;
+
+    /// The last entry that is known to be committed. An entry that was applied is, even if no block says so yet.
+    Index known_committed() const {
+      return std::min(std::max(commit_index, marks.empty() ? Index{} : marks.back().index), last_index);
+    }
     /// Number of the newest block that recovery found. 0: it found none, and open() created the log. Every log has a
     /// block before open() returns. So a member that existed before must not continue with a log that had none.
     std::uint64_t blocks = 0;
@@ -48,6 +54,8 @@ class Log {
   /// Shows the log that `chain` describes (recovery.hpp) without changing anything on disk. Only the functions that
   /// read may be called.
   static std::unique_ptr<Log> read_only(files::FileSystem& files, const LogOptions& options, const Chain& chain);
+  /// After read_only(): adds the mark of the last note_applied() to recovered(), as open() does.
+  [[nodiscard]] Result<void> read_newest_mark();
   ~Log();
 
   const Recovered& recovered() const { return recovered_; }

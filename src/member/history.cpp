@@ -92,6 +92,7 @@ Result<void> History::read_log() {
   const auto chain = log::walk(files_, options);
   if (!chain) return fail(chain.error());
   log_ = log::Log::read_only(files_, options, *chain);
+  if (auto read = log_->read_newest_mark(); !read && read.error() != Errc::not_found) return read;
   const log::Log::Recovered& recovered = log_->recovered();
   if (auto held = check_not_emptied(recovered, options_.member_dir); !held) return held;
   wanted_ = recovered.first_index.previous();
@@ -216,7 +217,7 @@ Result<Index> History::last_wanted(const state::Applied& base) {
   const raft::Configuration& newest = configuration_ ? *configuration_ : base.configuration;
   const bool alone = newest.ids() == std::vector<NodeId>{identity_.node_id};
   // The whole log of an only voter is committed, and so is all that a database includes.
-  committed_ = alone ? recovered.last_index : std::min(recovered.commit_index, recovered.last_index);
+  committed_ = alone ? recovered.last_index : recovered.known_committed();
   committed_ = std::max(committed_, base.index);
   if (options_.last_index && *options_.last_index > committed_) {
     return fail(

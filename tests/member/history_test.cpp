@@ -238,6 +238,22 @@ TEST_CASE("the log of any member continues a backup of the cluster, and the resu
   REQUIRE(db.command("put", {"key", "new"}).get());
 }
 
+TEST_CASE("a replay includes an entry that was applied, although no block of the log says that it is committed (P7)") {
+  Cluster cluster(3);
+  const Index last = call(cluster[0], "append", {"key", "x"});
+  cluster.stop(0);
+  const Path directory = cluster.options(0).data_dir;
+  const Index applied = append_again(directory, last, false);
+  {
+    auto log = log::Log::open(files::posix_file_system(), {.directory = directory / "log"}).value();
+    REQUIRE(log->note_applied(log->recovered().last_term, {applied, 0}));
+  }
+  const TempDir dir;
+  ReplayOptions options = replay_options(directory, dir / "past");
+  options.accept_changed_replay = true;  // the digest above is made up
+  CHECK(replay(options, test_commands()).value().index == applied);
+}
+
 TEST_CASE("an entry that may be uncommitted is not replayed") {
   Cluster cluster(3);
   const Index last = call(cluster[0], "append", {"key", "x"});
@@ -249,6 +265,7 @@ TEST_CASE("an entry that may be uncommitted is not replayed") {
   const auto done = replay(options, test_commands());
   REQUIRE(done);
   CHECK(done->index < uncommitted);
+  CHECK(done->uncertain_entries == uncommitted - done->index);
   {
     DB db = open_db(test_options(dir / "past"));
     CHECK(get(db, "key") == "x");
