@@ -41,11 +41,6 @@ bool has_full_disk(const Status& status) {
   return write_failed || status.free_disk_bytes < Options().segment_bytes;
 }
 
-/// Such a member waits for a copy of the database. Its error has the same code as that of members that only know of it.
-bool is_fenced(const Status& status) {
-  return status.diverged && status.diverged->message().find("serves no reads") != std::string::npos;
-}
-
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
 /// A leader that was cut off may still believe that it leads, but its term is older.
 const Status* best_informed(const std::vector<MemberAnswer>& answers) {
@@ -195,18 +190,35 @@ class Assessment {
                        missing == 1 ? "is" : "are", recovery);
   }
 
+  /// Returns false if members that wait for data keep commands from succeeding.
+  bool judge_data() {
+    const auto voters = [&](bool fenced) {
+      return std::count_if(health_.members.begin(), health_.members.end(), [fenced](const MemberHealth& member) {
+        return member.info.voter && member.status && member.status->fenced == fenced;
+      });
+    };
+    if (voters(true) > 0 && voters(false) == 0) {
+      report(
+          "No voter that answers has usable data, so no commands complete.",
+          "Start a voter whose data is right. If the members below report damage and there is no such voter, keep all "
+          "directories and see \"After a value has changed on the disk\" in docs/recovery.md.");
+      return false;
+    }
+    if (!leads(best_) || !best_.fenced) return true;
+    report("The leader completes no commands, because its data is wrong or old.",
+           "Another voter usually takes over within seconds. If none does, keep all directories and see \"After a "
+           "value has "
+           "changed on the disk\" in docs/recovery.md.");
+    return false;
+  }
+
   /// Returns whether commands succeed.
   bool judge_cluster() {
     if (leads(best_) && best_.refusing) {
       report(fmt::format("The leader refuses new commands: {}", sentence(*best_.refusing)));
       return false;
     }
-    if (leads(best_) && is_fenced(best_)) {
-      report("The leader completes no commands, because its data is wrong or old.",
-             "Another voter usually takes over within seconds. If none does, start a voter whose data is right, or see "
-             "\"Members have different data\" in docs/troubleshooting.md.");
-      return false;
-    }
+    if (!judge_data()) return false;
     const bool majority = health_.working >= health_.needed || (leads(best_) && heard_ >= health_.needed);
     const auto full = std::count_if(health_.members.begin(), health_.members.end(), [](const MemberHealth& member) {
       return member.info.voter && member.status && has_full_disk(*member.status);

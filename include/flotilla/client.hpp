@@ -136,7 +136,8 @@ class Client : public TypedCalls<Client> {
   ~Client();
 
   /// Run a command as DB::command() does. The command takes effect at most once, even if the client has to repeat it,
-  /// because the client generates a request id if CallOptions::request_id is empty.
+  /// because the client generates a request id if CallOptions::request_id is empty. Inside a completion of this client,
+  /// the forms with a future fail with would_deadlock, and send nothing.
   [[nodiscard]] std::future<Result<Bytes>> command(std::string_view name, std::initializer_list<std::string_view> args,
                                                    CallOptions call = CallOptions());
   [[nodiscard]] std::future<Result<Bytes>> command(std::string_view name, std::span<const std::string_view> args,

@@ -94,7 +94,8 @@ enum class Errc {
   disk_full = 32,
   /// Files of this member fail their checksums or contradict each other. The member does not start. In a cluster, move
   /// its directory away and start it with an empty one. Restore a one-member database from a backup, or save what is left
-  /// with `flotilla recover --salvage`.
+  /// with `flotilla recover --salvage`. If only a table's checksum is wrong and there are other voters, the member starts
+  /// and repairs itself.
   damaged = 33,
   /// Another program uses the address Options::listen.
   address_in_use = 34,

@@ -157,9 +157,12 @@ struct Status {
   std::optional<Error> refusing;
   /// * Set if this member knows that the members' data differs. The message names the members and the log entry.
   /// Members compare the effects of their commands about once per second. The code is `unknown_command` if this member
-  /// has fallen behind because its program lacks a command. It is `damaged` if this member has found its database
-  /// damaged, but still serves it because no sound voter leads.
+  /// has fallen behind because its program lacks a command. It is `damaged` if this member is the only voter, and
+  /// has found its database damaged.
   std::optional<Error> diverged;
+  /// * Whether this member serves no reads and completes no commands, because it waits for another member's data.
+  /// `diverged` has the reason.
+  bool fenced = false;
   /// The old versions of commands in this program.
   std::vector<OldVersion> old_versions;
   /// The commands of this program whose arguments are encoded by msgpack (typed.hpp).

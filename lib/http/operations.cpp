@@ -96,10 +96,9 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
   const Status status = exchange.db.status();
   if (path == "healthz" || path == "readyz") {
     // Alive: restarting the process would not help. Ready: it can serve clients.
-    const bool serves = !status.diverged || *status.diverged == Errc::damaged;
-    const bool good = !status.fault && (path == "healthz" || (status.leader && serves));
+    const bool good = !status.fault && (path == "healthz" || (status.leader && !status.fenced));
     std::string text = good ? "ok" : "this member knows no leader";
-    if (!good && !serves) text = status.diverged->message();
+    if (!good && status.fenced) text = status.diverged->message();
     if (!good && status.fault) text = status.fault->message();
     text += "\n";
     const auto code = good ? beast::status::ok : beast::status::service_unavailable;

@@ -341,7 +341,7 @@ void Space::expect_sweep(std::int64_t time) {
 Result<Bytes> Space::sweep(WriteTxn& txn) {
   WriteTable meta = txn.table(meta_table);
   // If a client has called this command, the timer still exists.
-  if (const auto expected = meta.get("sweep")) txn.cancel(expected->substr(8));
+  if (const auto expected = meta.get("sweep"); expected && expected->size() > 8) txn.cancel(expected->substr(8));
   meta.remove("sweep");
   Space space(txn, 0);
   WriteTable due = txn.duplicates_table(due_table);

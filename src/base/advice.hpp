@@ -11,4 +11,7 @@ inline constexpr std::string_view replace_directory =
     "directory. "
     "Otherwise, keep the directory for `flotilla recover`, or restore a backup with `flotilla restore FILE DIR`";
 
+/// Where to read about a database with a wrong checksum.
+inline constexpr std::string_view damage_page = "\"After a value has changed on the disk\" in docs/recovery.md";
+
 }  // namespace flotilla

@@ -89,8 +89,9 @@ bool report_damage(const Contents& contents) {
   if (found) {
     print(
         stdout,
-        "A damaged member now gets the data of a sound voter by itself. Run `flotilla status` to see whether that has\n"
-        "worked, and then compare again. Test the disk and the memory of that machine.\n");
+        "A damaged member stops serving, and gets the data from a sound voter if there is one. `flotilla status` "
+        "shows\n"
+        "whether that has worked, and what to do if not. Then compare again, and test the hardware of that machine.\n");
   }
   return found;
 }

@@ -12,9 +12,9 @@ It verifies:
   - all checksums of the identity, the log and the checkpoint
   - that log and database belong together
   - the structure of every database page in use: its place, kind and bounds, the order of keys, and all counts
+  - the checksum of every table, which shows a changed byte in a key or value
 
-It cannot verify the bytes inside keys and values, because the database has no checksums. To find differences, compare
-`hash` with that of another member at the same entry.
+To find differences between members, compare their `hash` at the same entry.
 
 While a member is running in DIR, nothing is verified. The output then shows the member at one moment.
 

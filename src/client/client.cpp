@@ -540,6 +540,7 @@ Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler h
 Result<void> Client::backup(const std::filesystem::path& path,
                             std::function<void(std::uint64_t, std::uint64_t)> progress, Consistency consistency) {
   if (!impl_) return fail(moved_from());
+  if (impl_->forked()) return fail(Error(Errc::forked));
   if (impl_->is_own_thread()) return fail(Error(Errc::would_deadlock));
   const auto download = std::make_shared<detail::Download>(path, std::move(progress), consistency);
   if (auto created = download->create(); !created) return created;

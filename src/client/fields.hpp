@@ -99,6 +99,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("pinned_bytes", status.pinned_bytes);
   visit("refusing", status.refusing);
   visit("diverged", status.diverged);
+  visit("fenced", status.fenced);
   visit("old_versions", status.old_versions);
   visit("typed_commands", status.typed_commands);
   visit("no_leader", status.no_leader);

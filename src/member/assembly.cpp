@@ -181,11 +181,7 @@ void Assembly::open_services() {
                 driver_.schedule();
               },
           .clock = [this](NodeId member, std::uint64_t time) { timekeeper_.heard(member, time); },
-          .mark =
-              [this](NodeId member, const DigestAt& mark) {
-                agreement_.heard(member, mark);
-                healing_.heard(member, mark);
-              },
+          .mark = [this](NodeId member, const DigestAt& mark) { agreement_.heard(member, mark); },
           .copy_wanted = [this](NodeId member, Index at_least) { snapshots_.heal(member, at_least); },
           .shortage = [this](NodeId member, std::optional<Errc> why) { space_watch_.heard(member, why); },
           .unreachable =
@@ -404,6 +400,7 @@ void Assembly::publish_slowly() {
     status.refusing = space_.refusal();
     snapshots_.report(status);
     status.diverged = diverged;
+    status.fenced = healing_.reason().has_value();
     for (MemberProgress& member : status.progress) {
       member.short_of = space_watch_.shortage(member.id);
       member.lacks = leadership_.lacks(member.id);

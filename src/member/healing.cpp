@@ -5,7 +5,9 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "base/log_sink.hpp"
+#include "member/start.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -15,9 +17,6 @@ constexpr Duration ask_interval = std::chrono::seconds(1);
 /// Otherwise a command that never has the same effect on all members would keep the leader busy with copies.
 constexpr Duration relapse_time = std::chrono::hours(1);
 constexpr Duration pause_max = std::chrono::minutes(10);
-/// A new leader keeps its office this long, so that its damaged predecessor has fenced itself and cannot take it back.
-constexpr Duration first_offer_delay = std::chrono::seconds(4);
-constexpr Duration offer_pause_max = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -46,31 +45,23 @@ void Healing::begin(const Error& why, Index at_least) {
 
 void Healing::replace_damaged(const Error& damage) {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  if (reason_ || damage_) return;
-  finding_ = fmt::format("the database of this member is damaged ({})", damage.message());
-  damage_ = Error(Errc::damaged, fmt::format("{}. It still serves its data, but sends no snapshots. It repairs itself "
-                                             "as soon as a sound voter leads. If no voter is sound, see \"After a "
-                                             "value has changed on the disk\" in docs/recovery.md",
-                                             finding_));
-  log_line(options_.log_sink, LogLevel::error, "{}", damage_->message());
-  parts_.snapshots.fence();
-}
-
-void Healing::heard(NodeId member, const DigestAt& mark) {
-  FLOTILLA_ASSERT_ON(parts_.loop);
-  if (reason_ || !damage_) return;
-  // A member that was fenced before its election applies no entry of its own term.
+  if (reason_) return;
   const raft::Core& core = parts_.driver.core();
-  if (member != core.leader_id() || core.term_at(mark.index) != core.term()) return;
-  begin(Error(Errc::diverged, finding_), core.commit_index());
+  const std::string what = damaged_database(damage);
+  if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), core.commit_index());
+  if (damage_) return;
+  damage_ = Error(Errc::damaged, fmt::format("{}, and no other voter can repair it. It still serves its data, but no "
+                                             "other member can receive it. See {}",
+                                             what, damage_page));
+  log_line(options_.log_sink, LogLevel::error, "{}", damage_->message());
 }
 
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
+  if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
   if (!reason_) {
-    if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
     const auto difference = parts_.agreement.own_difference();
-    if (!difference) return offer_leadership();
+    if (!difference) return;
     begin(*parts_.agreement.differences(), difference->differs);
   }
   const raft::Core& core = parts_.driver.core();
@@ -79,19 +70,6 @@ void Healing::tick() {
   if (parts_.snapshots.heal_this() || !core.leader_id() || now < ask_at_) return;
   ask_at_ = now + ask_interval;
   ask_(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
-}
-
-/// A damaged leader looks for a voter that can repair it. Each refused transfer delays commands, so the pauses grow.
-void Healing::offer_leadership() {
-  const Duration now = parts_.loop.now();
-  if (parts_.driver.core().role() != Role::leader) {
-    offer_at_ = now + first_offer_delay;
-    offer_pause_ = options_.election_timeout;
-  } else if (damage_ && now >= offer_at_) {
-    offer_pause_ = std::clamp<Duration>(2 * offer_pause_, ask_interval, offer_pause_max);
-    offer_at_ = now + offer_pause_;
-    transfer_leadership();
-  }
 }
 
 /// A leader cannot install a snapshot, and while it is fenced, it completes none of the commands that it accepts.

@@ -37,23 +37,20 @@ class Healing {
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   void begin(const Error& why, Index at_least);
-  /// The database is damaged, but can still be used. All voters may be damaged, so this member fences itself only when
-  /// another one leads and serves. Until then it goes on, but sends no snapshots.
+  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
+  /// any more, because a command that reads a wrong value would spread it.
   void replace_damaged(const Error& damage);
-  /// A member has applied the entry of this digest.
-  void heard(NodeId member, const DigestAt& mark);
   /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
   void end(const DigestAt& copy);
   /// Why this member is fenced; nullopt if it is not.
   const std::optional<Error>& reason() const { return reason_; }
-  /// Like reason(), but also returns damage for which this member is not fenced yet.
+  /// Like reason(), but also returns the damage of an only voter, which is not fenced.
   const std::optional<Error>& trouble() const { return reason_ ? reason_ : damage_; }
 
  private:
   void transfer_leadership();
-  void offer_leadership();
 
   const Parts parts_;
   const Options& options_;
@@ -66,9 +63,6 @@ class Healing {
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
   std::optional<Error> damage_;
-  std::string finding_;  ///< what is damaged
-  Duration offer_at_{};  ///< see offer_leadership()
-  Duration offer_pause_{};
 };
 
 }  // namespace flotilla::member

@@ -1,6 +1,7 @@
 #include "member/recover.hpp"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -65,6 +66,16 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   return raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
+/// Whether damaged tables would be repaired after a start. That needs a sound voter that can catch up from the log alone.
+bool can_repair(const std::vector<Examination>& survivors, const Examination& longest) {
+  const auto can_lead = [&](const Examination& one) {
+    return can_start(one) && !one.has_damaged_tables() && longest.configuration.is_voter(one.identity->node_id) &&
+           (!longest.log || one.last->index.next() >= longest.log->first_index);
+  };
+  return std::none_of(survivors.begin(), survivors.end(), std::mem_fn(&Examination::has_damaged_tables)) ||
+         std::any_of(survivors.begin(), survivors.end(), can_lead);
+}
+
 /// Says how a cluster that has not lost its majority continues.
 std::string how_to_continue(const std::vector<Examination>& survivors) {
   if (survivors.size() == 1)
@@ -126,10 +137,7 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
            std::tuple(right.last->term, right.last->index, !right.has_damaged_tables(), !right.needs_salvage);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
-  const bool has_sound_data = std::any_of(survivors.begin(), survivors.end(), [](const Examination& one) {
-    return can_start(one) && !one.has_damaged_tables();
-  });
-  if (!is_interrupted(*chosen) && has_sound_data && is_majority(survivors, chosen->configuration)) {
+  if (!is_interrupted(*chosen) && can_repair(survivors, *chosen) && is_majority(survivors, chosen->configuration)) {
     return fail(Errc::invalid_argument, how_to_continue(survivors));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());

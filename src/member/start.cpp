@@ -404,6 +404,10 @@ raft::Configuration newest_configuration(const Started& started) {
 
 }  // namespace
 
+std::string damaged_database(const Error& damage) {
+  return fmt::format("the database of this member is damaged ({})", damage.message());
+}
+
 Error start_old_program(const Error& unknown) {
   return {Errc::unknown_command,
           fmt::format("{}. Nothing is lost: start a program that has the command. When that program has closed the "
@@ -468,19 +472,20 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
       !agree) {
     return fail(agree.error());
   }
-  const std::optional<Error> damage = started->store->damage();
-  if (damage) {  // only another voter can repair it
+  if (const auto damage = started->store->damage()) {  // no command may run on this data
     auto restored = restore(started->store->applied(), *started->log);
     if (!restored) return fail(restored.error());
     started->restored = std::move(*restored);
+    if (started->store->was_removed(started->identity.node_id)) return fail(removed(options.data_dir));
     if (!newest_configuration(*started).has_other_voters(started->identity.node_id)) {
       return fail(state::with_advice(*damage, started->directory->path()));
     }
+    started->store->fence(Errc::diverged);
+    started->needs_copy = Error(Errc::diverged, damaged_database(*damage));
+    return started;
   }
   const auto& recovered = started->log->recovered();
-  // An entry that was applied is committed, even if no block says so yet.
-  const Index applied_before = recovered.marks.empty() ? Index{} : recovered.marks.back().index;
-  Index last = std::min(std::max(recovered.commit_index, applied_before), recovered.last_index);
+  Index last = recovered.known_committed();
   for (;;) {
     const auto done = replay(options, *started->store, *started->log, last);
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
@@ -495,7 +500,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
         return fail(diverged ? done.error() : start_old_program(done.error()));
       }
       started->store->fence(diverged ? Errc::diverged : Errc::unknown_command);
-      started->needs_copy = diverged && damage ? Error(Errc::diverged, damage->message()) : done.error();
+      started->needs_copy = done.error();
       return started;
     }
     if (started->restored.entries.empty() || !alone(*started)) return started;

@@ -31,7 +31,7 @@ struct Started {
   std::unique_ptr<state::Store> store;
   raft::Restored restored;
   /// Set if this program cannot apply the log: a command no longer has the same effect as when it first ran, or is
-  /// missing. The member then has to get its database from another member, and must not read this one.
+  /// missing. Also set if a table is damaged. The member then has to get its database from another member, and must not read this one.
   std::optional<Error> needs_copy;
   Address expected_by;                  ///< see formation_guard.hpp
   std::vector<Address> former_members;  ///< see absent_members.hpp
@@ -39,6 +39,8 @@ struct Started {
   bool saved_elsewhere = false;  ///< a lost database was saved outside the data directory
 };
 
+/// Says that the database of this member is damaged, and how.
+std::string damaged_database(const Error& damage);
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.
 Error start_old_program(const Error& unknown);
 

@@ -78,6 +78,16 @@ Result<void> check_unused(files::FileSystem& files, const std::filesystem::path&
   return fail(Errc::invalid_argument, fmt::format("{} already exists, and was not changed; {}", path.string(), advice));
 }
 
+Result<SnapshotHash> hash_of(
+    files::File& file, const Backup& backup, const OnRead& progress = [](std::uint64_t) {}) {
+  SnapshotHasher hasher;
+  const auto hash = [&](std::string_view part) -> Result<void> {
+    hasher.add(part);
+    return {};
+  };
+  return read_data(file, backup, progress, hash).map([&] { return hasher.hash(); });
+}
+
 /// Adds the last page to a copy, and makes the file durable.
 Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                   const Copied& copied) {
@@ -94,6 +104,12 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
   // A copy repeats the damage of its original, and a restore would be too late to find that out.
   const auto content = read_content(**file, *meta);
   files::release_cache(**file, copied.bytes);
+  if (!content && content.error() == Errc::damaged && hash_of(**file, backup) != copied.hash) {
+    return fail(Errc::io_error,
+                fmt::format("the disk returns other bytes than were written to {}, so no backup was made. "
+                            "Use another disk",
+                            path.string()));
+  }
   return content.map([](const Content&) {});
 }
 
@@ -148,13 +164,9 @@ Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::p
                               const OnRead& progress) {
   const auto file = files.open(path, files::FileSystem::Mode::read);
   if (!file) return fail(file.error());
-  SnapshotHasher hasher;
-  const auto hash = [&](std::string_view part) -> Result<void> {
-    hasher.add(part);
-    return {};
-  };
-  if (auto read = read_data(**file, backup, progress, hash); !read) return fail(read.error());
-  if (hasher.hash() != backup.hash) return fail(damaged_backup(path, "its bytes are not those that were written"));
+  const auto hash = hash_of(**file, backup, progress);
+  if (!hash) return fail(hash.error());
+  if (*hash != backup.hash) return fail(damaged_backup(path, "its bytes are not those that were written"));
   const auto meta = read_meta_page(**file);
   if (!meta) return fail(damaged_backup(path, meta.error().message()));
   auto content = read_snapshot(**file, *meta);

@@ -26,6 +26,38 @@ TEST_CASE("a status arrives as it was sent") {
   CHECK(received->refusing->message() == "full");
 }
 
+namespace {
+
+struct AnyField {
+  template <class T>
+  operator T() const {  // NOLINT: stands for any field
+    throw std::logic_error("only the type is used");
+  }
+};
+
+/// Whether the aggregate has a field after the first `count` ones.
+template <class T, std::size_t... count>
+constexpr bool has_more_fields(std::index_sequence<count...>) {
+  return requires {
+    T{(void(count), AnyField())..., AnyField()};
+  };
+}
+
+template <class T, std::size_t count = 0>
+constexpr std::size_t count_fields() {
+  if constexpr (has_more_fields<T>(std::make_index_sequence<count>())) return count_fields<T, count + 1>();
+  return count;
+}
+
+}  // namespace
+
+TEST_CASE_TEMPLATE("fields.hpp lists every field", T, Status, MemberProgress, Metrics) {
+  T value;
+  std::size_t listed = 0;
+  visit_fields(value, [&](const char*, auto&) { ++listed; });
+  CHECK(listed == count_fields<T>());
+}
+
 TEST_CASE("a cut or unknown record does no harm") {
   const std::string whole = encode_record(Status());
   for (std::size_t size = 0; size < whole.size(); ++size) {

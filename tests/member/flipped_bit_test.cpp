@@ -120,20 +120,27 @@ TEST_CASE("a member repairs itself after a backup or a comparison has found a ch
   eventually([&] { return is_repaired(cluster[2]); });
 }
 
-TEST_CASE("if all voters have changed values, one of them keeps serving and says so") {
-  const TempDir directory;
+TEST_CASE("if all voters have changed values, none serves them, and status and recover show the way out") {
   Cluster cluster(3);
   put_balance(cluster[0]);
+  for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].barrier().get());
+  std::string directories;
   for (std::size_t i = 0; i < 3; ++i) {
-    REQUIRE(cluster[i].barrier().get());
+    cluster.stop(i);
     flip_balance(cluster.options(i).data_dir);
+    directories += " " + cluster.options(i).data_dir.string();
   }
-  for (std::size_t i = 0; i < 3; ++i) CHECK_FALSE(cluster[i].backup(directory / "backup").get());
-  const auto serves = [&](std::size_t i) { return cluster[i].read().has_value(); };
-  eventually([&] { return serves(0) + serves(1) + serves(2) <= 1; });
-  const std::size_t last = serves(0) ? 0 : serves(1) ? 1 : 2;
-  CHECK(cluster[last].command("put", {"bob", "1"}, {.timeout = std::chrono::seconds(30)}).get());
-  CHECK(cluster[last].status().diverged.value() == Errc::damaged);
+  for (std::size_t i = 0; i < 3; ++i) {
+    cluster.start(i);
+    CHECK_FALSE(cluster[i].read());
+    eventually([&] { return cluster[i].status().fenced; });
+  }
+  const Ran status = flotilla_program("status --connect " + cluster.options(0).listen);
+  CHECK_MESSAGE(has(status.output, "UNAVAILABLE"), status.output);
+  CHECK_MESSAGE(has(status.output, "recovery.md"), status.output);
+  for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
+  const Ran salvaged = flotilla_program("recover --yes --salvage" + directories);
+  CHECK_MESSAGE(salvaged.status == 0, salvaged.output);
 }
 
 TEST_CASE("a member does not start if its list of members has changed on the disk") {
