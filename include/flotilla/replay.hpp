@@ -63,6 +63,9 @@ struct ReplayOptions {
   /// that are known to be committed.
   std::optional<Index> last_index;
   std::optional<LogTime> last_time;
+  /// Also includes the last entries of the log, which may not be committed, as `flotilla recover` does. Use it only if
+  /// the old cluster is given up, and with the member that has the newest log.
+  bool include_uncertain = false;
 
   // ---- As in Options.
 

@@ -27,6 +27,7 @@ struct ReplayWords {
   std::optional<std::uint64_t> index;
   std::string time;
   bool accept_changed_replay = false;
+  bool include_uncertain = false;
 };
 
 /// Reads a time as time_text() prints it, with or without " UTC" and parts of a second.
@@ -57,6 +58,7 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   options.new_dir = words.new_directory;
   options.backup = words.backup;
   options.accept_changed_replay = words.accept_changed_replay;
+  options.include_uncertain = words.include_uncertain;
   if (words.index) options.last_index = Index{*words.index};
   if (!words.time.empty()) options.last_time = parse_time(words.time);
   const auto replayed = flotilla::replay(options, commands);
@@ -64,7 +66,8 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   if (replayed->uncertain_entries > 0) {
     print(stdout,
           fmt::format("WARNING: the last entries of this log ({}) were left out, because its member does not know\n"
-                      "whether they were committed. The log of another member may get further.\n",
+                      "whether they were committed. They may include acknowledged commands. If you give up the old\n"
+                      "cluster, repeat this with --include-uncertain, on the member with the newest log.\n",
                       replayed->uncertain_entries));
   }
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
@@ -102,6 +105,8 @@ void add_replay(Program& program) {
                   "begin with this backup, which must be older than the wanted moment. Default: begin with the last "
                   "checkpoint in DIR or with the first entry of the log")
       ->option_text("FILE");
+  verb.add_flag("--include-uncertain", words.include_uncertain,
+                "also include the last entries of the log, which may not be committed");
   verb.add_flag("--accept-changed-replay", words.accept_changed_replay,
                 "accept that commands have a different effect than when they first ran");
 }

@@ -217,7 +217,7 @@ Result<Index> History::last_wanted(const state::Applied& base) {
   const raft::Configuration& newest = configuration_ ? *configuration_ : base.configuration;
   const bool alone = newest.ids() == std::vector<NodeId>{identity_.node_id};
   // The whole log of an only voter is committed, and so is all that a database includes.
-  committed_ = alone ? recovered.last_index : recovered.known_committed();
+  committed_ = alone || options_.include_uncertain ? recovered.last_index : recovered.known_committed();
   committed_ = std::max(committed_, base.index);
   if (options_.last_index && *options_.last_index > committed_) {
     return fail(

@@ -271,6 +271,10 @@ TEST_CASE("an entry that may be uncommitted is not replayed") {
     CHECK(get(db, "key") == "x");
   }
 
+  ReplayOptions whole = replay_options(directory, dir / "whole");
+  whole.include_uncertain = true;
+  CHECK(replay(whole, test_commands()).value().index == uncommitted);
+
   options.new_dir = dir / "more";
   options.last_index = uncommitted;
   CHECK(replay(options, test_commands()).error() == Errc::invalid_argument);
