@@ -143,7 +143,7 @@ class Assessment {
     }
     const bool gets_snapshot = std::any_of(best_.snapshots.begin(), best_.snapshots.end(),
                                            [&](const SnapshotTransfer& one) { return one.member == member.node_id; });
-    if (known->stalled < stall_max || gets_snapshot) return {};
+    if (known->stalled < stall_max || gets_snapshot || best_.fenced) return {};  // a fenced leader sends no snapshot
     return fmt::format("it has stored none of the leader's new entries for {} s", whole(known->stalled));
   }
 

@@ -89,11 +89,20 @@ bool report_damage(const Contents& contents) {
   if (found) {
     print(
         stdout,
-        "A damaged member stops serving, and gets the data from a sound voter if there is one. `flotilla status` "
+        "If there is a sound voter, a damaged member stops serving and gets the data from it. `flotilla status` "
         "shows\n"
         "whether that has worked, and what to do if not. Then compare again, and test the hardware of that machine.\n");
   }
   return found;
+}
+
+int verify_alone(Members& members) {
+  const Contents contents = read_all(members, Index{});
+  if (report_damage(contents)) return Exit::refused;
+  const Result<Content>& content = contents.begin()->second;
+  if (!content) return refuse(content.error());
+  print(stdout, "The cluster has one member, and its tables match their checksums.\n");
+  return Exit::done;
 }
 
 int run_compare(const CompareWords& words) {
@@ -105,6 +114,7 @@ int run_compare(const CompareWords& words) {
     if (!client) return refuse(client.error());
     members.emplace(member.info.address, std::move(*client));
   }
+  if (health.members.size() == 1 && members.size() == 1) return verify_alone(members);
   if (health.condition == Condition::unavailable || members.size() < 2) {
     return refuse(Error(Errc::no_leader, fmt::format("There is nothing to compare. {}", summary(health))));
   }

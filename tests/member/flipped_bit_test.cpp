@@ -63,6 +63,18 @@ TEST_CASE("a value that has changed on the disk does not get into a backup") {
   CHECK(has(made.error().message(), "in table t"));
 }
 
+TEST_CASE("a comparison verifies the checksums of an only member") {
+  Cluster cluster(1);
+  put_balance(cluster[0]);
+  const std::string compare = "compare --connect " + cluster.options(0).listen;
+  eventually([&] { return cluster[0].status().members.at(0).address == cluster.options(0).listen; });
+  CHECK(flotilla_program(compare).status == 0);
+  flip_balance(cluster.options(0).data_dir);
+  CHECK(has(flotilla_program(compare).output, "DAMAGED"));
+  eventually([&] { return cluster[0].status().diverged.has_value(); });
+  CHECK(cluster[0].command("put", {"bob", "1"}).get());
+}
+
 TEST_CASE("a sole voter does not start with a value that has changed on the disk, until a recovery accepts it") {
   const TempDir directory;
   const Options options = test_options(directory / "data");
@@ -141,6 +153,20 @@ TEST_CASE("if all voters have changed values, none serves them, and status and r
   for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
   const Ran salvaged = flotilla_program("recover --yes --salvage" + directories);
   CHECK_MESSAGE(salvaged.status == 0, salvaged.output);
+}
+
+TEST_CASE("a damaged member does not trim its log, which may be needed to rebuild the data") {
+  Cluster cluster(2, [](Options& options) { options.segment_bytes = 64u << 10; });
+  put_balance(cluster[0]);
+  for (int i = 0; i < 30; ++i) REQUIRE(cluster[0].command("put", {"filler", std::string(20'000, 'f')}).get());
+  REQUIRE(cluster[1].barrier().get());
+  for (const std::size_t i : {0u, 1u}) {
+    cluster.stop(i);
+    flip_balance(cluster.options(i).data_dir);
+    short_log(cluster.options(i));
+  }
+  for (const std::size_t i : {0u, 1u}) cluster.start(i);
+  CHECK(cluster[cluster.leader()].status().first_index == Index{1});
 }
 
 TEST_CASE("a member does not start if its list of members has changed on the disk") {
