@@ -132,6 +132,9 @@ bool Core::State::admit_higher_term(const Message& message) {
   const bool leads = from_a_leader(message.body);
   const auto* request = std::get_if<VoteRequest>(&message.body);
   const auto* reply = std::get_if<VoteReply>(&message.body);
+  // A member that asks for votes no longer leads. On a slow link, the bytes of its request would otherwise count as a sign
+  // of life (leader_is_sending()), and make this member refuse that very request.
+  if (request != nullptr && message.from == leader_id && leading() == nullptr) step_down(term, NodeId{});
   if (request != nullptr && request->pre) return true;
   if (reply != nullptr && reply->pre && reply->granted) return true;
   // Thesis 4.2.3: a member that hears from a leader does not vote for another, unless the leader ordered the election.

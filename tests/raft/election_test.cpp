@@ -373,6 +373,17 @@ TEST_CASE("a member that hears from a leader does not help to depose it (A13, A1
   CHECK_FALSE(newest<VoteReply>(cluster, 2, 9)->second.granted);
 }
 
+TEST_CASE("a member votes for its leader if that asks for votes again, but not for an old request") {
+  Cluster cluster(3);
+  cluster.elect(1);
+  cluster.tick_all(1);
+  cluster.send(1, 2, 1, asking(1, 1, true));
+  CHECK(cluster.core(2).leader_id() == node_id(1));
+  cluster.send(1, 2, 2, asking(1, 1, true));
+  CHECK(newest<VoteReply>(cluster, 2, 1)->second.granted);
+  CHECK_FALSE(cluster.core(2).leader_id());
+}
+
 TEST_CASE("members vote in an election that the leader ordered, although they hear from a leader (A22)") {
   Cluster cluster(3);
   cluster.elect(1);
