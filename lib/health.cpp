@@ -206,9 +206,8 @@ class Assessment {
     }
     if (!leads(best_) || !best_.fenced) return true;
     report("The leader completes no commands, because its data is wrong or old.",
-           "Another voter usually takes over within seconds. If none does, keep all directories and see \"After a "
-           "value has "
-           "changed on the disk\" in docs/recovery.md.");
+           "Another voter usually takes over within seconds. If none does, keep all directories and see "
+           "\"After a value has changed on the disk\" in docs/recovery.md.");
     return false;
   }
 

@@ -87,11 +87,10 @@ bool report_damage(const Contents& contents) {
     found = true;
   }
   if (found) {
-    print(
-        stdout,
-        "If there is a sound voter, a damaged member stops serving and gets the data from it. `flotilla status` "
-        "shows\n"
-        "whether that has worked, and what to do if not. Then compare again, and test the hardware of that machine.\n");
+    print(stdout,
+          "If there is a sound voter, a damaged member stops serving and gets the data from it.\n"
+          "`flotilla status` shows whether that has worked, and what to do if not.\n"
+          "Then compare again, and test the hardware of that machine.\n");
   }
   return found;
 }

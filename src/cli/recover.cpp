@@ -87,7 +87,8 @@ Error offer_salvage(const member::Examination& found) {
     return {
         Errc::damaged,
         fmt::format("{0} has the longest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
-                    "NEW --backup FILE` rebuilds the correct data with all commands, if the log reaches back to "
+                    "NEW --include-uncertain --backup FILE` rebuilds the correct data with all commands, if the log "
+                    "reaches back to "
                     "the backup. Otherwise, repeat this with --salvage to keep the damaged data, or leave this "
                     "member out and lose the entries that only it has",
                     found.directory.string())};

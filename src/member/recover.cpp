@@ -28,7 +28,7 @@ bool is_interrupted(const Examination& found) {
   return found.problems.size() == 1 && found.problems.front().part == "recovery";
 }
 
-/// Whether the member can start and vote, if it has other members to repair its tables. Requires: check_survivor() accepts it.
+/// Whether the member can start and vote, which damaged tables do not prevent. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
   return found.sound() && !found.lacks_synced && !found.needs_salvage;
 }
