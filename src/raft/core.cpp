@@ -132,8 +132,8 @@ bool Core::State::admit_higher_term(const Message& message) {
   const bool leads = from_a_leader(message.body);
   const auto* request = std::get_if<VoteRequest>(&message.body);
   const auto* reply = std::get_if<VoteReply>(&message.body);
-  // A member that asks for votes no longer leads. On a slow link, the bytes of its request would otherwise count as a sign
-  // of life (leader_is_sending()), and make this member refuse that very request.
+  // If the leader asks for votes, it has stepped down, so forget it. Otherwise, leader_is_sending() would treat a request
+  // that arrives slowly as a heartbeat, and this member would refuse to vote.
   if (request != nullptr && message.from == leader_id && leading() == nullptr) step_down(term, NodeId{});
   if (request != nullptr && request->pre) return true;
   if (reply != nullptr && reply->pre && reply->granted) return true;

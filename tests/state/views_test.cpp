@@ -178,7 +178,7 @@ TEST_CASE("a command that has written much copies neither other tables, nor old 
   }));
   REQUIRE(rig.run([&](WriteTxn& txn) -> Result<Bytes> {
     for (int i = 20; i < 5000; ++i) txn.table("t").put(key_of(i), "");
-    txn.table("t").put("new", large.substr(1) + "!");  // of the same size as the old ones
+    txn.table("t").put("new", large.substr(1) + "!");  // the new value is as large as the old ones
     const std::size_t before = flotilla::test::heap_bytes();
     for (int i = 0; i < 20; ++i) CHECK(txn.table("t").get(key_of(i)) == large);
     for (int i = 0; i < 20; ++i) CHECK(txn.table("t").get("new")->back() == '!');
