@@ -287,7 +287,7 @@ int WriteTxnState::store(MDB_dbi dbi, TableKind kind, std::string_view key, std:
   const bool plain = kind == TableKind::plain;
   if (code == 0) code = mdb_cursor_put(raw, &key_val, &value_val, plain ? MDB_NOOVERWRITE : MDB_NODUPDATA);
   if (code != MDB_KEYEXIST) return code;
-  // In a plain table, LMDB has returned the present value. Among duplicates, the pair replaces itself.
+  // In a plain table, LMDB has returned the present value. With sorted duplicates, this exact pair already exists.
   checksums_.remove(dbi, key, plain ? to_view(value_val) : value);
   key_val = to_val(key);
   value_val = to_val(value);
@@ -385,7 +385,8 @@ Result<void> WriteTxnState::clear(unsigned handle) {
   const MDB_dbi known = dbi(handle);
   if (known == 0 || size(known) == 0) {
     if (fault_) return fail(*fault_);
-    if (known != 0) checksums_.clear(known);  // right for an empty table, even if the command fails
+    // The checksum of an empty table is always 0, so this needs no undo if the command fails.
+    if (known != 0) checksums_.clear(known);
     return {};
   }
   before_write();
