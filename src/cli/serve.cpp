@@ -251,7 +251,9 @@ void add_serve(Program& program) {
   auto [verb, words] = program.add<ServeWords>("serve", "run a member", serve_details, run);
   add_path(verb, "DIR", words.directory, "the data directory of this member; it is created if it does not exist");
   const auto text = [&verb = verb](const char* name, std::string& value, const char* kind, const char* description) {
-    verb.add_option(name, value, description)->option_text(kind);
+    // An unset shell variable must not turn off --secret.
+    const auto is_empty = [](const std::string& word) { return word.empty() ? "the value is empty" : ""; };
+    verb.add_option(name, value, description)->option_text(kind)->check(is_empty);
   };
   const auto texts = [&verb = verb](const char* name, std::vector<std::string>& values, const char* description) {
     verb.add_option(name, values, description)->option_text("A,B,...")->delimiter(',')->allow_extra_args(false);

@@ -1,5 +1,7 @@
 #include "net/secrets.hpp"
 
+#include <sys/stat.h>
+
 #include <array>
 #include <condition_variable>
 #include <fstream>
@@ -82,53 +84,75 @@ Result<std::string> read_private(const std::filesystem::path& path) {
   return text;
 }
 
-Result<Credentials> read_credentials(const CredentialFiles& files) {
-  Credentials now;
-  if (!files.secrets.empty()) {
-    auto secrets = read_private(files.secrets).and_then(parse_secrets);
-    if (!secrets) {
-      return fail(
-          Errc::invalid_argument,
-          fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
-                      "members need the same one",
-                      files.secrets.string(), secrets.error().message()));
-    }
-    now.secrets = std::move(*secrets);
-  }
-  if (!files.certificate.empty()) {
-    if (const auto key = read_private(files.key); !key) {
-      return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
-                                                      files.key.string(), key.error().message()));
-    }
-    for (const auto* path : {&files.certificate, &files.authority}) {
-      if (path->empty()) continue;
-      if (const auto small = check_small_file(*path); !small)
-        return fail(Errc::invalid_argument,
-                    fmt::format("{} cannot be used: {}", path->string(), small.error().message()));
-    }
-    auto context = make_tls_context(files);
-    if (!context) return fail(context.error());
-    now.context = std::move(*context);
-    now.authority = !files.authority.empty();
-  }
-  return now;
+Result<Secrets> read_secrets(const std::filesystem::path& path) {
+  auto secrets = read_private(path).and_then(parse_secrets);
+  if (secrets) return secrets;
+  return fail(
+      Errc::invalid_argument,
+      fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
+                  "members need the same one",
+                  path.string(), secrets.error().message()));
 }
 
-using FileVersions = std::vector<std::tuple<std::filesystem::file_time_type, std::uintmax_t, std::filesystem::perms>>;
+Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& files) {
+  if (const auto key = read_private(files.key); !key) {
+    return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
+                                                    files.key.string(), key.error().message()));
+  }
+  for (const auto* path : {&files.certificate, &files.authority}) {
+    if (path->empty()) continue;
+    if (const auto small = check_small_file(*path); !small)
+      return fail(Errc::invalid_argument,
+                  fmt::format("{} cannot be used: {}", path->string(), small.error().message()));
+  }
+  return make_tls_context(files);
+}
+
+/// Reads the secrets and the certificates independently, so that a broken certificate cannot keep an old secret valid.
+/// The part that fails stays as it is in `known`.
+std::optional<Error> read_credentials(const CredentialFiles& files, Credentials& known) {
+  std::optional<Error> error;
+  const auto take = [&error](auto read, auto& into) {
+    if (read) into = std::move(*read);
+    if (!read && !error) error = read.error();
+  };
+  if (!files.secrets.empty()) take(read_secrets(files.secrets), known.secrets);
+  if (!files.certificate.empty()) take(read_certificates(files), known.context);
+  known.authority = known.context != nullptr && !files.authority.empty();
+  return error;
+}
+
+/// Each change of a file's contents or permissions sets its ctime, even if a tool restores the mtime.
+using FileVersions = std::vector<std::tuple<ino_t, off_t, mode_t, time_t, long, time_t, long>>;
 
 FileVersions versions_of(const CredentialFiles& files) {
   FileVersions versions;
-  std::error_code ignored;
   for (const auto* path : {&files.secrets, &files.certificate, &files.key, &files.authority}) {
     if (path->empty()) continue;
-    versions.emplace_back(std::filesystem::last_write_time(*path, ignored), std::filesystem::file_size(*path, ignored),
-                          std::filesystem::status(*path, ignored).permissions());
+    struct stat file {};
+    if (::stat(path->c_str(), &file) != 0) file = {};
+    versions.emplace_back(file.st_ino, file.st_size, file.st_mode, file.st_mtime, file.st_mtim.tv_nsec, file.st_ctime,
+                          file.st_ctim.tv_nsec);
   }
   return versions;
 }
 
 bool has_expired(const Credentials& credentials) {
   return credentials.context != nullptr && days_until_expiry(*credentials.context) < 0;
+}
+
+/// With a secret, members do not need certificates, so the authority may be one for clients only.
+bool has_foreign_certificate(const Credentials& credentials) {
+  return credentials.authority && credentials.secrets == nullptr && !trusts_itself(*credentials.context);
+}
+
+/// Returns why the other members would refuse the `next` certificate although they accept the `last`; empty otherwise.
+std::string_view find_setback(const Credentials& last, const Credentials& next) {
+  if (has_expired(next) && !has_expired(last)) return "has expired";
+  if (has_foreign_certificate(next) && !has_foreign_certificate(last) && !has_expired(last)) {
+    return "is not signed by an authority in Options::authority_file";
+  }
+  return {};
 }
 
 }  // namespace
@@ -162,7 +186,7 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
  public:
   struct Changes {
     std::optional<Credentials> credentials;
-    std::optional<Error> error;  ///< of a change after these credentials
+    std::optional<Error> error;  ///< of the newest change
   };
 
   explicit Reader(CredentialFiles paths) : files(std::move(paths)) {}
@@ -205,17 +229,18 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
     lock.unlock();
     FileVersions now = versions_of(files);
     if (now == versions_) return lock.lock();
-    Result<Credentials> read = read_credentials(files);
+    Credentials read = known_;
+    std::optional<Error> error = read_credentials(files, read);
     lock.lock();
-    if (read) {
-      changes_ = {std::move(*read), std::nullopt};
-    } else {
-      changes_.error = read.error();
-    }
+    if (read.secrets != known_.secrets || read.context != known_.context) changes_.credentials = read;
+    changes_.error = std::move(error);
+    known_ = std::move(read);
     versions_ = std::move(now);  // also after an error, so that there is one warning for each change
   }
 
-  FileVersions versions_;  ///< belongs to the thread that looks
+  // These belong to the thread that looks:
+  FileVersions versions_;
+  Credentials known_;
   std::mutex mutex_;
   std::condition_variable wake_;
   // Guarded by mutex_:
@@ -248,10 +273,11 @@ void SecretFile::watch() {
 Credentials SecretFile::current() {
   const std::lock_guard lock(mutex_);
   Reader::Changes changes = reader_->take();
-  if (changes.credentials && has_expired(*changes.credentials) && !has_expired(credentials_)) {
+  const std::string_view setback = changes.credentials ? find_setback(credentials_, *changes.credentials) : "";
+  if (!setback.empty()) {
     changes.credentials->context = credentials_.context;
     changes.error = Error(Errc::invalid_argument,
-                          fmt::format("the certificate in {} has expired", reader_->files.certificate.string()));
+                          fmt::format("the certificate in {} {}", reader_->files.certificate.string(), setback));
   }
   if (changes.credentials || changes.error) {
     const std::lock_guard problem_lock(problem_mutex_);

@@ -26,9 +26,12 @@ constexpr unsigned late_handshakes_max = 256;
 // Strangers shake hands on Raft's loop. Without these limits, each could make OpenSSL compute for up to 50 ms there, and a
 // few hundred would cause an election.
 constexpr std::size_t stranger_bytes_max = 40u << 10;  ///< a handshake and the first record
-constexpr unsigned stranger_key_updates_max = 4;
 constexpr long chain_bytes_max = 8 << 10;
 constexpr std::size_t authorities_bytes_max = 1u << 10;
+// A client may update its key a few times, and then once more for each minute and each MiB.
+constexpr unsigned first_key_updates_max = 4;
+constexpr std::uint64_t bytes_per_key_update = 1u << 20;
+constexpr Duration time_per_key_update = std::chrono::minutes(1);
 
 /// OpenSSL parses the names of authorities in a hello before it checks anything, and keeps them with the connection.
 int check_hello(SSL* ssl, int*, void*) {
@@ -131,6 +134,11 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
                                       "without one, readable only by its owner",
                                       files.key.string()));
   }
+  // OpenSSL accepts a key of another algorithm than the certificate's, and then has no certificate.
+  if (SSL_CTX_check_private_key(context.get()) != 1) {
+    return flotilla::fail(Errc::invalid_argument, fmt::format("{} is not the key of the certificate in {}",
+                                                              files.key.string(), files.certificate.string()));
+  }
   if (files.authority.empty()) return context;
   if (SSL_CTX_load_verify_locations(context.get(), files.authority.c_str(), nullptr) != 1) {
     return unusable(files.authority);
@@ -147,6 +155,19 @@ int days_until_expiry(ssl_ctx_st& context) {
   return seconds < 0 ? days - 1 : days;
 }
 
+bool trusts_itself(ssl_ctx_st& context) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(&context, &chain);
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              X509_STORE_CTX_free);
+  X509* const own = SSL_CTX_get0_certificate(&context);
+  const bool begun = check && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) == 1;
+  if (begun) X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
+  const bool trusted = begun && X509_verify_cert(check.get()) == 1;
+  ERR_clear_error();
+  return trusted;
+}
+
 void TlsConnection::Free::operator()(ssl_st* ssl) const noexcept {
   SSL_free(ssl);
 }
@@ -160,7 +181,7 @@ int TlsConnection::read_bio(BIO* bio, char* to, int count) {
   TlsConnection& self = *static_cast<TlsConnection*>(BIO_get_data(bio));
   std::string_view& arrived = self.arrived_;
   BIO_clear_retry_flags(bio);
-  if (self.is_costly_stranger()) return -1;
+  if (self.is_too_costly()) return -1;
   if (arrived.empty()) {
     BIO_set_retry_read(bio);
     return -1;
@@ -178,9 +199,12 @@ void TlsConnection::on_message(int is_sent, int, int type, const void* bytes, st
   }
 }
 
-bool TlsConnection::is_costly_stranger() const {
+bool TlsConnection::is_too_costly() const {
   const bool is_stranger = SSL_is_server(ssl_.get()) == 1 && (state_ == State::handshake || (!trusted_ && !moved_));
-  return is_stranger && (read_bytes_ > stranger_bytes_max || key_updates_ > stranger_key_updates_max);
+  if (is_stranger && read_bytes_ > stranger_bytes_max) return true;
+  if (key_updates_ <= first_key_updates_max) return false;
+  const auto minutes = static_cast<std::uint64_t>((loop_->now() - began_at_) / time_per_key_update);
+  return key_updates_ > first_key_updates_max + read_bytes_ / bytes_per_key_update + minutes;
 }
 
 TlsConnection::TlsConnection(Loop& loop, std::unique_ptr<Connection> inner, Credentials credentials, bool dial)
@@ -205,6 +229,7 @@ void TlsConnection::begin(bool dial) {
     return made;
   }();
   state_ = State::handshake;
+  began_at_ = loop_->now();
   ssl_.reset(SSL_new(credentials_.context ? credentials_.context.get() : shared_context()));
   BIO* const bio = BIO_new(method);
   if (!ssl_ || bio == nullptr) throw std::bad_alloc();

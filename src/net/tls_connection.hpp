@@ -22,6 +22,8 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
 
 /// Whole days until the certificate of the context expires; negative if it has expired.
 int days_until_expiry(ssl_ctx_st& context);
+/// Whether the authorities of the context accept its own certificate, whatever the date.
+bool trusts_itself(ssl_ctx_st& context);
 
 /// Thread: loop.
 class TlsConnection final : public Connection, private ConnectionHandler {
@@ -67,7 +69,7 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   void flush();
   void fail(const Error& error);
   bool wants_data() const { return handler_ != nullptr && !paused_ && !told_end_; }
-  bool is_costly_stranger() const;
+  bool is_too_costly() const;
   static void on_message(int is_sent, int version, int type, const void* bytes, std::size_t size, ssl_st* ssl,
                          void* self);
   static int write_bio(bio_st* bio, const char* bytes, int count);
@@ -90,6 +92,7 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   bool shakes_late_ = false;      ///< its handshake began after that, and has not succeeded
   std::uint64_t read_bytes_ = 0;  ///< by ssl_
   unsigned key_updates_ = 0;
+  Duration began_at_{};       ///< of the handshake
   std::string_view arrived_;  ///< encrypted, not read by ssl_ yet; valid during an event
   std::string held_;          ///< the same between two events
   std::string encrypted_;     ///< by ssl_, to be sent

@@ -377,6 +377,9 @@ class Repairs(unittest.TestCase):
         self.assertIn('without --http-token', member.log.read_text())
         self.assertNotIn('without --secret', member.log.read_text())
 
+    def test_serve_refuses_an_empty_name_for_its_secret(self):
+        self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
+
     def test_serve_refuses_huge_files_with_settings(self):
         (self.files / 'huge').write_bytes(bytes(2 << 20))
         for option in '--config', '--http-token', '--redis-password':

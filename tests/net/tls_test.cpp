@@ -8,6 +8,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 
+#include "net/authority.hpp"
 #include "net/hello.hpp"
 #include "net/mux.hpp"
 #include "net/port.hpp"
@@ -231,32 +232,6 @@ TEST_CASE("an encrypted stream of the application goes on when it changes to its
   }
 }
 
-/// An authority and the certificates that it signs, made by the program `openssl`.
-class Authority {
- public:
-  explicit Authority(const std::filesystem::path& directory, const std::string& name) : base_(directory / name) {
-    run("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 30 -subj /CN=authority -keyout " +
-        file(".key") + " -out " + file(".crt"));
-  }
-  net::CredentialFiles sign(const std::string& who, bool with_authority, const std::string& days = "30") const {
-    const std::string own = base_.string() + "." + who;
-    run("req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=" + who + " -keyout " + own +
-        ".key -out " + own + ".csr");
-    run("x509 -req -days " + days + " -in " + own + ".csr -CA " + file(".crt") + " -CAkey " + file(".key") +
-        " -CAcreateserial -out " + own + ".crt");
-    std::filesystem::permissions(own + ".key",
-                                 std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
-    return {{}, own + ".crt", own + ".key", with_authority ? file(".crt") : std::string()};
-  }
-
- private:
-  std::string file(const char* extension) const { return base_.string() + extension; }
-  static void run(const std::string& arguments) {
-    REQUIRE(std::system(("openssl " + arguments + " 2>/dev/null >&2").c_str()) == 0);
-  }
-  const std::filesystem::path base_;
-};
-
 TEST_CASE("members identify each other by certificates of one authority, and refuse those of another") {
   const TempDir directory;
   const Authority ours(directory.path(), "ours");
@@ -294,36 +269,6 @@ TEST_CASE("a file that cannot be used any more is reported once, and an old cert
   const auto refused = world.connect_with(SecretFile::open(authority.sign("other", true)).value());
   REQUIRE_FALSE(refused);
   CHECK(refused.error().message().find("certificate has expired") != std::string::npos);
-}
-
-TEST_CASE("an expired certificate does not replace a valid one") {
-  const TempDir directory;
-  const Authority authority(directory.path(), "authority");
-  const auto file = SecretFile::open(authority.sign("member", true)).value();
-  const auto valid = file->current().context;
-  authority.sign("member", true, "-1");
-  CHECK(file->current().context == valid);
-  CHECK(file->problem().value().message().find("has expired") != std::string::npos);
-}
-
-TEST_CASE("the key of a certificate is refused if other users may read it") {
-  const TempDir directory;
-  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
-  std::filesystem::permissions(files.key, std::filesystem::perms::others_read, std::filesystem::perm_options::add);
-  const auto refused = SecretFile::open(files);
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().message().find("chmod 600") != std::string::npos);
-}
-
-TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it") {
-  const TempDir directory;
-  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
-  const std::string key = files.key.string();
-  REQUIRE(std::system(
-              ("openssl ec -aes128 -passout pass:phrase -in " + key + " -out " + key + " 2>/dev/null").c_str()) == 0);
-  const auto refused = SecretFile::open(files);
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().message().find("needs a pass phrase") != std::string::npos);
 }
 
 TEST_CASE("a client needs no certificate for TLS, and is no member") {
@@ -550,6 +495,22 @@ TEST_CASE("a stranger cannot make TLS compute for long on the loop") {
     }
     CHECK(updating.exchange() == !is_hostile);
   }
+}
+
+TEST_CASE("a client that needs no credentials cannot update its key without end") {
+  const TempDir directory;
+  World world(SecretFile::open(Authority(directory.path(), "authority").sign("server", false)).value());
+  Stranger client(world);
+  REQUIRE(client.exchange());
+  const auto update = [&](int times) {
+    for (int i = 0; i < times; ++i) {
+      SSL_key_update(client.ssl.get(), SSL_KEY_UPDATE_NOT_REQUESTED);
+      SSL_do_handshake(client.ssl.get());
+    }
+    return client.exchange();
+  };
+  CHECK(update(4));
+  CHECK_FALSE(update(4));
 }
 
 TEST_CASE("a secret stops working when another one of the same length replaces it") {

@@ -1,0 +1,91 @@
+// Files with secrets and certificates, and what happens when they change.
+#include <fstream>
+
+#include <doctest/doctest.h>
+
+#include "net/authority.hpp"
+#include "support/temp_dir.hpp"
+
+namespace credentials_test {
+
+using namespace flotilla;
+using namespace flotilla::test;
+using net::SecretFile;
+
+TEST_SUITE_BEGIN("net.credentials");
+
+TEST_CASE("an expired certificate does not replace a valid one") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  const auto file = SecretFile::open(authority.sign("member", true)).value();
+  const auto valid = file->current().context;
+  authority.sign("member", true, "-1");
+  CHECK(file->current().context == valid);
+  CHECK(file->problem().value().message().find("has expired") != std::string::npos);
+}
+
+TEST_CASE("a certificate of another authority replaces the old one only when that authority is trusted") {
+  const TempDir directory;
+  const net::CredentialFiles files = Authority(directory.path(), "ours").sign("member", true);
+  const auto file = SecretFile::open(files).value();
+  const auto old = file->current().context;
+  const net::CredentialFiles foreign = Authority(directory.path(), "another", "successor").sign("stranger", true);
+  constexpr auto overwrite = std::filesystem::copy_options::overwrite_existing;
+  std::filesystem::copy_file(foreign.certificate, files.certificate, overwrite);
+  std::filesystem::copy_file(foreign.key, files.key, overwrite);
+  CHECK(file->current().context == old);
+  CHECK(file->problem().value().message().find("is not signed by") != std::string::npos);
+  std::ofstream(files.authority, std::ios::app) << std::ifstream(foreign.authority).rdbuf();
+  CHECK(file->current().context != old);
+  CHECK_FALSE(file->problem());
+}
+
+TEST_CASE("the key of a certificate is refused if other users may read it") {
+  const TempDir directory;
+  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
+  std::filesystem::permissions(files.key, std::filesystem::perms::others_read, std::filesystem::perm_options::add);
+  const auto refused = SecretFile::open(files);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("chmod 600") != std::string::npos);
+}
+
+TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it") {
+  const TempDir directory;
+  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
+  const std::string key = files.key.string();
+  REQUIRE(std::system(
+              ("openssl ec -aes128 -passout pass:phrase -in " + key + " -out " + key + " 2>/dev/null").c_str()) == 0);
+  const auto refused = SecretFile::open(files);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("needs a pass phrase") != std::string::npos);
+}
+
+TEST_CASE("a key of another algorithm than the certificate's is refused") {
+  const TempDir directory;
+  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
+  const auto file = SecretFile::open(files).value();
+  const auto old = file->current().context;
+  REQUIRE(std::system(("openssl genpkey -algorithm ed25519 -out " + files.key.string()).c_str()) == 0);
+  CHECK(file->current().context == old);
+  CHECK(file->problem().value().message().find("is not the key of the certificate") != std::string::npos);
+  CHECK_FALSE(SecretFile::open(files));
+}
+
+TEST_CASE("a missing key does not keep an old secret valid") {
+  const TempDir directory;
+  net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", false);
+  files.secrets = directory.path() / "secret";
+  std::ofstream(files.secrets) << net::new_secret();
+  std::filesystem::permissions(files.secrets, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+  const auto file = SecretFile::open(files).value();
+  const net::Credentials old = file->current();
+  std::filesystem::remove(files.key);
+  std::ofstream(files.secrets) << net::new_secret();
+  CHECK(file->current().secrets->front().key != old.secrets->front().key);
+  CHECK(file->current().context == old.context);
+  CHECK(file->problem());
+}
+
+TEST_SUITE_END();
+
+}  // namespace credentials_test
