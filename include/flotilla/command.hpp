@@ -92,6 +92,7 @@ using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
 struct CommandTypes {
   std::vector<std::string> parameters;
   std::string result;
+  std::string shape = {};  ///< the parameters again, in the form that members compare (shape.hpp)
 };
 
 /// Describes a command to callers that discover the commands at run time.
@@ -179,6 +180,8 @@ class Commands {
     std::optional<CommandTypes> types;  ///< set if it is typed
   };
   using Versions = std::map<unsigned, Version>;
+  /// Registers a version in the form in which all() returns it.
+  Commands& insert(std::string name, unsigned version, Version added);
   /// Returns the versions of all commands, sorted by name.
   const std::map<std::string, Versions, std::less<>>& all() const noexcept { return commands_; }
   /// Returns what was registered more than once: "transfer" for version 1 of a command, "transfer@2" for version 2.
@@ -188,7 +191,6 @@ class Commands {
   [[nodiscard]] Result<void> check() const;
 
  private:
-  Commands& insert(std::string name, unsigned version, Version added);
   const Version* version_of(std::string_view name, unsigned version) const;
 
   std::map<std::string, Versions, std::less<>> commands_;

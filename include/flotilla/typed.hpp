@@ -49,6 +49,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/keys.hpp"
 #include "flotilla/schema.hpp"
+#include "flotilla/shape.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 
@@ -254,7 +255,7 @@ class Command<R(P...)> {
   /// Decodes what such a function returns. Error: invalid_argument, if the result is of another type.
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
-  static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>()}; }
+  static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>()}; }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
   /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not
   /// fit the declared result, the command fails with command_failed.

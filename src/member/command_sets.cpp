@@ -54,6 +54,7 @@ void CommandSets::registers(const state::SessionPayload& session) {
 
 void CommandSets::compare() {
   std::vector<const Labels*> lists;
+  VoterShapes shapes;
   bool complete = true;
   for (const NodeId id : configuration_.ids()) {
     if (!configuration_.is_voter(id)) continue;
@@ -61,6 +62,8 @@ void CommandSets::compare() {
     const auto registering = registering_.find(id);
     if (recorded != nullptr) lists.push_back(recorded);
     if (registering != registering_.end()) lists.push_back(&registering->second.commands);
+    if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.emplace_back(id, &at->second);
+    if (registering != registering_.end()) shapes.emplace_back(id, &registering->second.shapes);
     complete = complete && (recorded != nullptr || registering != registering_.end());
   }
   common_.clear();
@@ -72,6 +75,7 @@ void CommandSets::compare() {
     // same commands, but perhaps not the newest versions.
     known->second = complete ? std::max(known->second, command.version) : std::min(known->second, command.version);
   }
+  compare_shapes(shapes);
   without_version_.clear();
   if (lists.empty()) return;
   std::set<std::string_view> names;
@@ -80,6 +84,42 @@ void CommandSets::compare() {
     const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
     if (!common_.contains(name) && std::all_of(lists.begin(), lists.end(), has_it)) without_version_.emplace_back(name);
   }
+}
+
+void CommandSets::compare_shapes(const VoterShapes& voters) {
+  shapes_.clear();
+  for (const auto& [name, version] : common_) {
+    const std::string label = command_label(name, version);
+    std::map<std::string_view, NodeId> different;
+    for (const auto& [id, shapes] : voters) {
+      if (const auto at = shapes->find(label); at != shapes->end()) different.emplace(at->second, id);
+    }
+    if (different.size() < 2) continue;
+    for (const auto& [text, id] : different) {
+      if (auto shape = state::Shape::parse(text)) shapes_[name].emplace_back(id, std::move(*shape));
+    }
+  }
+}
+
+std::optional<Error> CommandSets::refuse_arguments(std::string_view command, std::string_view payload) const {
+  const auto shapes = shapes_.find(command);
+  if (shapes == shapes_.end()) return std::nullopt;
+  const auto call = state::decode_command(payload);
+  if (!call) return Error(Errc::invalid_argument, "the command is malformed");
+  bool accepted = false;
+  std::optional<NodeId> refusing;
+  for (const auto& [id, shape] : shapes->second) {
+    if (shape.accepts(call->args)) {
+      accepted = true;
+    } else {
+      refusing = id;
+    }
+  }
+  if (!accepted || !refusing) return std::nullopt;
+  return Error(Errc::unknown_command,
+               fmt::format("member {:016x} declares other parameters for the command '{}' and cannot decode these "
+                           "arguments, so the call was not applied. Call it again when all voters run the same program",
+                           refusing->value, command));
 }
 
 Result<unsigned> CommandSets::version(std::string_view command) const {

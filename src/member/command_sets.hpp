@@ -17,6 +17,7 @@
 
 #include "flotilla/error.hpp"
 #include "raft/configuration.hpp"
+#include "state/shape.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
@@ -35,17 +36,24 @@ class CommandSets {
   /// Returns the newest version of the command that all voters have. Otherwise returns unknown_command with the id of a
   /// voter that lacks it. Requires: update().
   Result<unsigned> version(std::string_view command) const;
+  /// Returns unknown_command if some voters can decode the arguments of this command entry and others cannot. They would
+  /// get different results. Requires: update().
+  std::optional<Error> refuse_arguments(std::string_view command, std::string_view payload) const;
   /// See Status::commands_without_version. Requires: update().
   const std::vector<std::string>& without_version() const { return without_version_; }
 
  private:
+  using VoterShapes = std::vector<std::pair<NodeId, const state::Shapes*>>;
   void compare();
+  void compare_shapes(const VoterShapes& voters);
   raft::Configuration configuration_;
   std::shared_ptr<const state::Nodes> nodes_;
   std::map<NodeId, state::SessionPayload> registering_;  ///< not applied yet
   const std::vector<std::string> own_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
   std::vector<std::string> without_version_;
+  /// For each command whose parameters differ between voters: every shape, and a voter that has it.
+  std::map<std::string, std::vector<std::pair<NodeId, state::Shape>>, std::less<>> shapes_;
 };
 
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every

@@ -30,6 +30,9 @@ raft::CoreOptions core_options(const Options& options, NodeId id, std::uint64_t 
   core.heartbeat_ticks = static_cast<unsigned>(heartbeat);
   core.tail_bytes_max = options.log_cache_bytes;
   core.storage_stall_ticks = storage_stall_elections * core.election_ticks;
+  // The commands may have been changed since they first ran. New members would then compute other data from the log,
+  // and two of them would outvote the member that has the right data.
+  core.learners_start_with_snapshot = true;
   return core;
 }
 

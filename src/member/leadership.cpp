@@ -26,6 +26,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   const std::string_view name = state::command_name(payload);
   const auto version = command_sets_.version(name);
   if (!version) return fail(version.error());
+  if (auto unclear = command_sets_.refuse_arguments(name, payload)) return fail(std::move(*unclear));
   const auto removes = [&] { return parts_.store.removes(name, *version); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
     return fail(std::move(*full));

@@ -84,7 +84,7 @@ void Requests::tick(const std::string& why_no_leader) {
 void Requests::register_session() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const state::SessionPayload session{context_.identity.node_id, context_.identity.incarnation, parts_.calls.session(),
-                                      parts_.store.command_labels()};
+                                      parts_.store.command_labels(), parts_.store.command_shapes()};
   proposals_.add(
       {.sequence = 0, .type = raft::EntryType::session, .payload = SharedBytes(state::encode_session(session))});
 }

@@ -104,8 +104,8 @@ void Timers::append(state::DueTimers due) {
     if (!reported_.insert(name).second) continue;
     log_line(
         log_sink_, LogLevel::warning,
-        "timers of the command '{}' wait, because not every voter has it. They run once all voters are started with a "
-        "program that registers it",
+        "timers of the command '{}' wait, because not every voter has it with the same parameters. They run once all "
+        "voters are started with a program that does",
         name);
   }
   const bool learned = lacking_.size() != known;  // then the next round looks at all again, but skips these

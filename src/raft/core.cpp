@@ -78,6 +78,7 @@ Core::State::State(const CoreOptions& wanted, Restored restored)
     }
     tail.append(std::move(entry));
   }
+  may_have_commands = last_index() > Index{1};  // the first entry is a configuration
   drop_old_configurations();
   shown_term = term;
   reset_election_timer();

@@ -41,6 +41,8 @@ struct CoreOptions {
   /// A leader steps down if its disk completes no write for this many ticks while one is waiting. A leader whose own
   /// vote is a quorum stays, because no other member could take over.
   unsigned storage_stall_ticks = 50;
+  /// Once the log may contain commands, a learner with an empty log gets a snapshot even if no entry was trimmed.
+  bool learners_start_with_snapshot = false;
 };
 
 /// The state that a start found on disk.

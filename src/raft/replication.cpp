@@ -35,6 +35,7 @@ Index Core::State::append(EntryType type, SharedBytes payload, std::uint64_t tim
   FLOTILLA_ASSERT(tail.last_term() <= term);
   Entry entry{term, last_index().next(), type, std::max(time, tail.last_time()), 0, std::move(payload), revision};
   seal(entry);
+  may_have_commands |= entry.type == EntryType::command;
   tail.append(std::move(entry));
   leading()->flush = true;
   return last_index();
@@ -137,6 +138,7 @@ void Core::State::append_new(std::vector<Entry>& entries) {
     const Index index = entry->index;
     std::optional<Configuration> configuration;
     if (entry->type == EntryType::configuration) configuration = decode_configuration(entry->payload.view());
+    may_have_commands |= entry->type == EntryType::command;
     tail.append(std::move(*entry));
     if (configuration.has_value()) adopt(index, std::move(*configuration));
   }
@@ -355,6 +357,11 @@ void Core::State::announce_commit(Progress& to) {
 
 /// Returns false if the entries, or the term before them, must first be read from disk or no longer exist.
 bool Core::State::send_append(Progress& to, bool with_entries) {
+  if (starts_with_snapshot(to)) {
+    if (to.mode() == ProgressMode::probe) to.pause();
+    need_snapshot(to);
+    return false;
+  }
   const Index next = to.next_index();
   const std::optional<Term> prev_term = tail.term_at(next.previous());
   FLOTILLA_ASSERT(!with_entries || next <= last_index());

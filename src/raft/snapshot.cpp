@@ -20,6 +20,11 @@ void Core::State::need_snapshot(Progress& to) {
   snapshot_sends.push_back(SnapshotSend{to.id()});
 }
 
+bool Core::State::starts_with_snapshot(const Progress& to) const {
+  return to.next_index() == Index{1} && options.learners_start_with_snapshot && may_have_commands && applied_index &&
+         !configuration().is_voter(to.id());
+}
+
 void Core::State::snapshot_sent(NodeId member, const SnapshotMeta& meta) {
   FLOTILLA_ASSERT(meta.index && meta.term);
   FLOTILLA_ASSERT(meta.configuration_index <= meta.index);

@@ -186,6 +186,7 @@ struct Core::State {
 
   // snapshot.cpp
   void need_snapshot(Progress& follower);
+  bool starts_with_snapshot(const Progress& follower) const;
   void snapshot_sent(NodeId member, const SnapshotMeta& meta);
   void snapshot_failed(NodeId member);
   void snapshot_installed(const SnapshotMeta& meta);
@@ -255,7 +256,8 @@ struct Core::State {
   Index commit_index;
   Index delivered_index;  ///< the last entry given to the applier
   Index applied_index;
-  Index first_index;  ///< the oldest entry of the log on disk
+  Index first_index;               ///< the oldest entry of the log on disk
+  bool may_have_commands = false;  ///< see CoreOptions::learners_start_with_snapshot
   /// The newest committed configuration, then those that are not committed. Never empty.
   std::vector<ConfigurationAt> configurations;
 

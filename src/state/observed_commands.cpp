@@ -52,12 +52,7 @@ Commands wrapped(const Commands& commands, const std::function<CommandFn(const s
   Commands result;
   for (const auto& [name, versions] : commands.all()) {
     for (const auto& [number, version] : versions) {
-      const CommandFn function = wrap(command_label(name, number), version.run);
-      if (version.removes) {
-        result.add_removing(name, number, function);
-      } else {
-        result.add(name, number, function);
-      }
+      result.insert(name, number, {wrap(command_label(name, number), version.run), version.removes, version.types});
     }
   }
   return result;

@@ -117,10 +117,27 @@ std::optional<std::vector<std::string>> decode_names(Decoder& in) {
   return names;
 }
 
+void encode_shapes(std::string& out, const Shapes& shapes) {
+  for (const auto& [label, shape] : shapes) Encoder(out).bytes(label).bytes(shape);
+}
+
+std::optional<Shapes> decode_shapes(Decoder& in) {
+  Shapes shapes;
+  while (!in.done()) {
+    const std::string_view label = in.bytes();
+    const std::string_view shape = in.bytes();
+    if (!in.ok() || shapes.size() == Commands::commands_max) return std::nullopt;
+    if (!shapes.empty() && shapes.rbegin()->first >= label) return std::nullopt;
+    shapes.emplace(label, shape);
+  }
+  return shapes;
+}
+
 std::string encode_session(const SessionPayload& session) {
   std::string out;
   Encoder(out).u64(session.node_id.value).u64(session.incarnation).u64(session.session);
   encode_names(out, session.commands);
+  encode_shapes(out, session.shapes);
   return out;
 }
 
@@ -131,8 +148,10 @@ std::optional<SessionPayload> decode_session(std::string_view payload) {
   session.incarnation = in.u64();
   session.session = in.u64();
   auto commands = decode_names(in);
-  if (!in.done() || !commands) return std::nullopt;
+  auto shapes = decode_shapes(in);
+  if (!commands || !shapes) return std::nullopt;
   session.commands = std::move(*commands);
+  session.shapes = std::move(*shapes);
   return session;
 }
 

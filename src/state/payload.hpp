@@ -2,6 +2,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <map>
 #include <optional>
 #include <span>
 #include <string>
@@ -66,6 +68,9 @@ std::optional<CommandPayload> decode_command(std::string_view payload);
 /// The name in a command payload; empty if the payload is malformed.
 std::string_view command_name(std::string_view payload);
 
+/// The shapes of the parameters of typed commands (flotilla/shape.hpp), by the labels of the commands.
+using Shapes = std::map<std::string, std::string, std::less<>>;
+
 /// Registers a session of one run of a member. This ends all earlier sessions of that member.
 struct SessionPayload {
   NodeId node_id;
@@ -73,6 +78,7 @@ struct SessionPayload {
   std::uint64_t session = 0;
   /// Labels of the commands that the member has, sorted and without duplicates. At most Commands::commands_max.
   std::vector<std::string> commands;
+  Shapes shapes = {};
 };
 /// Whether a member can read the payload of an entry of this type. Reuses the memory of `command`.
 [[nodiscard]] bool is_readable(const raft::Entry& entry, CommandPayload& command);
@@ -83,5 +89,8 @@ std::string encode_session(const SessionPayload& session);
 std::optional<SessionPayload> decode_session(std::string_view payload);
 /// Reads what encode_names() has written. Returns nullopt if that is malformed, has too many names, or is not sorted.
 std::optional<std::vector<std::string>> decode_names(Decoder& in);
+/// The shapes are the rest of a payload or row.
+void encode_shapes(std::string& out, const Shapes& shapes);
+std::optional<Shapes> decode_shapes(Decoder& in);
 
 }  // namespace flotilla::state

@@ -151,6 +151,7 @@ std::string encode(const MemberRow& row) {
   std::string out;
   Encoder(out).u64(row.incarnation).u64(row.session);
   encode_names(out, row.commands);
+  encode_shapes(out, row.shapes);
   return out;
 }
 
@@ -160,8 +161,10 @@ std::optional<MemberRow> decode_node(std::string_view bytes) {
   row.incarnation = in.u64();
   row.session = in.u64();
   auto commands = decode_names(in);
-  if (!in.done() || !commands) return std::nullopt;
+  auto shapes = decode_shapes(in);
+  if (!commands || !shapes) return std::nullopt;
   row.commands = std::move(*commands);
+  row.shapes = std::move(*shapes);
   return row;
 }
 

@@ -14,6 +14,7 @@
 #include "flotilla/types.hpp"
 #include "state/applied.hpp"
 #include "state/lmdb.hpp"
+#include "state/payload.hpp"
 
 namespace flotilla::state {
 
@@ -74,6 +75,7 @@ struct MemberRow {
   std::uint64_t incarnation = 0;
   std::uint64_t session = 0;
   std::vector<std::string> commands = {};  ///< see SessionPayload
+  Shapes shapes = {};
 
   /// The row of a removed member, which can never register a session again.
   static MemberRow removed() { return {~std::uint64_t{0}, 0}; }

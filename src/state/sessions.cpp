@@ -163,7 +163,7 @@ Result<Bytes> Sessions::open(const SessionPayload& payload) {
   session.node_id = payload.node_id;
   session.incarnation = payload.incarnation;
   sessions_.emplace(payload.session, std::move(session));
-  nodes_[payload.node_id.value] = {payload.incarnation, payload.session, payload.commands};
+  nodes_[payload.node_id.value] = {payload.incarnation, payload.session, payload.commands, payload.shapes};
   changed_.insert(payload.session);
   changed_nodes_.insert(payload.node_id.value);
   return Bytes();
@@ -188,6 +188,7 @@ Nodes Sessions::nodes() const {
     } else {
       known.runs.emplace(NodeId{id}, Run{newest.incarnation, newest.session});
       known.commands.emplace(NodeId{id}, newest.commands);
+      known.shapes.emplace(NodeId{id}, newest.shapes);
     }
   }
   return known;

@@ -69,6 +69,7 @@ struct Nodes {
   std::set<NodeId> removed;                             ///< all members that were ever removed
   std::map<NodeId, std::vector<std::string>> commands;  ///< labels of the commands that each member has, sorted
   std::shared_ptr<const VersionsInUse> versions;        ///< see Applied
+  std::map<NodeId, Shapes> shapes = {};                 ///< for the same members as `commands`
 };
 
 class Sessions {

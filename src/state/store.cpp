@@ -404,6 +404,16 @@ std::vector<std::string> Store::command_labels() const {
   return labels;
 }
 
+Shapes Store::command_shapes() const {
+  Shapes shapes;
+  for (const auto& [name, versions] : parts_->commands.all()) {
+    for (const auto& [version, command] : versions) {
+      if (command.types) shapes.emplace(command_label(name, version), command.types->shape);
+    }
+  }
+  return shapes;
+}
+
 std::vector<OldVersion> Store::old_versions(Index first_index) const {
   std::vector<OldVersion> old;
   const auto in_use = nodes()->versions;

@@ -191,6 +191,7 @@ class Store {
   std::vector<std::string> command_names() const;
   /// Labels of all versions of these commands, sorted (base/command_label.hpp).
   std::vector<std::string> command_labels() const;
+  Shapes command_shapes() const;
   /// The versions of these commands that the cluster has replaced by newer ones. `first_index` is the oldest entry of
   /// the log.
   std::vector<OldVersion> old_versions(Index first_index) const;

@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
+#include "flotilla/typed.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -33,6 +34,32 @@ Commands only_put() {
   Commands commands;
   commands.add("put", *test::test_commands().find("put"));
   return commands;
+}
+
+/// Without `join`, the member forms a cluster of its own.
+DB open_member(const std::filesystem::path& data_dir, const Address& join, const Commands& commands) {
+  Options options = test::test_options(data_dir);
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = join.empty();
+  if (!join.empty()) options.join = {join};
+  return DB::open(options, commands).value();
+}
+
+struct OldOrder {
+  std::string item;
+};
+struct NewOrder {
+  std::string item;
+  std::optional<int> discount;
+};
+template <class Order>
+constexpr Command<void(Order)> place{"place"};
+
+template <class Order>
+Commands shop() {
+  return Commands().add(place<Order>, [](WriteTxn& txn, const Order& order) {
+    txn.table("orders").put(order.item, encode_value(order));
+  });
 }
 
 }  // namespace
@@ -105,21 +132,72 @@ TEST_CASE("a learner can become a voter only if it has every command that all vo
   CHECK(lacks_commands(NodeId{3}, voters({1, 2}), *versions));
 }
 
+TEST_CASE("a call that sets a new field is refused until every voter knows the field") {
+  test::TempDir dir;
+  DB upgraded = open_member(dir / "upgraded", "", shop<NewOrder>());
+  const Address at = upgraded.status().listen;
+  std::optional<DB> other(open_member(dir / "other", at, shop<OldOrder>()));
+  eventually([&] {
+    const auto members = upgraded.status().members;
+    return members.size() == 2 && members[0].voter && members[1].voter;
+  });
+
+  const Result<void> early = upgraded.call(place<NewOrder>, {"bolt", 10});
+  REQUIRE_FALSE(early);
+  CHECK(early.error() == Errc::unknown_command);
+  CHECK(early.error().message().find("declares other parameters") != std::string::npos);
+  CHECK(upgraded.call(place<NewOrder>, {"nut", std::nullopt}));
+  CHECK(other->call(place<OldOrder>, {"screw"}));
+  // No voter can decode this, so they all agree on the result.
+  CHECK(upgraded.command("place", {"nonsense"}).get().error() == Errc::invalid_argument);
+
+  REQUIRE(other->close());
+  other.emplace(open_member(dir / "other", at, shop<NewOrder>()));
+  CHECK(other->call(place<NewOrder>, {"bolt", 10}));
+}
+
+TEST_CASE("members that join after a command was changed get the data that it first wrote") {
+  test::TempDir dir;
+  const auto writes = [](std::string fee) {
+    return Commands().add("pay", [fee](WriteTxn& txn, const Args&) -> Result<Bytes> {
+      txn.table("t").put("fee", fee);
+      return Bytes();
+    });
+  };
+  REQUIRE(open_member(dir / "first", "", writes("1")).command("pay", {}).get());
+  DB first = open_member(dir / "first", "", writes("50"));
+  DB second = open_member(dir / "second", first.status().listen, writes("50"));
+  CHECK(second.get("t", "fee", Consistency::linearizable).value() == "1");
+  CHECK(second.status().snapshots_installed == 1);
+  CHECK(second.status().first_index > Index{1});
+}
+
+TEST_CASE("the parameters of a voter count as soon as it registers them, and those of a learner never count") {
+  const auto call = [](const NewOrder& order) {
+    const Bytes arg = encode_value(order);
+    return state::encode_command({1, 1}, 0, "place", std::array{std::string_view(arg)});
+  };
+  const state::Shapes old_shapes{{"place", detail::shape_of<OldOrder>()}};
+  const state::Shapes new_shapes{{"place", detail::shape_of<NewOrder>()}};
+  CommandSets sets({});
+  sets.update(voters({1, 2}),
+              std::make_shared<const state::Nodes>(
+                  state::Nodes{.commands = {{NodeId{1}, {"place"}}, {NodeId{2}, {"place"}}, {NodeId{3}, {"place"}}},
+                               .shapes = {{NodeId{1}, new_shapes}, {NodeId{2}, new_shapes}, {NodeId{3}, old_shapes}}}));
+  CHECK_FALSE(sets.refuse_arguments("place", call({"bolt", 10}).view()));
+  sets.registers({NodeId{2}, 2, 1, {"place"}, old_shapes});
+  CHECK(sets.refuse_arguments("place", call({"bolt", 10}).view()));
+  CHECK_FALSE(sets.refuse_arguments("place", call({"bolt", std::nullopt}).view()));
+}
+
 TEST_CASE("a learner that lacks commands is not promoted, and a command that a voter lacks is refused") {
   test::TempDir dir;
-  const auto open = [&](const std::string& name, const Address& join, const Commands& commands) {
-    Options options = test::test_options(dir / name);
-    options.listen = "127.0.0.1:0";
-    options.bootstrap = join.empty();
-    if (!join.empty()) options.join = {join};
-    return DB::open(options, commands).value();
-  };
-  DB first = open("first", "", test::test_commands());
+  DB first = open_member(dir / "first", "", test::test_commands());
   const Address at = first.status().listen;
   REQUIRE(first.command("put", {"k", "a"}).get());
 
   // The second member lacks `append`, which all voters have, so it stays a learner.
-  std::optional<DB> second(open("second", at, only_put()));
+  std::optional<DB> second(open_member(dir / "second", at, only_put()));
   eventually([&] { return first.status().members.size() == 2; });
   const NodeId id = second->status().node_id;
   const auto refused = [&] {
@@ -132,7 +210,7 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
   REQUIRE(second->close());
 
   // After a restart with all commands, it catches up and becomes a voter.
-  second.emplace(open("second", at, test::test_commands()));
+  second.emplace(open_member(dir / "second", at, test::test_commands()));
   eventually([&] {
     const auto members = first.status().members;
     return members[0].voter && members[1].voter;
@@ -142,7 +220,7 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
   REQUIRE(second->close());
 
   // If a voter restarts with fewer commands, all members refuse the missing ones, so the voter need not stop.
-  second.emplace(open("second", at, only_put()));
+  second.emplace(open_member(dir / "second", at, only_put()));
   REQUIRE(second->command("put", {"k2", "v"}).get());  // also registers its new session
   REQUIRE(first.barrier().get());
   CHECK(first.command("append", {"k", "c"}).get().error() == Errc::unknown_command);
@@ -150,7 +228,7 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
   CHECK_FALSE(second->status().fault);
   CHECK(second->command("append", {"k", "c"}).get().error() == Errc::unknown_command);
   REQUIRE(second->close());
-  second.emplace(open("second", at, test::test_commands()));
+  second.emplace(open_member(dir / "second", at, test::test_commands()));
   eventually([&] { return first.command("append", {"k", "d"}).get().has_value(); });
 }
 

@@ -8,7 +8,7 @@ test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
 # Apart from the others, because it tolerates one leak of LMDB's.
 test('views', executable('test_views', 'views_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
 test('content', executable('test_content', 'content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')
-test('state_typed', executable('test_state_typed', 'typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
+test('state_typed', executable('test_state_typed', 'shape_test.cpp', 'typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
   suite: 'unit')
 # Calls of LMDB that fail on command.
 test('state_fault', executable('test_state_fault', 'fault_test.cpp',

@@ -1,0 +1,184 @@
+#include "state/shape.hpp"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace flotilla::state {
+namespace {
+
+/// Limits the recursion. Values are nested at most 32 levels deep, and each level can also be optional.
+constexpr unsigned shape_depth_max = 128;
+
+bool has_bits(std::uint64_t value, std::size_t bits) {
+  return bits >= 64 || value >> bits == 0;
+}
+
+bool has_bits(std::int64_t value, std::size_t bits) {
+  return has_bits(static_cast<std::uint64_t>(value < 0 ? ~value : value), bits);
+}
+
+template <class Wide>
+bool is_integer_text(std::string_view text, std::size_t bits) {
+  Wide value = 0;
+  return detail::integer_of(text, value) && has_bits(value, bits);
+}
+
+}  // namespace
+
+class Shape::Parser {
+ public:
+  Parser(std::string_view text, std::vector<Type>& types) : rest_(text), types_(types) {}
+  bool at_end() const { return rest_.empty(); }
+
+  /// Reads one type, and appends its position to `to`.
+  bool type(std::vector<std::size_t>& to, unsigned depth) {
+    if (rest_.empty() || depth == shape_depth_max) return false;
+    Type parsed{.kind = rest_.front()};
+    rest_.remove_prefix(1);
+    if (parsed.kind == '^') {
+      if (!number(parsed.number) || parsed.number >= outer_.size()) return false;
+      to.push_back(outer_[outer_.size() - 1 - parsed.number]);
+      return true;
+    }
+    const std::size_t position = types_.size();
+    types_.emplace_back();
+    if (!parts(parsed, position, depth + 1)) return false;
+    types_[position] = std::move(parsed);
+    to.push_back(position);
+    return true;
+  }
+
+ private:
+  bool parts(Type& of, std::size_t position, unsigned depth) {
+    switch (of.kind) {
+      case 'b':
+      case 'f':
+      case 's': return true;
+      case 'i':
+      case 'u': return number(of.number);
+      case '?':
+      case '*': return type(of.parts, depth);
+      case 'a': return number(of.number) && type(of.parts, depth);
+      case '{':
+      case '#': return type(of.parts, depth) && type(of.parts, depth);
+      case '(':
+      case '<': return fields(of, position, depth);
+      default: return false;
+    }
+  }
+
+  bool fields(Type& of, std::size_t position, unsigned depth) {
+    outer_.push_back(position);
+    while (!rest_.starts_with(of.kind == '(' ? ')' : '>')) {
+      if (of.kind == '<') {
+        std::size_t size = 0;
+        if (!number(size) || size > rest_.size()) return false;
+        of.names.emplace_back(rest_.substr(0, size));
+        rest_.remove_prefix(size);
+      }
+      if (!type(of.parts, depth)) return false;
+    }
+    rest_.remove_prefix(1);
+    outer_.pop_back();
+    return true;
+  }
+
+  bool number(std::size_t& value) {
+    const std::size_t end = rest_.find(':');
+    if (end == std::string_view::npos || !detail::integer_of(rest_.substr(0, end), value)) return false;
+    rest_.remove_prefix(end + 1);
+    return true;
+  }
+
+  std::string_view rest_;
+  std::vector<Type>& types_;
+  std::vector<std::size_t> outer_;  ///< the tuples and structures that are being read
+};
+
+std::optional<Shape> Shape::parse(std::string_view text) {
+  Shape shape;
+  Parser parser(text, shape.types_);
+  while (!parser.at_end()) {
+    if (!parser.type(shape.parameters_, 0)) return std::nullopt;
+  }
+  return shape;
+}
+
+bool Shape::accepts(std::span<const std::string_view> args) const {
+  return std::ranges::equal(args, parameters_, [this](std::string_view arg, std::size_t parameter) {
+    ValueReader in(arg);
+    return read(in, types_[parameter]) && in.at_end();
+  });
+}
+
+bool Shape::read(ValueReader& in, const Type& type) const {
+  bool truth = false;
+  double number = 0;
+  std::int64_t integer = 0;
+  std::uint64_t natural = 0;
+  std::string_view text;
+  switch (type.kind) {
+    case 'b': return in.boolean(truth);
+    case 'f': return in.number(number);
+    case 's': return in.text(text);
+    case 'i': return in.integer(integer) && has_bits(integer, type.number);
+    case 'u': return in.natural(natural) && has_bits(natural, type.number);
+    case '?': return in.nothing() || read(in, types_[type.parts[0]]);
+    case '{':
+    case '#': return read_map(in, type);
+    case '<': return read_named(in, type);
+    default: return read_list(in, type);
+  }
+}
+
+bool Shape::read_map(ValueReader& in, const Type& type) const {
+  const Type& key = types_[type.parts[0]];
+  const auto read_key = [&] {
+    std::string_view text;
+    if (type.kind != '#' || !in.text(text)) return read(in, key);
+    return key.kind == 'i' ? is_integer_text<std::int64_t>(text, key.number)
+                           : is_integer_text<std::uint64_t>(text, key.number);
+  };
+  std::size_t size = 0;
+  if (!in.map(size)) return false;
+  for (; size > 0; --size) {
+    if (!read_key() || !read(in, types_[type.parts[1]])) return false;
+  }
+  in.leave();
+  return true;
+}
+
+bool Shape::read_list(ValueReader& in, const Type& type) const {
+  std::size_t size = 0;
+  if (!in.list(size) || (type.kind == 'a' && size != type.number)) return false;
+  if (type.kind == '(') {
+    if (size > type.parts.size()) return false;
+    const auto is_optional = [this](std::size_t part) { return types_[part].kind == '?'; };
+    if (!std::ranges::all_of(std::span(type.parts).subspan(size), is_optional)) return false;
+  }
+  for (std::size_t i = 0; i < size; ++i) {
+    if (!read(in, types_[type.parts[type.kind == '(' ? i : 0]])) return false;
+  }
+  in.leave();
+  return true;
+}
+
+bool Shape::read_named(ValueReader& in, const Type& type) const {
+  std::vector<bool> seen(type.names.size());
+  std::size_t size = 0;
+  if (!in.map(size)) return false;
+  for (; size > 0; --size) {
+    std::string_view name;
+    if (!in.text(name)) return false;
+    const auto at = static_cast<std::size_t>(std::ranges::find(type.names, name) - type.names.begin());
+    if (at == seen.size() || seen[at] || !read(in, types_[type.parts[at]])) return false;
+    seen[at] = true;
+  }
+  in.leave();
+  for (std::size_t i = 0; i < seen.size(); ++i) {
+    if (!seen[i] && types_[type.parts[i]].kind != '?') return false;
+  }
+  return true;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,128 @@
+// A shape accepts exactly the arguments that its type can decode.
+#include "state/shape.hpp"
+
+#include <map>
+#include <random>
+#include <set>
+
+#include <doctest/doctest.h>
+
+#include "flotilla/shape.hpp"
+#include "state/payload.hpp"
+
+namespace shape_test {
+
+using namespace flotilla;
+using flotilla::state::Shape;
+
+namespace {
+
+enum class Colour : std::uint8_t { red, green };
+
+struct Plain {
+  bool open = false;
+  std::optional<std::int8_t> small;
+  Colour colour = Colour::red;
+  std::optional<std::string> note;
+};
+
+struct Named {
+  static constexpr std::array field_names{"a", "b:)", "c"};
+  std::optional<char> a;
+  std::array<double, 2> b{};
+  std::chrono::duration<std::int16_t> c{};
+};
+
+struct Tree {
+  std::uint16_t value = 0;
+  std::vector<std::pair<bool, Tree>> children;
+};
+
+/// Compares the shape with the decoder, on `sample` and on many garbled copies of it.
+template <class T>
+void compare(const T& sample) {
+  const std::string text = detail::shape_of<T>();
+  CAPTURE(text);
+  const Shape shape = Shape::parse(text).value();
+  std::mt19937 random(1);
+  std::map<bool, int> verdicts;
+  for (int round = 0; round < 20'000; ++round) {
+    Bytes bytes = encode_value(sample);
+    for (int change = 0; change < round % 3 && !bytes.empty(); ++change) {
+      const std::size_t at = random() % bytes.size();
+      switch (random() % 4) {
+        case 0: bytes[at] = static_cast<char>(random()); break;
+        case 1: bytes[at] = static_cast<char>(bytes[at] + (random() % 2 == 0 ? 1 : -1)); break;
+        case 2: bytes.insert(at, 1, static_cast<char>(random())); break;
+        default: bytes.erase(at, 1 + random() % 3);
+      }
+    }
+    T value{};
+    const bool decodes = decode_value(bytes, value);
+    if (shape.accepts(std::array{std::string_view(bytes)}) != decodes) FAIL("they differ in round " << round);
+    ++verdicts[decodes];
+  }
+  CHECK(verdicts.size() == 2);
+}
+
+}  // namespace
+
+TEST_SUITE_BEGIN("state.shape");
+
+TEST_CASE("a shape and the decoder agree on garbled values") {
+  compare(std::int8_t{-128});
+  compare(std::tuple<std::int32_t, std::uint32_t, std::int64_t, std::uint64_t>(INT32_MIN, UINT32_MAX, INT64_MIN,
+                                                                               UINT64_MAX));
+  compare(Plain{true, 127, Colour::green, "x"});
+  compare(Plain{});
+  compare(Named{'x', {1, 2}, std::chrono::seconds(300)});
+  compare(Tree{1, {{true, Tree{300, {{false, Tree{}}}}}}});
+  compare(std::map<std::int8_t, std::set<std::string>>{{-3, {"1"}}, {100, {}}});
+  compare(std::map<Colour, std::optional<bool>>{{Colour::red, true}});
+}
+
+TEST_CASE("a shape accepts integer keys as strings, like the decoder") {
+  const Shape shape = Shape::parse(detail::shape_of<std::map<std::uint8_t, bool>>()).value();
+  for (const auto& [key, accepted] : {std::pair("255", true), {"256", false}, {"-1", false}, {"x", false}}) {
+    const Bytes bytes = encode_value(std::map<std::string, bool>{{key, true}});
+    CHECK(shape.accepts(std::array{std::string_view(bytes)}) == accepted);
+  }
+}
+
+TEST_CASE("a shape needs every named field that is not optional, and one argument for each parameter") {
+  const Shape shape = Shape::parse("<1:a?b1:cb>b").value();
+  const Bytes only_a = encode_value(std::map<std::string, bool>{{"a", true}});
+  const Bytes only_c = encode_value(std::map<std::string, bool>{{"c", true}});
+  const Bytes yes = encode_value(true);
+  using Views = std::vector<std::string_view>;
+  CHECK(shape.accepts(Views{only_c, yes}));
+  CHECK_FALSE(shape.accepts(Views{only_a, yes}));
+  CHECK_FALSE(shape.accepts(Views{only_c}));
+  CHECK_FALSE(shape.accepts(Views{only_c, yes, yes}));
+}
+
+TEST_CASE("shapes are written as the format says") {
+  CHECK(detail::shape_of<Plain, std::string>() == "(b?i7:u8:?s)s");
+  CHECK(detail::shape_of<Named>() == "<1:a?i7:3:b:)a2:f1:ci15:>");
+  CHECK(detail::shape_of<Tree>() == "(u16:*(b^1:))");
+  CHECK(detail::shape_of<std::map<int, std::map<std::string, bool>>>() == "#i31:{sb");
+}
+
+TEST_CASE("malformed shapes are refused") {
+  for (const char* text : {"x", "(", "(b", "?", "i7", "i:", "{s", "^0:", "(^1:)", "<9:a", "<1:a>", "a2:", ")"}) {
+    CAPTURE(text);
+    CHECK_FALSE(Shape::parse(text));
+  }
+  CHECK_FALSE(Shape::parse(std::string(100'000, '?') + "b"));
+}
+
+TEST_CASE("a session entry carries the shapes") {
+  const state::SessionPayload session{NodeId{1}, 2, 3, {"a", "b"}, {{"a", "s"}, {"b", ""}}};
+  const std::string bytes = state::encode_session(session);
+  CHECK(state::decode_session(bytes).value().shapes == session.shapes);
+  CHECK_FALSE(state::decode_session(std::string_view(bytes).substr(0, bytes.size() - 1)));
+}
+
+TEST_SUITE_END();
+
+}  // namespace shape_test
