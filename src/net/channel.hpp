@@ -55,6 +55,7 @@ class Channel final : public ConnectionHandler {
   std::size_t unsent_bytes() const { return connection_->unsent_bytes(); }
   /// Memory of an unfinished frame.
   std::size_t unfinished_bytes() const { return frames_.held_bytes(); }
+  bool is_reading(std::uint8_t type) const { return frames_.is_reading(type); }
   Duration last_received() const { return last_received_; }
 
  private:

@@ -47,6 +47,10 @@ class FrameReader {
   std::optional<ReceivedFrame> next(std::string_view& bytes);
   /// Set after a frame that is too long, has a wrong checksum, or finds no memory. The rest of the stream cannot be read.
   const std::optional<Error>& broken() const noexcept { return broken_; }
+  /// Whether a frame of this type is unfinished.
+  bool is_reading(std::uint8_t type) const noexcept {
+    return header_size_ == frame_header_bytes && static_cast<std::uint8_t>(header_[8]) == type;
+  }
   /// Memory of the unfinished frame.
   std::size_t held_bytes() const noexcept { return body_capacity_; }
 

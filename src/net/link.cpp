@@ -257,12 +257,12 @@ class LinkServer::Impl final : public ChannelOwner {
     const auto up = [](const auto& entry) { return entry.second.up; };
     return static_cast<std::size_t>(std::count_if(sessions_.begin(), sessions_.end(), up));
   }
-  bool is_receiving(ConnectionId id, Duration since) const {
+  bool is_receiving(ConnectionId id, std::uint8_t type, Duration since) const {
     FLOTILLA_ASSERT_ON(loop_);
     const auto at = sessions_.find(id);
     if (at == sessions_.end()) return false;
     const Channel& channel = *at->second.channel;
-    return channel.unfinished_bytes() > 0 && channel.last_received() >= since;
+    return channel.is_reading(type) && channel.last_received() >= since;
   }
 
  private:
@@ -436,8 +436,8 @@ std::size_t LinkServer::connections() const {
   return impl_->connections();
 }
 
-bool LinkServer::is_receiving(ConnectionId connection, Duration since) const {
-  return impl_->is_receiving(connection, since);
+bool LinkServer::is_receiving(ConnectionId connection, std::uint8_t type, Duration since) const {
+  return impl_->is_receiving(connection, type, since);
 }
 
 Address LinkServer::foreign_caller() const {

@@ -103,8 +103,8 @@ class LinkServer {
   /// Sets the hello for new connections. If the cluster has changed, all connections are closed.
   void set_local(const Hello& local);
   std::size_t connections() const;
-  /// Whether a frame is unfinished on this connection, and some of it has arrived at or after the loop time `since`.
-  bool is_receiving(ConnectionId connection, Duration since) const;
+  /// Whether a frame of this type is unfinished on this connection, and some of it has arrived since the loop time `since`.
+  bool is_receiving(ConnectionId connection, std::uint8_t type, Duration since) const;
   /// The address of a member of another cluster that has tried to connect in the last seconds. Empty if there is none.
   Address foreign_caller() const;
 

@@ -136,7 +136,7 @@ class Core {
   /// The connection to `member` broke. Messages that were sent may be lost, so the leader probes again. `ended`: nothing
   /// listens at the address of that member any more, so its process has probably ended.
   void unreachable(NodeId member, bool ended = false);
-  /// More bytes of an unfinished message from the leader have arrived. Its heartbeats wait behind that message, so these
+  /// More bytes of an unfinished append from the leader have arrived. Its heartbeats wait behind it, so these
   /// bytes count as one.
   void leader_is_sending();
 

@@ -96,7 +96,8 @@ std::vector<NodeId> Consensus::unconnected() const {
 
 bool Consensus::is_receiving(NodeId from, Duration span) const {
   return std::any_of(accepted_.begin(), accepted_.end(), [&](const auto& accepted) {
-    return accepted.second.node_id == from && server_.is_receiving(accepted.first, context_.loop.now() - span);
+    return accepted.second.node_id == from &&
+           server_.is_receiving(accepted.first, append_frame, context_.loop.now() - span);
   });
 }
 

@@ -61,7 +61,8 @@ class Consensus final : public Service {
   Address address_of(NodeId member) const;
   /// See Status::unreachable.
   std::vector<NodeId> unconnected() const;
-  /// Whether a message from this member is unfinished, and some of it has arrived within the last `span`.
+  /// Whether entries from this member are arriving: an append is unfinished, and some of it came within the last `span`.
+  /// Other frames do not count, because members that do not lead send them, too.
   bool is_receiving(NodeId from, Duration span) const;
   /// See Status::foreign_caller.
   Address foreign_caller() const { return server_.foreign_caller(); }

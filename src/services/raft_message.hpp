@@ -9,6 +9,9 @@
 
 namespace flotilla::services {
 
+inline constexpr std::uint8_t append_frame = 3;
+static_assert(std::is_same_v<std::variant_alternative_t<append_frame - 1, raft::Body>, raft::AppendRequest>);
+
 /// The type of the frame is the position of the body in raft::Body, plus 1. Payloads of 4 KiB and more are not copied.
 net::Frame encode(const raft::Message& message);
 

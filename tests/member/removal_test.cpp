@@ -78,6 +78,21 @@ TEST_CASE("a member that returns long after its removal learns of it from the ot
   check_removed(*away);
 }
 
+TEST_CASE("a removed member does not mistake the leader's slowly arriving digests for heartbeats") {
+  Members members(short_log);
+  SimMember* const leader = members.leader();
+  SimMember* const away = members.follower();
+  away->kill();
+  members.write(*leader, 3s);  // the log is trimmed, so it cannot tell the member of its removal
+  leader->change(Change::remove(away->id()), 30s);
+  REQUIRE(members.scheduler.run_until([&] { return !knows(*leader, away->id()); }, 1s));
+  REQUIRE(away->start().has_value());
+  REQUIRE(members.scheduler.run_until([&] { return away->status().leader.has_value(); }, 1s));
+  members.network.weather = {.latency_min = 40ms, .latency_max = 50ms, .chunk_max = 12, .window_bytes = 16};
+  members.scheduler.run_for(60s);
+  check_removed(*away);
+}
+
 TEST_CASE("a new member is admitted by the next leader if the first one fails before it commits the admission") {
   Members members;
   SimMember* const former = members.leader();
