@@ -84,14 +84,17 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 
 Error offer_salvage(const member::Examination& found) {
   if (!found.needs_salvage) {
+    const std::string_view rebuilds =
+        found.log && found.log->first_index == Index{1}
+            ? "` rebuilds the correct data with all commands, unless they have been changed since."
+            : " --backup FILE` rebuilds the correct data with all commands, if the log reaches back to the backup.";
     return {
         Errc::damaged,
-        fmt::format("{0} has the longest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
-                    "NEW --include-uncertain --backup FILE` rebuilds the correct data with all commands, if the log "
-                    "reaches back to "
-                    "the backup. Otherwise, repeat this with --salvage to keep the damaged data, or leave this "
-                    "member out and lose the entries that only it has",
-                    found.directory.string())};
+        fmt::format(
+            "{0} has the longest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
+            "NEW --include-uncertain{1} Otherwise, repeat this with --salvage to keep the damaged data, or leave this "
+            "member out and lose the entries that only it has",
+            found.directory.string(), rebuilds)};
   }
   return {
       Errc::damaged,

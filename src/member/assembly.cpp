@@ -367,8 +367,7 @@ void Assembly::tick() {
   space_watch_.tick();
   if (consensus_) consensus_->tell_shortage(space_.refusal());
   snapshots_.tick();
-  // If no voter can repair this member, its log is what rebuilds the data.
-  if (!healing_.reason() || *healing_.reason() != Errc::diverged) retention_.tick();
+  if (!healing_.needs_log()) retention_.tick();
   publish();
   publish_slowly();
   if (const auto& gone = space_.directory_gone()) return fail_stop(*gone);

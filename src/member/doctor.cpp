@@ -183,7 +183,7 @@ class Examiner {
 
   bool start_verifies() const {
     const state::MetaPage& meta = found_.checkpoint->meta;
-    return (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max;
+    return state::is_verified_at_open(files_, database(), meta, options_.verify_bytes_max);
   }
 
   void look_at_checksums() {
@@ -294,7 +294,7 @@ class Examiner {
 
   const ExamineOptions options_;
   Examination found_;
-  ReadOnlyFiles files_;
+  mutable ReadOnlyFiles files_;
   std::unique_ptr<log::Log> log_;
   bool removed_ = false;
 };

@@ -48,6 +48,8 @@ class Healing {
   const std::optional<Error>& reason() const { return reason_; }
   /// Like reason(), but also returns the damage of an only voter, which is not fenced.
   const std::optional<Error>& trouble() const { return reason_ ? reason_ : damage_; }
+  /// Whether the log must not be trimmed. If no voter can repair this member, its log is what rebuilds the data.
+  bool needs_log() const;
 
  private:
   void transfer_leadership();

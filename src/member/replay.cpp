@@ -50,7 +50,8 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
   return {Errc::diverged,
           fmt::format(
               "{} no longer has the same effect as when it first ran: this program has changed the command {}, or the "
-              "command depends on more than its arguments and its transaction. None of the changed results was kept. "
+              "command depends on more than its arguments and its transaction. In rare cases, it had read a damaged "
+              "value. None of the changed results was kept. "
               "Start the program that ran here before. In the new one, keep the old function, and register the "
               "changed one as a new version (Commands::add). If that is impossible, the option accept_changed_replay "
               "accepts the new results",

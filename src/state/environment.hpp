@@ -24,6 +24,10 @@ namespace flotilla::state {
 /// Number of finished read transactions that are kept for reuse. Each has about 50 KB and a slot in the reader table.
 inline constexpr unsigned idle_readers_max = 64;
 
+/// Whether opening the database in `directory` checks all pages. See Environment::verify_at_next_open().
+bool is_verified_at_open(files::FileSystem& files, const std::filesystem::path& directory, const MetaPage& meta,
+                         std::uint64_t verify_bytes_max);
+
 /// Returns the inode of a real file or directory: 0 if it does not exist, and nullopt if that is not known.
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path);
 
@@ -124,6 +128,8 @@ class Environment {
   /// Records that a check has found this database damaged. The first report stays.
   void note_damage(const Error& damage) const;
   std::optional<Error> damage() const;
+  /// Makes the next open() check all pages, however large the file is. It does nothing if the disk is full.
+  void verify_at_next_open() const;
 
  private:
   Environment(lmdb::Env env, FileClaim claim, const EnvironmentOptions& options);

@@ -380,6 +380,10 @@ Result<void> Store::check_table(const ReadTxn& txn, const std::string& table, st
 
 // --- What this store knows
 
+void Store::verify_at_next_start() const {
+  if (const auto database = parts_->databases.get()) database->environment().verify_at_next_open();
+}
+
 std::optional<Error> Store::damage() const {
   const auto database = parts_->databases.get();
   return database == nullptr ? std::nullopt : database->environment().damage();

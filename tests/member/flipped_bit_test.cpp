@@ -77,7 +77,9 @@ TEST_CASE("a comparison verifies the checksums of an only member") {
 
 TEST_CASE("a sole voter does not start with a value that has changed on the disk, until a recovery accepts it") {
   const TempDir directory;
-  const Options options = test_options(directory / "data");
+  Options options = test_options(directory / "data");
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = true;
   {
     DB db = DB::open(options, test_commands()).value();
     put_balance(db);
@@ -96,6 +98,12 @@ TEST_CASE("a sole voter does not start with a value that has changed on the disk
   REQUIRE_MESSAGE(salvaged.status == 0, salvaged.output);
   DB db = DB::open(options, test_commands()).value();
   CHECK(get(db, "alice") == "balance 900");
+  Options joining = test_options(directory / "joining");
+  joining.listen = "127.0.0.1:0";
+  joining.bootstrap = false;
+  joining.join = {db.status().listen};
+  DB joined = DB::open(joining, test_commands()).value();
+  CHECK(joined.get("t", "alice", Consistency::linearizable).value() == "balance 900");  // the log says 100
   put_balance(db);
   CHECK(db.backup(directory / "backup").get());
 }
@@ -167,6 +175,32 @@ TEST_CASE("a damaged member does not trim its log, which may be needed to rebuil
   }
   for (const std::size_t i : {0u, 1u}) cluster.start(i);
   CHECK(cluster[cluster.leader()].status().first_index == Index{1});
+}
+
+TEST_CASE("an only voter that has found damage keeps its log, and finds the damage again although its file is large") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  short_log(options);
+  options.verify_bytes_max = 0;
+  {
+    DB db = DB::open(options, test_commands()).value();
+    put_balance(db);
+    flip_balance(options.data_dir);
+    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    eventually([&] { return db.status().diverged.has_value(); });
+    for (int i = 0; i < 30; ++i) REQUIRE(db.command("put", {"filler", std::string(20'000, 'f')}).get());
+    const Index filled = db.status().last_index;
+    REQUIRE(db.checkpoint().get());
+    eventually([&] { return db.status().checkpoint_index >= filled; });
+    REQUIRE(db.command("put", {"bob", "1"}).get());  // a trim would have been before this write
+    CHECK(db.status().first_index == Index{1});
+  }
+  const auto refused = DB::open(options, test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::damaged);
+  REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
+  CHECK(DB::open(options, test_commands()));
+  CHECK_FALSE(std::filesystem::exists(options.data_dir / "state" / "damaged"));
 }
 
 TEST_CASE("a member does not start if its list of members has changed on the disk") {
