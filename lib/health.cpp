@@ -259,6 +259,12 @@ class Assessment {
           fmt::format("{} runs, but {}.", name, why),
           "Check the network between it and the leader, in both directions. Then check its disk and its log.");
     }
+    if (status.cannot_forward) {
+      report(fmt::format("Calls through {} time out: {}", name, sentence(*status.cannot_forward)));
+    }
+    if (available && !status.leader && status.no_leader) {
+      report(fmt::format("{} finds no leader, so its calls fail: {}", name, sentence(*status.no_leader)));
+    }
     if (status.refusing && !leads(status)) {
       const std::string_view effect =
           has_full_disk(status) ? "cannot store new commands" : "would refuse new commands if it led";
@@ -358,13 +364,14 @@ class Assessment {
       what += fmt::format(" The leader last heard from it {} s ago.",
                           std::chrono::duration_cast<seconds>(known->silent).count());
     }
-    // Without a majority, the first problem says what to do.
-    report(std::move(what), !available
-                                ? ""
-                                : fmt::format("Start it again. If it runs, check the network. If its disk is lost, "
-                                              "start it with an empty directory. If the machine is gone for good: "
-                                              "flotilla replace {} NEW_ADDRESS",
-                                              info.address));
+    if (!available) return report(std::move(what));  // the first problem says what to do
+    if (answer != nullptr && refuses_the_secret(*answer)) {
+      return report(std::move(what), "It runs, so do not replace it. Correct its files or those of this program.");
+    }
+    report(std::move(what), fmt::format("Start it again. If it runs, check the network. If its disk is lost, "
+                                        "start it with an empty directory. If the machine is gone for good: "
+                                        "flotilla replace {} NEW_ADDRESS",
+                                        info.address));
   }
 
   const std::vector<MemberAnswer>& answers_;

@@ -114,6 +114,8 @@ struct Status {
   Address foreign_caller;
   /// * The other members to which this one has no connection now.
   std::vector<NodeId> unreachable;
+  /// * Set if this member knows a leader, but cannot connect to it to pass on commands. Its calls then time out.
+  std::optional<Error> cannot_forward;
   /// Why the changed files with the secret or the certificates cannot be used. The member still uses their previous
   /// contents, but could not start again.
   std::optional<Error> bad_credentials;

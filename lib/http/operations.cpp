@@ -96,8 +96,10 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
   const Status status = exchange.db.status();
   if (path == "healthz" || path == "readyz") {
     // Alive: restarting the process would not help. Ready: it can serve clients.
-    const bool good = !status.fault && (path == "healthz" || (status.leader && !status.fenced));
+    const bool good =
+        !status.fault && (path == "healthz" || (status.leader && !status.fenced && !status.cannot_forward));
     std::string text = good ? "ok" : "this member knows no leader";
+    if (!good && status.cannot_forward) text = status.cannot_forward->message();
     if (!good && status.fenced) text = status.diverged->message();
     if (!good && status.fault) text = status.fault->message();
     text += "\n";

@@ -71,6 +71,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("progress", status.progress);
   visit("silent_voters", status.silent_voters);
   visit("unreachable", status.unreachable);
+  visit("cannot_forward", status.cannot_forward);
   visit("bad_credentials", status.bad_credentials);
   visit("commands_without_version", status.commands_without_version);
   visit("foreign_caller", status.foreign_caller);

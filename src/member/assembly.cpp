@@ -189,6 +189,7 @@ void Assembly::open_services() {
                 driver_.core().unreachable(member, ended);
                 driver_.schedule();
               },
+          .has_data = [this] { return driver_.core().holds_entries(); },
           .refuse = [this](const net::Hello& member) { return runs_.refuse(member); },
           // The link is the caller, and stopping the member destroys it. So this waits for the next turn.
           .rolled_back = [this](const Error& why) { platform_.loop.post([this, why] { rolled_back(why); }); }});
@@ -347,7 +348,8 @@ void Assembly::tick() {
   raft::Core& core = driver_.core();
   if (consensus_ && consensus_->is_receiving(core.leader_id(), options_.heartbeat_interval)) core.leader_is_sending();
   core.tick();
-  requests_.tick(search_.why_no_leader());
+  const auto trouble = forwarding_ ? forwarding_->trouble() : std::nullopt;
+  requests_.tick(trouble ? trouble->message() : search_.why_no_leader());
   search_.tick(consensus_ ? consensus_->foreign_caller() : Address());
   absent_members_.tick(core.configuration());
   if (timekeeper_.tick() && consensus_) consensus_->tell_clock();
@@ -390,6 +392,7 @@ void Assembly::publish_slowly() {
     status.foreign_caller = search_.foreign_caller();
     if (status.foreign_caller.empty()) status.foreign_caller = absent_members_.in_another_cluster();
     if (consensus_) status.unreachable = consensus_->unconnected();
+    status.cannot_forward = forwarding_ ? forwarding_->trouble() : std::nullopt;
     status.commands_without_version = leadership_.commands_without_version();
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
     status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());

@@ -108,7 +108,10 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
   raft::Core& core = driver_.core();
   if (core.holds_entries()) return;
   FormationStep step = next_step(presence(), context_.address, others, context_.platform.seed);
-  if (step.kind == FormationStep::Kind::get_ready || step.kind == FormationStep::Kind::bootstrap) {
+  const auto is_empty = [](const auto& other) {
+    return other.second.presence && !other.second.presence->holds_entries;
+  };
+  if (std::ranges::all_of(others, is_empty)) {  // only then can a cluster form
     if (std::string why = formation_guard_.objection(); !why.empty()) return explain(std::move(why));
   }
   switch (step.kind) {

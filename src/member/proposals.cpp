@@ -138,7 +138,7 @@ void Proposals::session_registered() {
   registration_.reset();
 }
 
-void Proposals::tick(Duration now, bool leader_known, std::string_view why_no_leader) {
+void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle) {
   undispatched_.insert(undispatched_.end(), later_.begin(), later_.end());
   later_.clear();
   while (!deadlines_.empty() && deadlines_.top().first <= now) {
@@ -149,11 +149,13 @@ void Proposals::tick(Duration now, bool leader_known, std::string_view why_no_le
       end(*call, Error(Errc::outcome_unknown,
                        "the command was sent, but not applied here before the deadline; it may still take effect"));
     } else if (leader_known) {
-      end(*call, Error(Errc::timeout, "the deadline passed before the command was accepted; it was not applied"));
+      end(*call, Error(Errc::timeout,
+                       fmt::format("the deadline passed before the command was accepted; it was not applied{}{}",
+                                   obstacle.empty() ? "" : ", because ", obstacle)));
     } else {
       end(*call,
           Error(Errc::no_leader, fmt::format("no leader was found before the deadline; the command was not sent{}{}",
-                                             why_no_leader.empty() ? "" : ". ", why_no_leader)));
+                                             obstacle.empty() ? "" : ". ", obstacle)));
     }
   }
 }

@@ -72,12 +72,12 @@ void Requests::advance(services::Forwarding* forwarding) {
   reads_.request(core);
 }
 
-void Requests::tick(const std::string& why_no_leader) {
+void Requests::tick(const std::string& obstacle) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const Duration now = this->now();
   const bool leader_known = static_cast<bool>(parts_.driver.core().leader_id());
-  proposals_.tick(now, leader_known, why_no_leader);
-  reads_.tick(now, leader_known, why_no_leader);
+  proposals_.tick(now, leader_known, obstacle);
+  reads_.tick(now, leader_known, obstacle);
   changes_.tick(now, leader_known);
 }
 

@@ -41,7 +41,7 @@ class Requests {
   void loop_ended() { inbox_.loop_ended(); }
   /// Passes the waiting requests on: to the core, or over `forwarding` if another member leads.
   void advance(services::Forwarding* forwarding);
-  void tick(const std::string& why_no_leader);
+  void tick(const std::string& obstacle);
 
   /// The first entry of a member's run registers its client session. Commands wait for that.
   void register_session();

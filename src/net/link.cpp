@@ -314,7 +314,8 @@ class LinkServer::Impl final : public ChannelOwner {
     const bool same = local.cluster_id && local.cluster_id == remote.cluster_id;
     const bool unknown = !local.cluster_id || !remote.cluster_id;
     if (!same && !(unknown && options_.admit_unknown_cluster)) {
-      return Error(Errc::wrong_cluster, !local.cluster_id    ? "this member has no data and belongs to no cluster yet"
+      const bool is_empty = !local.cluster_id || (remote.cluster_id && events_->has_data && !events_->has_data());
+      return Error(Errc::wrong_cluster, is_empty             ? "this member has no data and belongs to no cluster yet"
                                         : !remote.cluster_id ? "a member that belongs to no cluster yet must join first"
                                                              : "this member belongs to another cluster");
     }

@@ -92,6 +92,8 @@ class LinkServer {
     std::function<Result<void>(ConnectionId, const Hello& remote)> up;
     std::function<void(ConnectionId, ReceivedFrame)> frame;
     std::function<void(ConnectionId, const Error&)> down;
+    /// Optional. A member without data may have chosen a cluster id, but its refusals do not claim that it has a cluster.
+    std::function<bool()> has_data = {};
   };
   LinkServer(Loop& loop, Mux& mux, Options options, Events events);
   ~LinkServer();

@@ -44,7 +44,8 @@ Consensus::Consensus(const Context& context, Options options, Events events)
       server_(context_.loop, context_.mux, server_options(context_, consensus_tag),
               {.up = [this](auto connection, const net::Hello& hello) { return admit(connection, hello); },
                .frame = [this](auto connection, net::ReceivedFrame frame) { receive(connection, std::move(frame)); },
-               .down = [this](auto connection, const Error&) { lost(connection); }}) {}
+               .down = [this](auto connection, const Error&) { lost(connection); },
+               .has_data = events_.has_data}) {}
 
 void Consensus::set_local(const net::Hello& local) {
   FLOTILLA_ASSERT_ON(context_.loop);

@@ -45,6 +45,7 @@ class Consensus final : public Service {
     /// That member would refuse new commands if it led, because of `why` (disk_full or map_full); nullopt: not any more.
     std::function<void(NodeId, std::optional<Errc> why)> shortage;
     std::function<void(NodeId, bool ended)> unreachable;  ///< see raft::Core::unreachable()
+    std::function<bool()> has_data = {};                  ///< see net::LinkServer::Events
     /// Returns why this run of a member must not take part, or nullopt.
     std::function<std::optional<Error>(const net::Hello&)> refuse;
     /// Another member knows a newer run of this member. From now on, this member sends no messages.

@@ -126,11 +126,25 @@ void Forwarding::set_leader(const MemberInfo* leader) {
   leader_id_ = id;
   leader_address_ = elsewhere ? leader->address : Address{};
   link_.reset();
+  failure_.reset();
   if (!elsewhere) return;
-  net::Link::Events events{.up = [this](const net::Hello&) { events_.link(true); },
+  net::Link::Events events{.up = [this](const net::Hello&) { link_changed(std::nullopt); },
                            .frame = [this](net::ReceivedFrame frame) { receive_refusals(frame); },
-                           .down = [this](const Error&) { events_.link(false); }};
+                           .down = [this](const Error& why) { link_changed(why); }};
   link_ = dial(context_, forwarding_tag, leader_address_, leader_id_, std::move(events));
+}
+
+void Forwarding::link_changed(std::optional<Error> failure) {
+  if (!failure_) failing_since_ = context_.loop.now();
+  failure_ = std::move(failure);
+  events_.link(!failure_);
+}
+
+std::optional<Error> Forwarding::trouble() const {
+  FLOTILLA_ASSERT_ON(context_.loop);
+  constexpr Duration patience = std::chrono::seconds(2);  // a shorter outage is usually a failover
+  if (!failure_ || context_.loop.now() - failing_since_ < patience) return std::nullopt;
+  return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
 }
 
 std::size_t Forwarding::send(const std::vector<ForwardedCall>& calls) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <unordered_map>
 #include <vector>
@@ -53,12 +54,15 @@ class Forwarding final : public Service {
     FLOTILLA_ASSERT_ON(context_.loop);
     return link_ && link_->up();
   }
+  /// See Status::cannot_forward.
+  std::optional<Error> trouble() const;
   /// Sends calls in order, many in one frame. Returns how many were queued. The others were certainly not sent.
   std::size_t send(const std::vector<ForwardedCall>& calls);
   void set_local(const net::Hello& local) override;
 
  private:
   void receive_calls(net::LinkServer::ConnectionId connection, const net::ReceivedFrame& frame);
+  void link_changed(std::optional<Error> failure);
   void disconnect(net::LinkServer::ConnectionId connection);
   void receive_refusals(const net::ReceivedFrame& frame);
 
@@ -67,6 +71,8 @@ class Forwarding final : public Service {
   NodeId leader_id_;
   Address leader_address_;
   std::unique_ptr<net::Link> link_;
+  std::optional<Error> failure_;  ///< of the last attempt to connect; nullopt while the link is up
+  Duration failing_since_{};
   std::unordered_map<net::LinkServer::ConnectionId, net::Hello> senders_;
   RareLine malformed_;
   net::LinkServer server_;

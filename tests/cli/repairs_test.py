@@ -421,6 +421,23 @@ class Repairs(unittest.TestCase):
         secret.write_text(copy.read_text())
         wait_until('it is healthy again', lambda: status().returncode == 0)
 
+    def test_a_follower_that_cannot_dial_the_leader_is_not_ready(self):
+        old, new, own = self.files / 'old', self.files / 'new', self.files / 'own'
+        for secret in old, new:
+            self.program.run('secret', secret)
+        subprocess.run(['cp', '-p', old, own], check=True)
+        first = self.member('first', '--secret', own)
+        second = self.member('second', '--secret', old, '--join', first.address)
+        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True, True])
+        own.write_text(new.read_text())  # the connections for Raft stay open
+        members = lambda: self.program.attempt('members', '-c', first.address, '--secret', new)
+        wait_until('it has the new secret', lambda: members().returncode == 0)
+        self.program.attempt('transfer', '-c', first.address, '--secret', new, second.address)
+        wait_until('it is not ready', lambda: 'cannot pass commands on' in first.http('GET', '/readyz')[1])
+        self.assertEqual(first.http('GET', '/readyz')[0], 503)
+        own.write_text(old.read_text())
+        wait_until('it is ready again', lambda: first.http('GET', '/readyz')[0] == 200)
+
     def test_the_name_of_a_table_cannot_forge_a_line_of_a_report(self):
         member = self.member('forged')
         member.run('put', 'x\x1b\nverdict', 'k', 'v')

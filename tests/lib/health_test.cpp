@@ -381,3 +381,19 @@ TEST_CASE("if no member of a cluster answers, each address says why") {
 }
 
 TEST_SUITE_END();
+
+TEST_CASE("a member whose calls cannot reach the leader is reported, although it stores the entries") {
+  Cluster cluster;
+  cluster[1].cannot_forward = Error(Errc::no_leader, "the handshake failed");
+  cluster[2].leader.reset();
+  cluster[2].no_leader = Error(Errc::no_leader, "a refuses it");
+  const Health health = assess(cluster.answers);
+  says(health, "Calls through b time out: the handshake failed.");
+  says(health, "c finds no leader, so its calls fail: a refuses it.");
+}
+
+TEST_CASE("nobody is told to replace a member that only has another secret") {
+  Cluster cluster;
+  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
+  says(assess(cluster.answers), "It runs, so do not replace it.");
+}

@@ -38,12 +38,14 @@ struct Listening {
               frames.emplace_back(id, std::string(frame.body.view()));
               if (on_frame) on_frame(id, std::move(frame));
             },
-        .down = [this](LinkServer::ConnectionId id, const Error& error) { downs.emplace_back(id, error); }};
+        .down = [this](LinkServer::ConnectionId id, const Error& error) { downs.emplace_back(id, error); },
+        .has_data = [this] { return has_data; }};
     server.emplace(host.loop, mux, std::move(options), std::move(events));
   }
   Host host;
   Mux mux;
   std::optional<LinkServer> server;
+  bool has_data = true;
   std::function<Result<void>(LinkServer::ConnectionId, const Hello&)> on_up;
   std::function<void(LinkServer::ConnectionId, ReceivedFrame)> on_frame;
   std::vector<std::pair<LinkServer::ConnectionId, Hello>> ups;

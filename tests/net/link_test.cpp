@@ -67,6 +67,15 @@ TEST_CASE("a member of another cluster is refused with the reason (D14)") {
   CHECK(link.downs[0].message().starts_with("refused by the other side"));
 }
 
+TEST_CASE("an empty member that has only chosen a cluster id does not claim to have a cluster") {
+  World world;
+  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2, 1, other_cluster)});
+  far.has_data = false;
+  Dialling link(world.near, {.address = "far:1", .local = hello_of(1)});
+  world.scheduler.run_for(40ms);
+  CHECK(link.downs.at(0).message().find("belongs to no cluster yet") != std::string::npos);
+}
+
 TEST_CASE("a dialling member disconnects from a member of another cluster, even if that one accepts it") {
   World world;
   Listening far(world.network, world.scheduler, "far",
