@@ -43,7 +43,7 @@ class Group {
   std::string_view entry() const { return entry_; }
   /// The commands up to the last write. They belong into a log entry, and those after them read the database.
   std::size_t writes() const { return writes_; }
-  /// Whether its only write must not share its log entry. Requires: the group is not empty.
+  /// Whether the group has a single write, which needs a log entry of its own. Requires: the group is not empty.
   bool runs_alone() const { return command(0).runs_alone; }
   /// Whether any command needs data.
   bool reads() const { return reads_; }

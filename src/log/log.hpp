@@ -39,7 +39,7 @@ class Log {
     /// The marks of all blocks and of the last note_applied(), in ascending order of their indexes.
     std::vector<DigestAt> marks;
 
-    /// The last entry that is known to be committed. An entry that was applied is, even if no block says so yet.
+    /// The last entry that is known to be committed. Applied entries count, even if no block has recorded their commit.
     Index known_committed() const {
       return std::min(std::max(commit_index, marks.empty() ? Index{} : marks.back().index), last_index);
     }

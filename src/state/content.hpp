@@ -58,7 +58,7 @@ struct Content {
 [[nodiscard]] Result<Content> read_content(files::File& data_file, const MetaPage& meta);
 /// Like read_content(), but a wrong checksum is not an error. See Content::damaged_tables.
 [[nodiscard]] Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta);
-/// Returns `damaged` if any table is `damaged`. The message then begins with `wrong_checksum`.
+/// Returns Errc::damaged unless the list of damaged tables is empty. The message begins with `wrong_checksum`.
 [[nodiscard]] Result<void> check_checksums(const std::vector<std::string>& damaged);
 
 /// Reads the newest transaction of a database that another process has open, in a short read transaction of LMDB.
