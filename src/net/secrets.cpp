@@ -141,18 +141,13 @@ bool has_expired(const Credentials& credentials) {
   return credentials.context != nullptr && days_until_expiry(*credentials.context) < 0;
 }
 
-/// With a secret, members do not need certificates, so the authority may be one for clients only.
-bool has_foreign_certificate(const Credentials& credentials) {
-  return credentials.authority && credentials.secrets == nullptr && !trusts_itself(*credentials.context);
-}
-
-/// Returns why the other members would refuse the `next` certificate although they accept the `last`; empty otherwise.
-std::string_view find_setback(const Credentials& last, const Credentials& next) {
-  if (has_expired(next) && !has_expired(last)) return "has expired";
-  if (has_foreign_certificate(next) && !has_foreign_certificate(last) && !has_expired(last)) {
-    return "is not signed by an authority in Options::authority_file";
-  }
-  return {};
+/// Returns what is wrong with the certificate, as the end of a sentence; empty if nothing is.
+std::string find_flaw(const Credentials& credentials) {
+  if (has_expired(credentials)) return "has expired";
+  // With a secret, members need no certificates, so the authority may be one for clients only.
+  if (!credentials.authority || credentials.secrets != nullptr) return {};
+  const std::string_view why = why_peers_refuse(*credentials.context);
+  return why.empty() ? "" : fmt::format("would be refused by the other members ({})", why);
 }
 
 }  // namespace
@@ -273,11 +268,16 @@ void SecretFile::watch() {
 Credentials SecretFile::current() {
   const std::lock_guard lock(mutex_);
   Reader::Changes changes = reader_->take();
-  const std::string_view setback = changes.credentials ? find_setback(credentials_, *changes.credentials) : "";
-  if (!setback.empty()) {
-    changes.credentials->context = credentials_.context;
-    changes.error = Error(Errc::invalid_argument,
-                          fmt::format("the certificate in {} {}", reader_->files.certificate.string(), setback));
+  if (changes.credentials) {
+    held_back_.reset();
+    if (const std::string flaw = find_flaw(*changes.credentials); !flaw.empty() && find_flaw(credentials_).empty()) {
+      held_back_ = changes.credentials;
+      changes.credentials->context = credentials_.context;
+      changes.error = Error(Errc::invalid_argument,
+                            fmt::format("the certificate in {} {}", reader_->files.certificate.string(), flaw));
+    }
+  } else if (!changes.error && has_become_valid()) {
+    changes.credentials = std::exchange(held_back_, std::nullopt);
   }
   if (changes.credentials || changes.error) {
     const std::lock_guard problem_lock(problem_mutex_);
@@ -294,6 +294,15 @@ Credentials SecretFile::current() {
   }
   warn_of_expiry();
   return credentials_;
+}
+
+/// A certificate may have been installed before its first day.
+bool SecretFile::has_become_valid() {
+  if (!held_back_) return false;
+  const auto now = std::chrono::steady_clock::now();
+  if (now < next_check_) return false;
+  next_check_ = now + std::chrono::seconds(1);
+  return find_flaw(*held_back_).empty();
 }
 
 std::optional<Error> SecretFile::problem() const {

@@ -72,6 +72,7 @@ class SecretFile {
  private:
   class Reader;
   SecretFile(const CredentialFiles& files, LogSink log_sink);
+  bool has_become_valid();
   void warn_of_expiry();
 
   const std::shared_ptr<Reader> reader_;  ///< shared, because a thread that is stuck outlives this object
@@ -81,6 +82,8 @@ class SecretFile {
   std::mutex mutex_;  ///< guards the rest
   std::chrono::steady_clock::time_point next_warning_{};
   Credentials credentials_;
+  std::optional<Credentials> held_back_;  ///< newer, but with a certificate that is not valid
+  std::chrono::steady_clock::time_point next_check_{};
 };
 
 }  // namespace flotilla::net

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 
 #include "base/assert.hpp"
 
@@ -155,17 +156,21 @@ int days_until_expiry(ssl_ctx_st& context) {
   return seconds < 0 ? days - 1 : days;
 }
 
-bool trusts_itself(ssl_ctx_st& context) {
+std::string_view why_peers_refuse(ssl_ctx_st& context) {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(&context, &chain);
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                              X509_STORE_CTX_free);
-  X509* const own = SSL_CTX_get0_certificate(&context);
-  const bool begun = check && X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) == 1;
-  if (begun) X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_NO_CHECK_TIME);
-  const bool trusted = begun && X509_verify_cert(check.get()) == 1;
-  ERR_clear_error();
-  return trusted;
+  for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                                X509_STORE_CTX_free);
+    X509* const own = SSL_CTX_get0_certificate(&context);
+    if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) != 1)
+      throw std::bad_alloc();
+    X509_STORE_CTX_set_purpose(check.get(), purpose);
+    const bool accepted = X509_verify_cert(check.get()) == 1;
+    ERR_clear_error();
+    if (!accepted) return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
+  }
+  return {};
 }
 
 void TlsConnection::Free::operator()(ssl_st* ssl) const noexcept {

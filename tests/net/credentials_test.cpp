@@ -34,7 +34,7 @@ TEST_CASE("a certificate of another authority replaces the old one only when tha
   std::filesystem::copy_file(foreign.certificate, files.certificate, overwrite);
   std::filesystem::copy_file(foreign.key, files.key, overwrite);
   CHECK(file->current().context == old);
-  CHECK(file->problem().value().message().find("is not signed by") != std::string::npos);
+  CHECK(file->problem().value().message().find("would be refused by the other members") != std::string::npos);
   std::ofstream(files.authority, std::ios::app) << std::ifstream(foreign.authority).rdbuf();
   CHECK(file->current().context != old);
   CHECK_FALSE(file->problem());
@@ -58,6 +58,17 @@ TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it"
   const auto refused = SecretFile::open(files);
   REQUIRE_FALSE(refused);
   CHECK(refused.error().message().find("needs a pass phrase") != std::string::npos);
+}
+
+TEST_CASE("a certificate that is only for servers does not replace one for members") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  const auto file = SecretFile::open(authority.sign("member", true)).value();
+  const auto old = file->current().context;
+  std::ofstream(directory.path() / "usage") << "extendedKeyUsage=serverAuth\n";
+  authority.sign("member", true, "30 -extfile " + (directory.path() / "usage").string());
+  CHECK(file->current().context == old);
+  CHECK(file->problem().value().message().find("purpose") != std::string::npos);
 }
 
 TEST_CASE("a key of another algorithm than the certificate's is refused") {
