@@ -12,11 +12,14 @@ void FaultyFileSystem::set_fault(const Fault& fault) {
   struck_ = false;
 }
 
-FaultyFileSystem::Verdict FaultyFileSystem::count_call(const std::string& path, bool takes_space) {
+FaultyFileSystem::Verdict FaultyFileSystem::count_call(const char* name, const std::string& path, bool takes_space) {
   const std::uint64_t call = calls_++;
   if (call < fault_.at || (fault_.error == Errc::disk_full && !takes_space)) return Verdict::passes;
   const bool first = !struck_.exchange(true);
-  if (first) struck_path_ = path;
+  if (first) {
+    struck_path_ = path;
+    struck_call_ = name;
+  }
   if (!first && !fault_.from_then_on) return Verdict::passes;
   return fault_.partly && first ? Verdict::fails_partly : Verdict::fails;
 }
@@ -31,7 +34,7 @@ class FaultyFileSystem::Handle final : public File {
       : files_(files), inner_(std::move(inner)), path_(std::move(path)) {}
 
   Result<void> write_at(std::uint64_t offset, const iovec* parts, int count) override {
-    const Verdict verdict = files_.count_call(path_, true);
+    const Verdict verdict = files_.count_call("write", path_, true);
     if (verdict == Verdict::passes) return inner_->write_at(offset, parts, count);
     if (verdict == Verdict::fails_partly) {
       std::string bytes;

@@ -33,6 +33,8 @@ class FaultyFileSystem final : public FileSystem {
   bool struck() const { return struck_; }
   /// The path of the first call that it struck. Requires: struck(), and no other call is running.
   const std::string& struck_path() const { return struck_path_; }
+  /// The name of that call, such as "read".
+  std::string_view struck_call() const { return struck_call_; }
 
   Result<std::unique_ptr<File>> open(const std::string& path, Mode mode) override;
   Result<void> rename(const std::string& from, const std::string& to) override {
@@ -67,11 +69,11 @@ class FaultyFileSystem final : public FileSystem {
   class Handle;
   enum class Verdict : std::uint8_t { passes, fails, fails_partly };
 
-  Verdict count_call(const std::string& path, bool takes_space);
+  Verdict count_call(const char* name, const std::string& path, bool takes_space);
   tl::unexpected<Error> error_of(const char* call, const std::string& path) const;
   template <class Call>
   auto guard(const char* name, const std::string& path, Call call, bool takes_space = false) -> decltype(call()) {
-    const Verdict verdict = count_call(path, takes_space);
+    const Verdict verdict = count_call(name, path, takes_space);
     if (verdict == Verdict::passes) return call();
     if (verdict == Verdict::fails_partly) static_cast<void>(call());
     return error_of(name, path);
@@ -82,6 +84,7 @@ class FaultyFileSystem final : public FileSystem {
   std::atomic<std::uint64_t> calls_{0};
   std::atomic<bool> struck_{false};
   std::string struck_path_;
+  std::string_view struck_call_;
 };
 
 }  // namespace flotilla::files
