@@ -127,7 +127,8 @@ enum class Errc {
   /// again.
   removed = 46,
   /// The command took effect, but its result exceeded 64 KiB and was not kept. This happens if a request is repeated,
-  /// or if this member received a copy of the database that already included the command.
+  /// or if this member received a copy of the database that already included the command. A typed call also gets this
+  /// code if its result is not of the declared type.
   already_applied = 47,
   /// This member's directory is an older copy of itself, or a copy of it runs elsewhere. It lacks entries that the
   /// member acknowledged, so the member does not take part in the cluster. Move the directory away and start the member

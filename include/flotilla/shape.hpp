@@ -1,7 +1,7 @@
 // Describes which encoded values a C++ type accepts, in a short text called its shape. typed.hpp uses this.
 //
-// Members record the shapes of their commands' parameters. If these differ during an upgrade, the leader refuses the calls
-// that only some voters could decode. src/state/FORMAT.md has the syntax.
+// Members record the shapes of their commands' parameters. If these differ during an upgrade, a call runs only if all
+// voters can decode it. src/state/FORMAT.md has the syntax.
 #pragma once
 
 #include <algorithm>
@@ -13,6 +13,7 @@
 #include <type_traits>
 
 #include "flotilla/encoding.hpp"
+#include "flotilla/error.hpp"
 
 namespace flotilla::detail {
 
@@ -80,6 +81,14 @@ void add_shape(std::string& shape) {
   } else {
     add_list_shape<T, Outer...>(shape, std::type_identity<FieldTypes<T>>());
   }
+}
+
+/// The error of a call whose argument does not fit. The first argument has number 1.
+inline Error wrong_argument(std::size_t number) {
+  return {Errc::invalid_argument,
+          std::string("argument ")
+              .append(std::to_string(number))
+              .append(" does not fit the type of its parameter. A plain structure is a list of its fields")};
 }
 
 /// Returns the shapes of these parameters, one after the other.

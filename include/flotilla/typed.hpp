@@ -129,7 +129,7 @@ Result<R> decode_result(const Result<Bytes>& called) {
     R value{};
     if (decode_value(*called, value)) return value;
   }
-  return fail(Errc::invalid_argument, "the command took effect, but its result is not of the type that was declared");
+  return fail(Errc::already_applied, "the command took effect, but its result is not of the type that was declared");
 }
 
 template <class V>
@@ -252,7 +252,7 @@ class Command<R(P...)> {
   CallOf<R> operator()(const P&... values) const { return {name_, {encode_value(values)...}}; }
   /// For functions that take the name and the arguments of any command, such as those of testing.hpp.
   static Arguments arguments(const P&... values) { return Arguments({encode_value(values)...}); }
-  /// Decodes what such a function returns. Error: invalid_argument, if the result is of another type.
+  /// Decodes what such a function returns. Error: already_applied, if the result is of another type.
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
   static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>()}; }
@@ -316,9 +316,7 @@ class Command<R(P...)> {
     std::size_t wrong = 0;
     const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
     if (right) return {};
-    return fail(Errc::invalid_argument,
-                "argument " + std::to_string(wrong) +
-                    " does not fit the type of its parameter. A plain structure is a list of its fields");
+    return fail(detail::wrong_argument(wrong));
   }
 
   std::string_view name_;

@@ -54,7 +54,7 @@ void CommandSets::registers(const state::SessionPayload& session) {
 
 void CommandSets::compare() {
   std::vector<const Labels*> lists;
-  VoterShapes shapes;
+  std::vector<const state::Shapes*> shapes{&own_shapes_};
   bool complete = true;
   for (const NodeId id : configuration_.ids()) {
     if (!configuration_.is_voter(id)) continue;
@@ -62,8 +62,8 @@ void CommandSets::compare() {
     const auto registering = registering_.find(id);
     if (recorded != nullptr) lists.push_back(recorded);
     if (registering != registering_.end()) lists.push_back(&registering->second.commands);
-    if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.emplace_back(id, &at->second);
-    if (registering != registering_.end()) shapes.emplace_back(id, &registering->second.shapes);
+    if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.push_back(&at->second);
+    if (registering != registering_.end()) shapes.push_back(&registering->second.shapes);
     complete = complete && (recorded != nullptr || registering != registering_.end());
   }
   common_.clear();
@@ -75,7 +75,7 @@ void CommandSets::compare() {
     // same commands, but perhaps not the newest versions.
     known->second = complete ? std::max(known->second, command.version) : std::min(known->second, command.version);
   }
-  compare_shapes(shapes);
+  collect_shapes(shapes);
   without_version_.clear();
   if (lists.empty()) return;
   std::set<std::string_view> names;
@@ -86,40 +86,27 @@ void CommandSets::compare() {
   }
 }
 
-void CommandSets::compare_shapes(const VoterShapes& voters) {
+void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters) {
   shapes_.clear();
   for (const auto& [name, version] : common_) {
     const std::string label = command_label(name, version);
-    std::map<std::string_view, NodeId> different;
-    for (const auto& [id, shapes] : voters) {
-      if (const auto at = shapes->find(label); at != shapes->end()) different.emplace(at->second, id);
+    std::set<std::string_view> texts;
+    for (const state::Shapes* shapes : voters) {
+      if (const auto at = shapes->find(label); at != shapes->end()) texts.insert(at->second);
     }
-    if (different.size() < 2) continue;
-    for (const auto& [text, id] : different) {
-      if (auto shape = state::Shape::parse(text)) shapes_[name].emplace_back(id, std::move(*shape));
+    for (const std::string_view text : texts) {
+      if (auto shape = state::Shape::parse(text)) shapes_[name].push_back(std::move(*shape));
     }
   }
 }
 
-std::optional<Error> CommandSets::refuse_arguments(std::string_view command, std::string_view payload) const {
-  const auto shapes = shapes_.find(command);
+std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& timer) const {
+  const auto shapes = shapes_.find(timer.name);
   if (shapes == shapes_.end()) return std::nullopt;
-  const auto call = state::decode_command(payload);
-  if (!call) return Error(Errc::invalid_argument, "the command is malformed");
-  bool accepted = false;
-  std::optional<NodeId> refusing;
-  for (const auto& [id, shape] : shapes->second) {
-    if (shape.accepts(call->args)) {
-      accepted = true;
-    } else {
-      refusing = id;
-    }
+  for (const state::Shape& shape : shapes->second) {
+    if (auto fits = shape.check(timer.args); !fits) return fits.error();
   }
-  if (!accepted || !refusing) return std::nullopt;
-  return Error(Errc::unknown_command,
-               fmt::format("member {:016x} declares other parameters for the command '{}' and cannot decode these "
-                           "arguments, so the call was not applied. Call it again when all voters run the same program",
-                           refusing->value, command));
+  return std::nullopt;
 }
 
 Result<unsigned> CommandSets::version(std::string_view command) const {

@@ -26,7 +26,8 @@ namespace flotilla::member {
 class CommandSets {
  public:
   /// `own`: labels of the commands of this member. They count until a voter has recorded its commands.
-  explicit CommandSets(std::vector<std::string> own) : own_(std::move(own)) {}
+  explicit CommandSets(std::vector<std::string> own, state::Shapes own_shapes = {})
+      : own_(std::move(own)), own_shapes_(std::move(own_shapes)) {}
 
   /// Uses this configuration and these recorded commands from now on. Cheap if both are unchanged.
   void update(const raft::Configuration& configuration, std::shared_ptr<const state::Nodes> nodes);
@@ -36,24 +37,23 @@ class CommandSets {
   /// Returns the newest version of the command that all voters have. Otherwise returns unknown_command with the id of a
   /// voter that lacks it. Requires: update().
   Result<unsigned> version(std::string_view command) const;
-  /// Returns unknown_command if some voters can decode the arguments of this command entry and others cannot. They would
-  /// get different results. Requires: update().
-  std::optional<Error> refuse_arguments(std::string_view command, std::string_view payload) const;
+  /// Returns invalid_argument if a voter or this member cannot decode the arguments of this timer. It must wait then,
+  /// because its command would fail and never run again. Requires: update().
+  std::optional<Error> refuse_timer(const state::CommandPayload& timer) const;
   /// See Status::commands_without_version. Requires: update().
   const std::vector<std::string>& without_version() const { return without_version_; }
 
  private:
-  using VoterShapes = std::vector<std::pair<NodeId, const state::Shapes*>>;
   void compare();
-  void compare_shapes(const VoterShapes& voters);
+  void collect_shapes(const std::vector<const state::Shapes*>& voters);
   raft::Configuration configuration_;
   std::shared_ptr<const state::Nodes> nodes_;
   std::map<NodeId, state::SessionPayload> registering_;  ///< not applied yet
   const std::vector<std::string> own_;
+  const state::Shapes own_shapes_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
   std::vector<std::string> without_version_;
-  /// For each command whose parameters differ between voters: every shape, and a voter that has it.
-  std::map<std::string, std::vector<std::pair<NodeId, state::Shape>>, std::less<>> shapes_;
+  std::map<std::string, std::vector<state::Shape>, std::less<>> shapes_;  ///< the different ones of each typed command
 };
 
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every

@@ -183,7 +183,8 @@ class Examiner {
 
   bool start_verifies() const {
     const state::MetaPage& meta = found_.checkpoint->meta;
-    return state::is_verified_at_open(files_, database(), meta, options_.verify_bytes_max);
+    return (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max ||
+           files_.exists(state::damage_marker(database())).value_or(true);
   }
 
   void look_at_checksums() {

@@ -26,7 +26,6 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   const std::string_view name = state::command_name(payload);
   const auto version = command_sets_.version(name);
   if (!version) return fail(version.error());
-  if (auto unclear = command_sets_.refuse_arguments(name, payload)) return fail(std::move(*unclear));
   const auto removes = [&] { return parts_.store.removes(name, *version); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
     return fail(std::move(*full));
@@ -65,6 +64,7 @@ std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint
 std::optional<Error> Leadership::append(SharedBytes timed_command) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  if (auto unfit = command_sets_.refuse_timer(state::decode_command(timed_command.view()).value())) return unfit;
   parts_.driver.schedule();
   return propose(raft::EntryType::command, std::move(timed_command), parts_.timekeeper.log_time());
 }

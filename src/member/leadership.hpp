@@ -35,7 +35,10 @@ class Leadership {
   };
   /// `advertised`: this member's address, once it is known.
   Leadership(Parts parts, const Options& options, const Address& advertised)
-      : parts_(parts), options_(options), advertised_(advertised), command_sets_(parts.store.command_labels()) {}
+      : parts_(parts),
+        options_(options),
+        advertised_(advertised),
+        command_sets_(parts.store.command_labels(), parts.store.command_shapes()) {}
 
   /// Appends the calls of this process that wait for a leader.
   void append(Proposals& proposals);

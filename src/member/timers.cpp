@@ -95,7 +95,14 @@ void Timers::append(state::DueTimers due) {
     }
     refused = true;
     if (*error == Errc::map_full) continue;  // commands that only remove data are still accepted
-    if (*error != Errc::unknown_command) {   // such as a full disk, or a transfer of leadership
+    if (*error == Errc::invalid_argument) {  // other timers of this command may have other arguments
+      if (!reported_.insert(name).second) continue;
+      log_line(log_sink_, LogLevel::warning,
+               "a timer of the command '{}' waits until all voters can decode its arguments: {}", name,
+               error->message());
+      continue;
+    }
+    if (*error != Errc::unknown_command) {  // such as a full disk, or a transfer of leadership
       due.rest.clear();
       break;
     }
@@ -104,8 +111,8 @@ void Timers::append(state::DueTimers due) {
     if (!reported_.insert(name).second) continue;
     log_line(
         log_sink_, LogLevel::warning,
-        "timers of the command '{}' wait, because not every voter has it with the same parameters. They run once all "
-        "voters are started with a program that does",
+        "timers of the command '{}' wait, because not every voter has it. They run once all voters are started with a "
+        "program that registers it",
         name);
   }
   const bool learned = lacking_.size() != known;  // then the next round looks at all again, but skips these

@@ -152,6 +152,11 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
                 fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
                             entry.index.value, command_label(payload.name, version)));
   }
+  parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
+  const auto refusal = parts_.voter_shapes.refuse(payload, version, entry.index);
+  if (!refusal) return fail(refusal.error());
+  // Such a call leaves no trace: its timer stays, and its request id can be used again.
+  const bool too_early = *refusal && **refusal == Errc::unknown_command;
   if (version != 1 || applied_.versions != nullptr) note_version(payload.name, {version, entry.index});
   if (auto known = parts_.sessions.admit(payload)) return answer(std::move(*known));
 
@@ -163,7 +168,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     return answer(std::move(ending.result));
   };
   const bool timed = payload.request.is_timer();
-  if (timed) {
+  if (timed && !too_early) {
     const int code = end_timer(payload.request.id);
     if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
     if (code == MDB_TXN_FULL) return BatchStep::full;
@@ -176,11 +181,16 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     if (*before) return finish(**before);
   }
 
+  if (too_early) {
+    Ending refused{fail(**refusal)};
+    return finish(refused);
+  }
+
   auto& failed_commands = parts_.earlier_runs.failed;
   const auto failed = failed_commands.find(entry.index.value);
   const bool skipped = failed != failed_commands.end();
   const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
-  auto ending = skipped ? Result<Ending>(failed->second) : call(*command, entry);
+  auto ending = skipped ? Result<Ending>(failed->second) : *refusal ? Ending{fail(**refusal)} : call(*command, entry);
   if (!ending) {
     if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
     return fail(ending.error());
@@ -194,7 +204,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
              ending->result.error().message());
   }
-  if (!ending->result && !skipped && (state_.wrote() || ending->out_of_memory)) {
+  if (!ending->result && !skipped && !*refusal && (state_.wrote() || ending->out_of_memory)) {
     failed_commands.emplace(entry.index.value, std::move(*ending));
     return BatchStep::again;
   }

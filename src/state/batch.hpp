@@ -25,6 +25,7 @@
 #include "state/replay_check.hpp"
 #include "state/requests.hpp"
 #include "state/sessions.hpp"
+#include "state/voter_shapes.hpp"
 #include "state/write_txn_state.hpp"
 
 namespace flotilla::state {
@@ -67,6 +68,7 @@ class Batch {
     const Commands& commands;
     const LogSink& log_sink;
     Sessions& sessions;
+    VoterShapes& voter_shapes;
     Requests& requests;
     ReplayCheck& replay_check;
     EarlierRuns& earlier_runs;

@@ -91,10 +91,6 @@ std::string_view map_around(MDB_txn* txn, MDB_dbi dbi, std::string_view row) {
   return {page - get_fixed<std::uint64_t>(page) * stat.ms_psize, info.me_mapsize};
 }
 
-std::filesystem::path damage_marker(const std::filesystem::path& directory) {
-  return directory / "damaged";
-}
-
 /// Makes `checkpoint` the only transaction of the data file. It changes no page of the checkpoint, so after a crash it
 /// can be done again. A wrong checksum is only noted in `damage`, because LMDB can still use the file.
 Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& checkpoint, std::optional<Error>& damage) {
@@ -107,14 +103,17 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
     return fail(Errc::damaged, fmt::format("{}, the durable copy of data.mdb, is damaged: {}",
                                            pages_path(options.directory, checkpoint.copy).string(), what));
   };
-  if (is_verified_at_open(*options.files, options.directory, meta, options.verify_bytes_max)) {
+  const auto marked = options.files->exists(damage_marker(options.directory));
+  if (!marked) return fail(marked.error());
+  if (*marked || (meta.last_page() + 1) * meta.page_bytes() <= options.verify_bytes_max) {
     const auto content = read_unchecked_content(**pages, meta);
     if (!content && content.error() == Errc::damaged && checkpoint.copy != 0)
       return damaged_copy(content.error().message());
     if (!content) return fail(content.error());
     if (auto sound = check_checksums(content->damaged_tables); !sound) damage = sound.error();
-    const auto marker = damage_marker(options.directory);
-    if (!damage && options.files->exists(marker).value_or(false)) static_cast<void>(options.files->remove(marker));
+    if (*marked && !damage) {
+      if (auto removed = options.files->remove(damage_marker(options.directory)); !removed) return removed;
+    }
   }
   if (checkpoint.copy != 0) {
     const auto complete = copy_pages(**pages, meta, **data);
@@ -126,10 +125,8 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
 
 }  // namespace
 
-bool is_verified_at_open(files::FileSystem& files, const std::filesystem::path& directory, const MetaPage& meta,
-                         std::uint64_t verify_bytes_max) {
-  return (meta.last_page() + 1) * meta.page_bytes() <= verify_bytes_max ||
-         files.exists(damage_marker(directory)).value_or(true);
+std::filesystem::path damage_marker(const std::filesystem::path& directory) {
+  return directory / "damaged";
 }
 
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path) {

@@ -24,9 +24,8 @@ namespace flotilla::state {
 /// Number of finished read transactions that are kept for reuse. Each has about 50 KB and a slot in the reader table.
 inline constexpr unsigned idle_readers_max = 64;
 
-/// Whether opening the database in `directory` checks all pages. See Environment::verify_at_next_open().
-bool is_verified_at_open(files::FileSystem& files, const std::filesystem::path& directory, const MetaPage& meta,
-                         std::uint64_t verify_bytes_max);
+/// The file that Environment::verify_at_next_open() creates.
+std::filesystem::path damage_marker(const std::filesystem::path& directory);
 
 /// Returns the inode of a real file or directory: 0 if it does not exist, and nullopt if that is not known.
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path);

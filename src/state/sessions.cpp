@@ -122,7 +122,7 @@ bool Sessions::load(const Rows& rows, int& code) {
     const auto id = id_of_key(key, node_prefix);
     const auto node = decode_node(value);
     whole = id && node;
-    if (whole) nodes_.insert_or_assign(*id, *node);
+    if (whole) set_node(*id, node);
     return whole;
   });
   return whole;
@@ -140,6 +140,17 @@ Session* Sessions::find(std::uint64_t session) {
 
 void Sessions::end(std::uint64_t session) {
   if (sessions_.erase(session) > 0) changed_.insert(session);
+}
+
+void Sessions::set_node(std::uint64_t id, std::optional<MemberRow> row) {
+  nodes_version_ = std::make_shared<const bool>();
+  nodes_.erase(id);
+  if (row) nodes_.emplace(id, std::move(*row));
+}
+
+const Shapes* Sessions::shapes_of(NodeId member) const {
+  const auto at = nodes_.find(member.value);
+  return at == nodes_.end() ? nullptr : &at->second.shapes;
 }
 
 Result<Bytes> Sessions::open(const SessionPayload& payload) {
@@ -163,7 +174,7 @@ Result<Bytes> Sessions::open(const SessionPayload& payload) {
   session.node_id = payload.node_id;
   session.incarnation = payload.incarnation;
   sessions_.emplace(payload.session, std::move(session));
-  nodes_[payload.node_id.value] = {payload.incarnation, payload.session, payload.commands, payload.shapes};
+  set_node(payload.node_id.value, MemberRow{payload.incarnation, payload.session, payload.commands, payload.shapes});
   changed_.insert(payload.session);
   changed_nodes_.insert(payload.node_id.value);
   return Bytes();
@@ -173,7 +184,7 @@ void Sessions::end_removed(const raft::Configuration& before, const raft::Config
   const auto end_if_gone = [&](const MemberInfo& member) {
     if (contains(after, member.id)) return;
     if (const auto at = nodes_.find(member.id.value); at != nodes_.end()) end(at->second.session);
-    nodes_[member.id.value] = MemberRow::removed();
+    set_node(member.id.value, MemberRow::removed());
     changed_nodes_.insert(member.id.value);
   };
   std::ranges::for_each(before.members, end_if_gone);
@@ -271,14 +282,14 @@ bool Sessions::roll_back(const Rows& rows, int& code) {
     sessions_.emplace(id, std::move(*session));
   }
   for (const std::uint64_t id : changed_nodes_) {
-    nodes_.erase(id);
+    set_node(id, std::nullopt);
     std::string_view bytes;
     code = rows.get(node_key(NodeId{id}), bytes);
     if (code == MDB_NOTFOUND) continue;
     if (code != 0) return true;
     const auto node = decode_node(bytes);
     if (!node) return false;
-    nodes_.emplace(id, *node);
+    set_node(id, node);
   }
   code = 0;
   committed();

@@ -87,6 +87,10 @@ class Sessions {
   /// Ends the sessions of members of `before` that are not in `after`. These members can never register another one.
   void end_removed(const raft::Configuration& before, const raft::Configuration& after);
   Nodes nodes() const;
+  /// nullptr if the member has never registered a session.
+  const Shapes* shapes_of(NodeId member) const;
+  /// Another pointer after each change of nodes(), even of one that is not committed.
+  const std::shared_ptr<const void>& nodes_version() const noexcept { return nodes_version_; }
   /// Whether the running batch has changed nodes().
   bool nodes_changed() const noexcept { return !changed_nodes_.empty(); }
 
@@ -115,10 +119,12 @@ class Sessions {
 
  private:
   void end(std::uint64_t session);
+  void set_node(std::uint64_t id, std::optional<MemberRow> row);
   Session* find(std::uint64_t session);
 
   std::unordered_map<std::uint64_t, Session> sessions_;
   std::unordered_map<std::uint64_t, MemberRow> nodes_;
+  std::shared_ptr<const void> nodes_version_ = std::make_shared<const bool>();
   // Ids of changed rows. They are sorted, so that every member writes its rows in the same order.
   std::set<std::uint64_t> changed_;
   std::set<std::uint64_t> changed_nodes_;

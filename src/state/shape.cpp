@@ -3,6 +3,11 @@
 #include <algorithm>
 #include <cstdint>
 
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+#include "flotilla/shape.hpp"
+
 namespace flotilla::state {
 namespace {
 
@@ -104,11 +109,13 @@ std::optional<Shape> Shape::parse(std::string_view text) {
   return shape;
 }
 
-bool Shape::accepts(std::span<const std::string_view> args) const {
-  return std::ranges::equal(args, parameters_, [this](std::string_view arg, std::size_t parameter) {
-    ValueReader in(arg);
-    return read(in, types_[parameter]) && in.at_end();
-  });
+Result<void> Shape::check(std::span<const std::string_view> args) const {
+  if (auto count = Args(args).expect(parameters_.size()); !count) return count;
+  for (std::size_t i = 0; i < args.size(); ++i) {
+    ValueReader in(args[i]);
+    if (!read(in, types_[parameters_[i]]) || !in.at_end()) return fail(detail::wrong_argument(i + 1));
+  }
+  return {};
 }
 
 bool Shape::read(ValueReader& in, const Type& type) const {
@@ -179,6 +186,23 @@ bool Shape::read_named(ValueReader& in, const Type& type) const {
     if (!seen[i] && types_[type.parts[i]].kind != '?') return false;
   }
   return true;
+}
+
+Shapes shapes_of(const Commands& commands) {
+  Shapes shapes;
+  for (const auto& [name, versions] : commands.all()) {
+    for (const auto& [version, command] : versions) {
+      if (command.types) shapes.emplace(command_label(name, version), command.types->shape);
+    }
+  }
+  return shapes;
+}
+
+Error other_parameters(NodeId voter, std::string_view command) {
+  return {Errc::unknown_command,
+          fmt::format("member {:016x} declares other parameters for the command '{}' and cannot decode these "
+                      "arguments, so the call was not applied. Call it again when all voters run the same program",
+                      voter.value, command)};
 }
 
 }  // namespace flotilla::state

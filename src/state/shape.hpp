@@ -1,4 +1,4 @@
-// Decides whether another program can decode the arguments of a call, from the shape of its parameters
+// Decides whether a program can decode the arguments of a call, from the shape of its parameters
 // (flotilla/shape.hpp). The answer is the same as that of the typed command's own decoding.
 #pragma once
 
@@ -9,7 +9,9 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/command.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/payload.hpp"
 
 namespace flotilla::state {
 
@@ -18,7 +20,8 @@ class Shape {
   /// Returns nullopt if the text is malformed.
   static std::optional<Shape> parse(std::string_view text);
 
-  bool accepts(std::span<const std::string_view> args) const;
+  /// Returns the error that the typed command would return for arguments that do not fit.
+  [[nodiscard]] Result<void> check(std::span<const std::string_view> args) const;
 
  private:
   /// Types refer to each other by their positions in `types_`, because a structure may contain itself.
@@ -38,5 +41,9 @@ class Shape {
   std::vector<Type> types_;
   std::vector<std::size_t> parameters_;
 };
+
+Shapes shapes_of(const Commands& commands);
+/// Returns the unknown_command of a call whose arguments this voter cannot decode.
+Error other_parameters(NodeId voter, std::string_view command);
 
 }  // namespace flotilla::state

@@ -96,8 +96,8 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     auto txn = lmdb::Txn::begin_write(database.environment().handle());
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
-                {database, commands_, log_sink_, sessions_, requests_, replay_check_, earlier_runs_, command_, running_,
-                 feed_.recording() ? &changes_ : nullptr},
+                {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
+                 command_, running_, feed_.recording() ? &changes_ : nullptr},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());

@@ -80,6 +80,7 @@ class StateMachine {
   std::atomic<std::uint64_t> applied_index_{0};  // of applied_, for other threads
   std::atomic<std::uint64_t> next_timer_{no_timer};
   Sessions sessions_;
+  VoterShapes voter_shapes_;
   Requests requests_;
   mutable std::mutex nodes_mutex_;
   std::shared_ptr<const Nodes> nodes_;  // guarded by nodes_mutex_; as of the last commit

@@ -21,6 +21,7 @@
 #include "state/lmdb.hpp"
 #include "state/loaded.hpp"
 #include "state/running_command.hpp"
+#include "state/shape.hpp"
 #include "state/state_machine.hpp"
 #include "state/timers.hpp"
 #include "state/txn_state.hpp"
@@ -409,13 +410,7 @@ std::vector<std::string> Store::command_labels() const {
 }
 
 Shapes Store::command_shapes() const {
-  Shapes shapes;
-  for (const auto& [name, versions] : parts_->commands.all()) {
-    for (const auto& [version, command] : versions) {
-      if (command.types) shapes.emplace(command_label(name, version), command.types->shape);
-    }
-  }
-  return shapes;
+  return shapes_of(parts_->commands);
 }
 
 std::vector<OldVersion> Store::old_versions(Index first_index) const {

@@ -142,7 +142,7 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
     return members.size() == 2 && members[0].voter && members[1].voter;
   });
 
-  const Result<void> early = upgraded.call(place<NewOrder>, {"bolt", 10});
+  const Result<void> early = upgraded.call(place<NewOrder>(NewOrder{"bolt", 10}), {.request_id = "same"});
   REQUIRE_FALSE(early);
   CHECK(early.error() == Errc::unknown_command);
   CHECK(early.error().message().find("declares other parameters") != std::string::npos);
@@ -153,7 +153,7 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
 
   REQUIRE(other->close());
   other.emplace(open_member(dir / "other", at, shop<NewOrder>()));
-  CHECK(other->call(place<NewOrder>, {"bolt", 10}));
+  CHECK(other->call(place<NewOrder>(NewOrder{"bolt", 10}), {.request_id = "same"}));
 }
 
 TEST_CASE("members that join after a command was changed get the data that it first wrote") {
@@ -172,22 +172,87 @@ TEST_CASE("members that join after a command was changed get the data that it fi
   CHECK(second.status().first_index > Index{1});
 }
 
-TEST_CASE("the parameters of a voter count as soon as it registers them, and those of a learner never count") {
-  const auto call = [](const NewOrder& order) {
-    const Bytes arg = encode_value(order);
-    return state::encode_command({1, 1}, 0, "place", std::array{std::string_view(arg)});
+TEST_CASE("a timer waits if this member, a voter or a voter's next run cannot decode it") {
+  const Bytes with_field = encode_value(NewOrder{"bolt", 10});
+  const Bytes without = encode_value(NewOrder{"bolt", std::nullopt});
+  const auto waits = [](const CommandSets& sets, std::string_view arg) {
+    state::CommandPayload timer;
+    timer.name = "place";
+    timer.args = {arg};
+    return sets.refuse_timer(timer).has_value();
   };
-  const state::Shapes old_shapes{{"place", detail::shape_of<OldOrder>()}};
-  const state::Shapes new_shapes{{"place", detail::shape_of<NewOrder>()}};
-  CommandSets sets({});
-  sets.update(voters({1, 2}),
-              std::make_shared<const state::Nodes>(
-                  state::Nodes{.commands = {{NodeId{1}, {"place"}}, {NodeId{2}, {"place"}}, {NodeId{3}, {"place"}}},
-                               .shapes = {{NodeId{1}, new_shapes}, {NodeId{2}, new_shapes}, {NodeId{3}, old_shapes}}}));
-  CHECK_FALSE(sets.refuse_arguments("place", call({"bolt", 10}).view()));
-  sets.registers({NodeId{2}, 2, 1, {"place"}, old_shapes});
-  CHECK(sets.refuse_arguments("place", call({"bolt", 10}).view()));
-  CHECK_FALSE(sets.refuse_arguments("place", call({"bolt", std::nullopt}).view()));
+  const state::Shapes old_shapes = state::shapes_of(shop<OldOrder>());
+  const state::Shapes new_shapes = state::shapes_of(shop<NewOrder>());
+  const auto nodes =
+      std::make_shared<const state::Nodes>(state::Nodes{.commands = {{NodeId{1}, {"place"}}, {NodeId{2}, {"place"}}},
+                                                        .shapes = {{NodeId{1}, new_shapes}, {NodeId{2}, old_shapes}}});
+  CommandSets sets({}, new_shapes);
+  sets.update(voters({1, 2}), nodes);
+  CHECK(waits(sets, with_field));
+  CHECK_FALSE(waits(sets, without));
+  sets.update(voters({1}), nodes);
+  CHECK_FALSE(waits(sets, with_field));
+  sets.registers({NodeId{1}, 2, 1, {"place"}, old_shapes});
+  CHECK(waits(sets, with_field));
+  CommandSets rolled_back({}, old_shapes);
+  rolled_back.update(voters({1}), nodes);
+  CHECK(waits(rolled_back, with_field));
+}
+
+TEST_CASE("a timer that sets a new field survives a rollback, and does not hold up the others") {
+  test::TempDir dir;
+  const auto with_later = [](Commands commands) {
+    return commands.add("later", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+      static_cast<void>(txn.schedule(txn.time(), place<NewOrder>(NewOrder{"bolt", 10})));
+      static_cast<void>(txn.schedule(txn.time() + 1ms, place<NewOrder>(NewOrder{"nut", std::nullopt})));
+      return Bytes();
+    });
+  };
+  {
+    DB old = open_member(dir / "data", "", with_later(shop<OldOrder>()));
+    REQUIRE(old.command("later", {}).get());
+    eventually([&] { return old.get("orders", "nut").value().has_value(); });
+    CHECK_FALSE(old.get("orders", "bolt").value());
+  }
+  DB upgraded = open_member(dir / "data", "", with_later(shop<NewOrder>()));
+  eventually([&] { return upgraded.get("orders", "bolt").value().has_value(); });
+}
+
+TEST_CASE("a learner with other parameters gets the results of the voters") {
+  test::TempDir dir;
+  const auto open_learner = [&](const Address& join, const Commands& commands) {
+    Options options = test::test_options(dir / "learner");
+    options.listen = "127.0.0.1:0";
+    options.bootstrap = false;
+    options.join = {join};
+    options.join_as_learner = true;
+    return DB::open(options, commands).value();
+  };
+  SUBCASE("it does not acknowledge a call that they cannot decode") {
+    DB voter = open_member(dir / "voter", "", shop<OldOrder>());
+    DB learner = open_learner(voter.status().listen, shop<NewOrder>());
+    const Result<void> there = voter.call(place<NewOrder>, {"bolt", 10});
+    const Result<void> here = learner.call(place<NewOrder>, {"bolt", 10});
+    REQUIRE_FALSE(here);
+    CHECK(here.error() == Errc::invalid_argument);
+    CHECK(here.error().message() == there.error().message());
+  }
+  SUBCASE("it does not fail a call that they have applied") {
+    DB voter = open_member(dir / "voter", "", shop<NewOrder>());
+    DB learner = open_learner(voter.status().listen, shop<OldOrder>());
+    REQUIRE(learner.call(place<OldOrder>, {"nut"}));
+    REQUIRE(voter.call(place<NewOrder>, {"bolt", 10}));
+    Result<std::optional<Bytes>> read;
+    eventually([&] { return (read = learner.get("orders", "bolt", Consistency::linearizable)).has_value(); });
+    CHECK(read->has_value());
+  }
+}
+
+TEST_CASE("a caller that cannot decode a result learns that the command took effect") {
+  test::TempDir dir;
+  DB db = open_member(dir / "data", "", shop<OldOrder>());
+  const Result<int> called = db.call(Command<int(OldOrder)>("place"), {"nut"});
+  CHECK(called.error().outcome() == Outcome::succeeded);
 }
 
 TEST_CASE("a learner that lacks commands is not promoted, and a command that a voter lacks is refused") {

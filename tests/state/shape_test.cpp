@@ -59,7 +59,7 @@ void compare(const T& sample) {
     }
     T value{};
     const bool decodes = decode_value(bytes, value);
-    if (shape.accepts(std::array{std::string_view(bytes)}) != decodes) FAIL("they differ in round " << round);
+    if (shape.check(std::array{std::string_view(bytes)}).has_value() != decodes) FAIL("they differ in round " << round);
     ++verdicts[decodes];
   }
   CHECK(verdicts.size() == 2);
@@ -85,7 +85,7 @@ TEST_CASE("a shape accepts integer keys as strings, like the decoder") {
   const Shape shape = Shape::parse(detail::shape_of<std::map<std::uint8_t, bool>>()).value();
   for (const auto& [key, accepted] : {std::pair("255", true), {"256", false}, {"-1", false}, {"x", false}}) {
     const Bytes bytes = encode_value(std::map<std::string, bool>{{key, true}});
-    CHECK(shape.accepts(std::array{std::string_view(bytes)}) == accepted);
+    CHECK(shape.check(std::array{std::string_view(bytes)}).has_value() == accepted);
   }
 }
 
@@ -95,10 +95,10 @@ TEST_CASE("a shape needs every named field that is not optional, and one argumen
   const Bytes only_c = encode_value(std::map<std::string, bool>{{"c", true}});
   const Bytes yes = encode_value(true);
   using Views = std::vector<std::string_view>;
-  CHECK(shape.accepts(Views{only_c, yes}));
-  CHECK_FALSE(shape.accepts(Views{only_a, yes}));
-  CHECK_FALSE(shape.accepts(Views{only_c}));
-  CHECK_FALSE(shape.accepts(Views{only_c, yes, yes}));
+  CHECK(shape.check(Views{only_c, yes}));
+  CHECK_FALSE(shape.check(Views{only_a, yes}));
+  CHECK_FALSE(shape.check(Views{only_c}));
+  CHECK_FALSE(shape.check(Views{only_c, yes, yes}));
 }
 
 TEST_CASE("shapes are written as the format says") {

@@ -322,8 +322,8 @@ TEST_CASE("errors and exceptions of a typed command are reported like those of a
   CHECK(negative.error() == Errc::invalid_argument);
   CHECK(negative.error().message() == "negative");
   CHECK(call(rig, echo, true, 1.5, 5, {}, {}).error() == Errc::command_failed);
-  CHECK(Command<int()>::result(Bytes("\xc1")).error() == Errc::invalid_argument);
-  CHECK(Command<void()>::result(Bytes("x")).error() == Errc::invalid_argument);
+  CHECK(Command<int()>::result(Bytes("\xc1")).error() == Errc::already_applied);
+  CHECK(Command<void()>::result(Bytes("x")).error() == Errc::already_applied);
 }
 
 TEST_CASE("a type is described as it is encoded") {
