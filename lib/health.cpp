@@ -138,13 +138,22 @@ class Assessment {
     // Heartbeats may be far apart, but all members get them at the same time.
     auto least = known->silent;
     for (const MemberProgress& other : best_.progress) least = std::min(least, other.silent);
-    if (member.leader ? known->silent - least >= stall_max : known->silent >= silence_max) {
+    const bool cannot_answer =
+        !member.leader || std::count(member.unreachable.begin(), member.unreachable.end(), best_.node_id) > 0;
+    if (cannot_answer ? known->silent >= silence_max : known->silent - least >= stall_max) {
       return fmt::format("the leader has not heard from it for {} s", whole(known->silent));
     }
     const bool gets_snapshot = std::any_of(best_.snapshots.begin(), best_.snapshots.end(),
                                            [&](const SnapshotTransfer& one) { return one.member == member.node_id; });
     if (known->stalled < stall_max || gets_snapshot || best_.fenced) return {};  // a fenced leader sends no snapshot
     return fmt::format("it has stored none of the leader's new entries for {} s", whole(known->stalled));
+  }
+
+  /// A member whose database cannot be written may have room left in its log, and then still helps to commit.
+  bool still_stores(const MemberHealth& member) const {
+    const MemberProgress* known = progress(member.info.id);
+    return member.status && has_full_disk(*member.status) && known != nullptr && known->stalled < silence_max &&
+           known->silent < silence_max && member.status->refusing->message().starts_with("the database cannot be");
   }
 
   void add(const MemberInfo& info) {
@@ -200,7 +209,8 @@ class Assessment {
     if (voters(true) > 0 && voters(false) == 0) {
       report(
           "No voter that answers has usable data, so no commands complete.",
-          "Start a voter whose data is right. If the members below report damage and there is no such voter, keep all "
+          "Start a voter whose data is right, or a program that has the commands which the members below lack. If they "
+          "report damage and there is no such voter, keep all "
           "directories and see \"After a value has changed on the disk\" in docs/recovery.md.");
       return false;
     }
@@ -222,10 +232,14 @@ class Assessment {
     const auto full = std::count_if(health_.members.begin(), health_.members.end(), [](const MemberHealth& member) {
       return member.info.voter && member.status && has_full_disk(*member.status);
     });
-    if (health_.working < health_.needed && health_.working + static_cast<std::size_t>(full) >= health_.needed) {
+    const auto storing = std::count_if(
+        health_.members.begin(), health_.members.end(),
+        [this](const MemberHealth& member) { return member.info.voter && (member.works || still_stores(member)); });
+    if (static_cast<std::size_t>(storing) < health_.needed &&
+        health_.working + static_cast<std::size_t>(full) >= health_.needed) {
       report(fmt::format("Commands need {} of the {} voters, and {} cannot store them, because {} full.",
                          health_.needed, health_.voters, full, full == 1 ? "its disk is" : "their disks are"),
-             "Make room on these disks. Reads still work, and the members then continue by themselves.");
+             "Make room on these disks. Local reads still work, and the members then continue by themselves.");
       return false;
     }
     if (!majority) {
@@ -254,7 +268,16 @@ class Assessment {
                     keeps_directory ? "Repair the cause, then start it again."
                                     : "Move its data directory away, and start it again with an empty one.");
     }
+    const MemberProgress* const known = progress(member.info.id);
+    if (known != nullptr && !known->snapshot_failure.empty() && known->stalled >= silence_max && !status.refusing) {
+      return report(
+          fmt::format("{} needs a snapshot, but the leader's last attempt failed: {}.", name, known->snapshot_failure),
+          "Remove the cause. The leader tries again by itself.");
+    }
     if (const std::string why = cut_off(status); !why.empty() && !has_full_disk(status)) {
+      if (const auto& cause = status.cannot_forward) {
+        return report(fmt::format("{} runs, but {}. It reports: {}", name, why, sentence(*cause)));
+      }
       return report(
           fmt::format("{} runs, but {}.", name, why),
           "Check the network between it and the leader, in both directions. Then check its disk and its log.");
@@ -266,8 +289,9 @@ class Assessment {
       report(fmt::format("{} finds no leader, so its calls fail: {}", name, sentence(*status.no_leader)));
     }
     if (status.refusing && !leads(status)) {
-      const std::string_view effect =
-          has_full_disk(status) ? "cannot store new commands" : "would refuse new commands if it led";
+      const std::string_view effect = !has_full_disk(status) ? "would refuse new commands if it led"
+                                      : still_stores(member) ? "will soon be unable to store new commands"
+                                                             : "cannot store new commands";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
     if (!status.foreign_caller.empty() && second_clusters_.insert(status.foreign_caller).second) {

@@ -54,6 +54,8 @@ struct MemberProgress {
   std::string lacks = {};
   /// For how long the member has stored no entry, although it lacks some of the leader's. 0 while it keeps up.
   std::chrono::milliseconds stalled{0};
+  /// Why the last snapshot for the member failed, if it still needs one. Otherwise empty.
+  std::string snapshot_failure = {};
 };
 
 /// A copy of the database that is on its way from one member to another.

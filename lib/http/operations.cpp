@@ -38,6 +38,17 @@ class Exposition {
   std::string text_;
 };
 
+/// Empty if the member can serve clients. Requires: it has not stopped.
+std::string why_not_ready(const Status& status) {
+  if (status.fenced) return status.diverged->message();
+  if (status.cannot_forward) return status.cannot_forward->message();
+  // Such a member applies nothing, so its calls and linearizable reads time out.
+  if (status.refusing && status.refusing->message().find("cannot be written") != std::string::npos) {
+    return status.refusing->message();
+  }
+  return status.leader ? "" : "this member knows no leader";
+}
+
 std::string prometheus(const Status& status, const Metrics& metrics) {
   Exposition out;
   out.gauge("flotilla_is_leader", "Whether this member leads.", status.role == Role::leader);
@@ -96,13 +107,9 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
   const Status status = exchange.db.status();
   if (path == "healthz" || path == "readyz") {
     // Alive: restarting the process would not help. Ready: it can serve clients.
-    const bool good =
-        !status.fault && (path == "healthz" || (status.leader && !status.fenced && !status.cannot_forward));
-    std::string text = good ? "ok" : "this member knows no leader";
-    if (!good && status.cannot_forward) text = status.cannot_forward->message();
-    if (!good && status.fenced) text = status.diverged->message();
-    if (!good && status.fault) text = status.fault->message();
-    text += "\n";
+    std::string text = status.fault ? status.fault->message() : path == "readyz" ? why_not_ready(status) : "";
+    const bool good = text.empty();
+    text += good ? "ok\n" : "\n";
     const auto code = good ? beast::status::ok : beast::status::service_unavailable;
     co_return co_await exchange.send(code, "text/plain", std::move(text));
   }

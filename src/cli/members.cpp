@@ -96,7 +96,14 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
   if (!client) return refuse(client.error());
   auto result = std::async(std::launch::async, [&] { return change(*client, {.timeout = change_timeout}); });
   Survey survey(client_options(words));
+  bool is_explained = false;
   for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
+    if (!std::exchange(is_explained, true)) {
+      print(stderr,
+            fmt::format("The change continues if you interrupt this. If {} is a new member, removing it cancels "
+                        "the change.\n",
+                        member));
+    }
     const Health health = survey.ask().health;
     unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
     if (unavailable >= unavailable_max) {

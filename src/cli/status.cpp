@@ -124,7 +124,11 @@ bool is_complete(const Health& health) {
   return health.condition != Condition::unavailable &&
          std::all_of(health.members.begin(), health.members.end(), [](const MemberHealth& member) {
            constexpr std::uint64_t behind_max = 10'000;
-           return member.works && !member.info.joining && member.behind.value_or(0) <= behind_max;
+           if (!member.works || member.info.joining || member.behind.value_or(0) > behind_max) return false;
+           // Right after a restart, the leader still remembers the member's last run, so ask the member itself.
+           const Status& status = *member.status;
+           return !status.fenced && status.leader && !status.cannot_forward &&
+                  std::count(status.unreachable.begin(), status.unreachable.end(), status.leader->id) == 0;
          });
 }
 

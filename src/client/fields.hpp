@@ -30,6 +30,7 @@ void visit_fields(T& progress, Visit&& visit) {
   visit("silent", progress.silent);
   visit("short_of", progress.short_of);
   visit("lacks", progress.lacks);
+  visit("snapshot_failure", progress.snapshot_failure);
   visit("stalled", progress.stalled);
 }
 

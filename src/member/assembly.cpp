@@ -165,6 +165,7 @@ void Assembly::start() {
   if (members.size() == 1 && members.front().id == driver_.core().id()) driver_.core().campaign();
   tick_after(tick_interval(options_));
   search_.start();
+  publish_slowly();  // first, so that nobody sees a leader before they see what is wrong
   publish();
   driver_.schedule();
 }
@@ -468,7 +469,7 @@ void Assembly::compact(Compaction::Done done) {
   FLOTILLA_ASSERT_ON(platform_.loop);
   const state::Store& store = *storage_.started.store;
   const std::uint64_t before = store.file_bytes();
-  if (healing_.reason()) return done(fail(*healing_.reason()));
+  if (healing_.trouble()) return done(fail(*healing_.trouble()));
   if (!compaction_.running()) {
     log_line(options_.log_sink, LogLevel::info, "compacting a database file of {} bytes", before);
   }

@@ -55,6 +55,7 @@ void Healing::replace_damaged(const Error& damage) {
                                              "other member can receive it. See {}",
                                              what, damage_page));
   log_line(options_.log_sink, LogLevel::error, "{}", damage_->message());
+  parts_.compaction.abort(*damage_);  // the next start would not verify the copy
 }
 
 void Healing::tick() {

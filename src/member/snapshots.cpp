@@ -173,6 +173,9 @@ void Snapshots::report(Status& status) const {
   status.snapshots_sent = sent_;
   status.snapshots.clear();
   if (sender_) sender_->report(status.snapshots);
+  for (MemberProgress& member : status.progress) {
+    if (sender_ && !member.caught_up) member.snapshot_failure = sender_->last_failure(member.id);
+  }
   if (!receiver_) return;
   receiver_->report(status.snapshots);
   const auto why = receiver_->no_room(fenced_ ? Index() : parts_.store.applied_index());

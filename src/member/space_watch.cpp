@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "member/core_options.hpp"
 #include "raft/quorum.hpp"
 
 namespace flotilla::member {
@@ -76,11 +77,16 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
   if (!waits || progress_.first != core.commit_index()) progress_ = {core.commit_index(), now};
   if (now - progress_.second < options_.election_timeout) return std::nullopt;
   const auto has_space = [this](NodeId id) { return shortage(id) != Errc::disk_full; };
-  if (raft::quorum_value(core.configuration(), has_space) != 0) return std::nullopt;
+  const auto can_store = [&](NodeId id) {
+    const raft::Progress* const member = core.progress(id);
+    return has_space(id) && (member == nullptr || member->silent_ticks < election_ticks(options_));
+  };
+  if (raft::quorum_value(core.configuration(), can_store) != 0) return std::nullopt;
   std::vector<Address> full;
   for (const MemberInfo& member : core.configuration().members) {
     if (member.voter && !has_space(member.id)) full.push_back(member.address);
   }
+  if (full.empty()) return std::nullopt;
   return Error(Errc::disk_full,
                fmt::format("the leader cannot commit, and disk space is short at {}. The command was not written. "
                            "Commands are accepted again once a majority stores them",

@@ -320,7 +320,10 @@ class LinkServer::Impl final : public ChannelOwner {
                                                              : "this member belongs to another cluster");
     }
     if (remote.node_id && remote.node_id == local.node_id) {
-      return Error(Errc::wrong_cluster, "the member dialled itself");
+      return Error(Errc::wrong_cluster,
+                   remote.session == local.session
+                       ? "the member dialled itself"
+                       : "this member runs a copy of the caller's directory, and so forms another cluster");
     }
     // A second connection of the same run is harmless, because each connection has an id. One of an earlier run comes
     // from an older copy of the directory.

@@ -55,7 +55,7 @@ void SnapshotSender::send(const MemberInfo& receiver, Term term, Index log_begin
   transfer->log_begins = log_begins;
   transfer->first_needed = store_.applied_index();
   const auto failures = failures_.find(receiver.id);
-  const unsigned doublings = failures == failures_.end() ? 0 : std::min(failures->second, wait_doublings_max);
+  const unsigned doublings = failures == failures_.end() ? 0 : std::min(failures->second.count, wait_doublings_max);
   transfer->due = loop_.now() + (doublings == 0 ? Duration(0) : first_wait * (1u << (doublings - 1)));
   auto& place = transfers_[receiver.id];
   if (place) let_go(std::move(place));
@@ -100,7 +100,9 @@ void SnapshotSender::make_copy() {
   bulk_.post([this, path = directory_.outgoing(++copies_), reserve = options_.reserve_bytes,
               alive = std::weak_ptr(alive_), &loop = loop_, &store = store_] {
     if (alive.expired()) return;  // a member that stops must not wait for a copy
-    Result<Copy> copy = store.copy(path, reserve).map([](state::SnapshotCopy&& made) {
+    // A small copy may use the reserve, so that a cluster can move away from a full disk.
+    const bool is_small = store.contents_bytes() <= reserve / 4;
+    Result<Copy> copy = store.copy(path, is_small ? 0 : reserve).map([](state::SnapshotCopy&& made) {
       return Copy(std::make_shared<const state::SnapshotCopy>(std::move(made)));
     });
     loop.post([this, alive, copy = std::move(copy)]() mutable {
@@ -231,7 +233,8 @@ void SnapshotSender::end(NodeId receiver, const std::string& why) {
   let_go(std::move(at->second));
   transfers_.erase(at);
   if (installed) return;
-  const unsigned attempts = ++failures_[receiver];
+  failures_[receiver].last = why;
+  const unsigned attempts = ++failures_[receiver].count;
   if (is_news(receiver)) {
     log_line(
         context_.log_sink, LogLevel::warning,
@@ -252,7 +255,7 @@ void SnapshotSender::end_all(const std::string& why) {
 /// Whether the log tells of the next attempt. After many failures, it tells of few.
 bool SnapshotSender::is_news(NodeId receiver) const {
   const auto at = failures_.find(receiver);
-  return at == failures_.end() || std::has_single_bit(at->second);
+  return at == failures_.end() || std::has_single_bit(at->second.count);
 }
 
 void SnapshotSender::report(std::vector<SnapshotTransfer>& transfers) const {
@@ -261,6 +264,11 @@ void SnapshotSender::report(std::vector<SnapshotTransfer>& transfers) const {
     if (!transfer->link) continue;
     transfers.push_back({receiver, true, transfer->written, transfer->copy ? transfer->copy->bytes() : 0});
   }
+}
+
+std::string SnapshotSender::last_failure(NodeId receiver) const {
+  const auto at = failures_.find(receiver);
+  return at == failures_.end() ? "" : at->second.last;
 }
 
 bool SnapshotSender::sends_to(NodeId receiver) const {

@@ -60,6 +60,8 @@ class SnapshotSender final : public Service {
   /// another copy.
   void end_all(const std::string& why);
   /// Adds the transfers that are in progress.
+  /// See MemberProgress::snapshot_failure.
+  std::string last_failure(NodeId receiver) const;
   void report(std::vector<SnapshotTransfer>& transfers) const;
   /// Whether a transfer to this member is in progress.
   bool sends_to(NodeId receiver) const;
@@ -97,7 +99,11 @@ class SnapshotSender final : public Service {
   Copy newest_;  ///< kept for a minute, because the next receiver may be able to use it
   std::weak_ptr<const state::SnapshotCopy> verified_;
   Duration newest_used_at_{};
-  std::map<NodeId, unsigned> failures_;  ///< consecutive failures
+  struct Failures {
+    unsigned count = 0;  ///< in a row
+    std::string last;
+  };
+  std::map<NodeId, Failures> failures_;
   std::uint64_t copies_ = 0;
   bool copying_ = false;
   bool outdated_ = false;  ///< no transfer may use the copy that is being made

@@ -438,6 +438,32 @@ class Repairs(unittest.TestCase):
         own.write_text(old.read_text())
         wait_until('it is ready again', lambda: first.http('GET', '/readyz')[0] == 200)
 
+    def test_status_waits_for_a_restarted_member_that_cannot_dial_the_leader(self):
+        old, both, own = self.files / 'old', self.files / 'both', self.files / 'own'
+        for secret in old, both, own:
+            self.program.run('secret', secret)
+        both.write_text(old.read_text() + own.read_text())
+        first = self.member('first', '--secret', old)
+        second = self.member('second', '--secret', old, '--join', first.address, '--learner')
+        second.kill()
+        own.write_text(own.read_text() + old.read_text())  # it accepts the old secret, but dials with the new one
+        second.options = ('--secret', own)
+        second.start(self.program)
+        wait_until('it runs', second.serves)
+        waited = self.program.attempt('status', '--wait', '--timeout', '1', '-c', first.address, '--secret', both)
+        self.assertEqual(waited.returncode, 3)
+
+    def test_copies_of_one_directory_with_a_common_list_are_not_healthy(self):
+        one, other = self.member('one'), self.member('other')
+        for member in one, other:
+            member.close()
+            member.options = ('--cluster', f'{one.address},{other.address}')
+        subprocess.run(['rm', '-r', other.directory], check=True)
+        subprocess.run(['cp', '-a', one.directory, other.directory], check=True)
+        for member in one, other:
+            member.start(self.program)
+        wait_until('status reports it', lambda: 'There are two clusters' in self.status_text(one))
+
     def test_the_name_of_a_table_cannot_forge_a_line_of_a_report(self):
         member = self.member('forged')
         member.run('put', 'x\x1b\nverdict', 'k', 'v')

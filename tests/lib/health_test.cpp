@@ -397,3 +397,20 @@ TEST_CASE("nobody is told to replace a member that only has another secret") {
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
   says(assess(cluster.answers), "It runs, so do not replace it.");
 }
+
+TEST_CASE("a member whose database is full still counts for the majority while it stores entries") {
+  Cluster cluster;
+  cluster.stop(1);
+  cluster[2].refusing = Error(Errc::disk_full, "the database cannot be written");
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  says(assess(cluster.answers), "c will soon be unable to store new commands");
+  cluster[0].progress[1].stalled = 3s;
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
+TEST_CASE("a snapshot that the leader cannot send is not blamed on the network") {
+  Cluster cluster;
+  cluster[0].progress[0].stalled = 20s;
+  cluster[0].progress[0].snapshot_failure = "12 MiB are free";
+  says(assess(cluster.answers), "b needs a snapshot, but the leader's last attempt failed: 12 MiB are free.");
+}

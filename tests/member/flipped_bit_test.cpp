@@ -194,6 +194,7 @@ TEST_CASE("an only voter that has found damage keeps its log, and finds the dama
     eventually([&] { return db.status().checkpoint_index >= filled; });
     REQUIRE(db.command("put", {"bob", "1"}).get());  // a trim would have been before this write
     CHECK(db.status().first_index == Index{1});
+    CHECK(db.compact().get().error() == Errc::damaged);
   }
   const auto refused = DB::open(options, test_commands());
   REQUIRE_FALSE(refused);
