@@ -1,6 +1,7 @@
 // The decoders of log payloads, administration requests and typed arguments get arbitrary bytes.
 //
 // The input says which decoder to use, and then has its bytes. An accepted value must encode to the same bytes again.
+// The shape of a type must accept exactly what its decoder accepts.
 #include <array>
 #include <cstdint>
 #include <cstdlib>
@@ -16,6 +17,7 @@
 #include "raft/configuration.hpp"
 #include "state/payload.hpp"
 #include "state/sessions.hpp"
+#include "state/shape.hpp"
 
 using namespace flotilla;
 
@@ -29,7 +31,10 @@ void check(bool holds) {
 template <class T>
 void decode(std::string_view bytes) {
   T value{};
-  if (!decode_value(bytes, value)) return;
+  const bool decodes = decode_value(bytes, value);
+  static const state::Shape shape = state::Shape::parse(detail::shape_of<T>()).value();
+  check(shape.check(std::array{bytes}).has_value() == decodes);
+  if (!decodes) return;
   T again{};
   const Bytes encoded = encode_value(value);
   check(decode_value(encoded, again));
@@ -53,6 +58,13 @@ struct Named {
   static constexpr std::array field_names{"name", "trees"};
 };
 
+/// The text of a shape, a zero byte, and an argument.
+void shape(std::string_view in) {
+  const std::size_t end = in.find('\0');
+  const auto parsed = state::Shape::parse(in.substr(0, end));
+  if (parsed) static_cast<void>(parsed->check(std::array{in.substr(end + 1)}));
+}
+
 void change(std::string_view in) {
   const auto change = services::decode_change(in);
   if (!change) return;
@@ -74,7 +86,7 @@ void command(std::string_view in) {
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   if (size < 1) return 0;
   const std::string_view in(reinterpret_cast<const char*>(data) + 1, size - 1);
-  switch (data[0] % 12) {
+  switch (data[0] % 13) {
     case 0: change(in); break;
     case 1: command(in); break;
     case 2:
@@ -96,6 +108,7 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
       key<std::int64_t>(in);
       key<std::string>(in);
       break;
+    case 11: shape(in); break;
     default:
       decode<std::int16_t>(in);
       decode<bool>(in);
