@@ -432,9 +432,9 @@ Result<Client> Client::open(ClientOptions options) {
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   std::shared_ptr<net::SecretFile> secrets;
   if (!options.secret_file.empty() || !options.certificate_file.empty()) {
-    auto opened = net::SecretFile::open(
-        net::CredentialFiles{options.secret_file, options.certificate_file, options.key_file, options.authority_file},
-        options.log_sink);
+    auto opened = net::SecretFile::open(net::CredentialFiles{options.secret_file, options.certificate_file,
+                                                             options.key_file, options.authority_file, true},
+                                        options.log_sink);
     if (!opened) return fail(opened.error());
     secrets = std::move(*opened);
   }

@@ -141,13 +141,20 @@ bool has_expired(const Credentials& credentials) {
   return credentials.context != nullptr && days_until_expiry(*credentials.context) < 0;
 }
 
-/// Returns what is wrong with the certificate, as the end of a sentence; empty if nothing is.
-std::string find_flaw(const Credentials& credentials) {
-  if (has_expired(credentials)) return "has expired";
+/// Returns what is wrong with the certificate; empty if nothing is.
+std::string find_flaw(const CredentialFiles& files, const Credentials& credentials) {
+  if (has_expired(credentials)) return fmt::format("the certificate in {} has expired", files.certificate.string());
   // With a secret, members need no certificates, so the authority may be one for clients only.
   if (!credentials.authority || credentials.secrets != nullptr) return {};
-  const std::string_view why = why_peers_refuse(*credentials.context);
-  return why.empty() ? "" : fmt::format("would be refused by the other members ({})", why);
+  const std::string_view why = why_peers_refuse(*credentials.context, files.only_dials);
+  if (why.empty()) return {};
+  return fmt::format("the certificate in {} would be refused by the other members ({})", files.certificate.string(),
+                     why);
+}
+
+bool is_worse(const CredentialFiles& files, const Credentials& next, const Credentials& last) {
+  if (has_expired(next)) return !has_expired(last);
+  return !find_flaw(files, next).empty() && find_flaw(files, last).empty();
 }
 
 }  // namespace
@@ -258,6 +265,10 @@ Result<std::shared_ptr<SecretFile>> SecretFile::open(const CredentialFiles& file
   if (first.error) return fail(*first.error);
   file->credentials_ = first.credentials.value_or(Credentials());
   file->warn_of_expiry();
+  if (const std::string flaw = find_flaw(files, file->credentials_);
+      !flaw.empty() && !has_expired(file->credentials_)) {
+    log_line(file->log_sink_, LogLevel::warning, "port: {}", flaw);
+  }
   return file;
 }
 
@@ -268,15 +279,12 @@ void SecretFile::watch() {
 Credentials SecretFile::current() {
   const std::lock_guard lock(mutex_);
   Reader::Changes changes = reader_->take();
-  if (changes.credentials) {
-    held_back_.reset();
-    if (const std::string flaw = find_flaw(*changes.credentials); !flaw.empty() && find_flaw(credentials_).empty()) {
-      held_back_ = changes.credentials;
-      changes.credentials->context = credentials_.context;
-      changes.error = Error(Errc::invalid_argument,
-                            fmt::format("the certificate in {} {}", reader_->files.certificate.string(), flaw));
-    }
-  } else if (!changes.error && has_become_valid()) {
+  if (changes.credentials || changes.error) held_back_.reset();
+  if (changes.credentials && is_worse(reader_->files, *changes.credentials, credentials_)) {
+    held_back_ = changes.credentials;
+    changes.credentials->context = credentials_.context;
+    changes.error = Error(Errc::invalid_argument, find_flaw(reader_->files, *held_back_));
+  } else if (may_use_held_back()) {
     changes.credentials = std::exchange(held_back_, std::nullopt);
   }
   if (changes.credentials || changes.error) {
@@ -296,13 +304,13 @@ Credentials SecretFile::current() {
   return credentials_;
 }
 
-/// A certificate may have been installed before its first day.
-bool SecretFile::has_become_valid() {
+/// The new certificate may have reached its first day, or the old one its last.
+bool SecretFile::may_use_held_back() {
   if (!held_back_) return false;
   const auto now = std::chrono::steady_clock::now();
   if (now < next_check_) return false;
   next_check_ = now + std::chrono::seconds(1);
-  return find_flaw(*held_back_).empty();
+  return !is_worse(reader_->files, *held_back_, credentials_);
 }
 
 std::optional<Error> SecretFile::problem() const {

@@ -49,6 +49,7 @@ struct CredentialFiles {
   std::filesystem::path certificate;
   std::filesystem::path key;
   std::filesystem::path authority;
+  bool only_dials = false;  ///< the certificate need not be valid for a server
 };
 
 /// Only the owner may read the files with secrets and keys. Thread: any, because the two loops of a Client share one.
@@ -72,7 +73,7 @@ class SecretFile {
  private:
   class Reader;
   SecretFile(const CredentialFiles& files, LogSink log_sink);
-  bool has_become_valid();
+  bool may_use_held_back();
   void warn_of_expiry();
 
   const std::shared_ptr<Reader> reader_;  ///< shared, because a thread that is stuck outlives this object

@@ -156,10 +156,11 @@ int days_until_expiry(ssl_ctx_st& context) {
   return seconds < 0 ? days - 1 : days;
 }
 
-std::string_view why_peers_refuse(ssl_ctx_st& context) {
+std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
   STACK_OF(X509)* chain = nullptr;
   SSL_CTX_get0_chain_certs(&context, &chain);
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
+    if (only_dials && purpose == X509_PURPOSE_SSL_SERVER) continue;
     const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
                                                                                 X509_STORE_CTX_free);
     X509* const own = SSL_CTX_get0_certificate(&context);

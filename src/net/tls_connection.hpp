@@ -22,9 +22,9 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
 
 /// Whole days until the certificate of the context expires; negative if it has expired.
 int days_until_expiry(ssl_ctx_st& context);
-/// Returns why a member with the same authorities would now refuse the certificate of the context, as a server or as a
-/// client. Empty if it would accept it.
-std::string_view why_peers_refuse(ssl_ctx_st& context);
+/// Returns why a member with the same authorities would now refuse the certificate of the context, as a client or, unless
+/// it `only_dials`, as a server. Empty if it would accept it.
+std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials);
 
 /// Thread: loop.
 class TlsConnection final : public Connection, private ConnectionHandler {

@@ -71,6 +71,21 @@ TEST_CASE("a certificate that is only for servers does not replace one for membe
   CHECK(file->problem().value().message().find("purpose") != std::string::npos);
 }
 
+TEST_CASE("a client takes a certificate that is only for clients, and a member warns of one") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  net::CredentialFiles files = authority.sign("member", true);
+  files.only_dials = true;
+  const auto file = SecretFile::open(files).value();
+  const auto old = file->current().context;
+  std::ofstream(directory.path() / "usage") << "extendedKeyUsage=clientAuth\n";
+  files = authority.sign("member", true, "30 -extfile " + (directory.path() / "usage").string());
+  CHECK(file->current().context != old);
+  std::string warning;
+  REQUIRE(SecretFile::open(files, [&](LogLevel, std::string_view line) { warning = line; }));
+  CHECK(warning.find("purpose") != std::string::npos);
+}
+
 TEST_CASE("a key of another algorithm than the certificate's is refused") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
