@@ -248,7 +248,9 @@ class Assessment {
              what_restores_a_majority());
       return false;
     }
-    if (!health_.leader) {
+    // After a quick restart, the others may still name their former leader.
+    const MemberAnswer* const named = health_.leader ? answer_of(*health_.leader) : nullptr;
+    if (!health_.leader || (!leads(best_) && named != nullptr && named->status)) {
       report(fmt::format("No member leads. An election usually takes one or two seconds.{}",
                          best_.no_leader ? " One member gives this reason: " + sentence(*best_.no_leader) : ""),
              "If this lasts, check the network between the members.");
@@ -311,7 +313,7 @@ class Assessment {
     }
     if (status.bad_credentials) {
       report(fmt::format("{} still uses its previous credentials: {}", name, sentence(*status.bad_credentials)),
-             "Correct the file. Until then, the member cannot start again.");
+             "Correct the file. Do not restart the member until then.");
     }
     for (const std::string& command : status.commands_without_version) {
       report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),

@@ -414,3 +414,11 @@ TEST_CASE("a snapshot that the leader cannot send is not blamed on the network")
   cluster[0].progress[0].snapshot_failure = "12 MiB are free";
   says(assess(cluster.answers), "b needs a snapshot, but the leader's last attempt failed: 12 MiB are free.");
 }
+
+TEST_CASE("a leader that has restarted no longer counts, even if the others still name it") {
+  Cluster cluster;
+  cluster[0].role = Role::follower;
+  cluster[0].leader.reset();
+  cluster[0].commit_index = Index{99};
+  says(assess(cluster.answers), "No member leads.");
+}
