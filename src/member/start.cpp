@@ -410,8 +410,8 @@ std::string damaged_database(const Error& damage) {
 
 Error start_old_program(const Error& unknown) {
   return {Errc::unknown_command,
-          fmt::format("{}. Nothing is lost: start a program that has the command. When that program has closed the "
-                      "database, a program without the command can open it, too",
+          fmt::format("{}. Nothing is lost: start the program that ran here before. When it has closed the "
+                      "database, this program can open it, too",
                       unknown.message())};
 }
 
