@@ -296,7 +296,10 @@ class Assessment {
                                                              : "cannot store new commands";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
-    if (!status.foreign_caller.empty() && second_clusters_.insert(status.foreign_caller).second) {
+    const bool has_joined = std::any_of(health_.members.begin(), health_.members.end(), [&](const MemberHealth& other) {
+      return other.status && other.info.address == status.foreign_caller;
+    });
+    if (!status.foreign_caller.empty() && !has_joined && second_clusters_.insert(status.foreign_caller).second) {
       report(
           fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", name,
                       status.foreign_caller),

@@ -123,6 +123,13 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
       print(stderr, fmt::format("waiting for {} to be restarted with another program: {}\n", member, one->lacks));
       continue;
     }
+    const auto problem = std::find_if(health.problems.begin(), health.problems.end(), [&](const Problem& one_problem) {
+      return one_problem.what.starts_with(member + " needs a snapshot");
+    });
+    if (problem != health.problems.end()) {
+      print(stderr, fmt::format("waiting: {}\n", problem->what));
+      continue;
+    }
     const bool known = one != health.members.end() && one->behind.has_value();
     print(stderr, known ? fmt::format("waiting for {}, which is {} entries behind\n", member, *one->behind)
                         : fmt::format("waiting for {}. {}\n", member, summary(health)));
@@ -179,10 +186,15 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
                                            words.secret.empty() ? "" : " --secret FILE"));
 }
 
-/// Fails if this member could never become a voter with its present program.
-Result<void> check_commands(const Health& health, const MemberInfo& member) {
+/// Fails if this member lacks the commands or the space that a voter needs.
+Result<void> check_fitness(const Health& health, const MemberInfo& member) {
   for (const MemberHealth& one : health.members) {
-    if (one.info.id != member.id || one.lacks.empty()) continue;
+    if (one.info.id != member.id) continue;
+    if (one.status && one.status->refusing && *one.status->refusing == Errc::disk_full && !one.info.voter) {
+      return fail(Errc::disk_full, fmt::format("{} lacks space, so nothing was changed. It reports: {}", member.address,
+                                               one.status->refusing->message()));
+    }
+    if (one.lacks.empty()) continue;
     return fail(Errc::unknown_command,
                 fmt::format("{} cannot become a voter: {}. Nothing was changed. Restart it with the program that the "
                             "voters run",
@@ -199,7 +211,7 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
     say(fmt::format("{} is already a voter.", member.address));
     return Exit::done;
   }
-  if (auto able = check_commands(health, member); !able) return refuse(able.error());
+  if (auto able = check_fitness(health, member); !able) return refuse(able.error());
   const Quorum before{health.voters, health.working};
   const Quorum after{health.voters + 1, health.working + 1};
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
@@ -266,7 +278,7 @@ int run_replace(const MemberWords& words) {
   auto successor = new_member(words.connection, words.address, *health);
   if (!successor) return refuse(successor.error());
   successor->voter = old->info.voter || old->info.joining;
-  if (auto able = check_commands(*health, *successor); !able) return refuse(able.error());
+  if (auto able = check_fitness(*health, *successor); !able) return refuse(able.error());
   const bool votes = std::any_of(health->members.begin(), health->members.end(), [&](const MemberHealth& one) {
     return one.info.id == successor->id && one.info.voter;
   });

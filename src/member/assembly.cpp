@@ -401,7 +401,7 @@ void Assembly::publish_slowly() {
     status.free_disk_bytes = space_.free_bytes();
     status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(space_.forecast().full_in());
     status.compacting = compaction_.running();
-    status.refusing = space_.refusal();
+    status.refusing = space_.refusal() ? space_.refusal() : space_.blocked();
     snapshots_.report(status);
     status.diverged = diverged;
     status.fenced = healing_.reason().has_value();

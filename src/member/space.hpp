@@ -40,6 +40,7 @@ class Space {
   void set_full(Writer writer, const std::optional<Error>& why);
   /// Records why the other voters keep this leader from committing, or, with nullopt, that they do not.
   void set_blocked(std::optional<Error> why) { blocked_ = std::move(why); }
+  const std::optional<Error>& blocked() const { return blocked_; }
   /// Whether a writer waits and should try again now.
   bool retry_due();
   /// Returns the result of find_gone() at the last measurement.

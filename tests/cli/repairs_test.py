@@ -464,6 +464,16 @@ class Repairs(unittest.TestCase):
             member.start(self.program)
         wait_until('status reports it', lambda: 'There are two clusters' in self.status_text(one))
 
+    def test_a_learner_that_is_short_of_space_does_not_replace_a_voter(self):
+        voter = self.member('voter')
+        learner = self.member('learner', '--join', voter.address, '--learner')
+        learner.close()
+        learner.options = ('--set', f'disk_reserve_bytes={1 << 50}')
+        learner.start(self.program)
+        wait_until('it is short of space', lambda: learner.serves() and learner.status()['refusing'])
+        refused = self.program.attempt('replace', '--yes', '-c', voter.address, voter.address, learner.address)
+        self.assertIn('lacks space', refused.stderr)
+
     def test_the_name_of_a_table_cannot_forge_a_line_of_a_report(self):
         member = self.member('forged')
         member.run('put', 'x\x1b\nverdict', 'k', 'v')

@@ -422,3 +422,9 @@ TEST_CASE("a leader that has restarted no longer counts, even if the others stil
   cluster[0].commit_index = Index{99};
   says(assess(cluster.answers), "No member leads.");
 }
+
+TEST_CASE("a member that has joined is no longer reported as a second cluster") {
+  Cluster cluster;
+  cluster[0].foreign_caller = "b";
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+}

@@ -446,6 +446,7 @@ TEST_CASE("a leader refuses commands while full followers keep it from committin
     return !done && done.error() == Errc::disk_full &&
            done.error().message().find("disk space is short at " + cluster.options(0).listen) != std::string::npos;
   });
+  eventually([&] { return cluster[1].status().refusing.has_value(); });  // the alert for refused commands needs this
   ballast.release();
   eventually([&] { return cluster[1].command("put", {"after", "1"}).get().has_value(); });
   CHECK(get(cluster[1], std::to_string(puts)) == "(none)");
