@@ -35,7 +35,7 @@ struct Named {
 
 struct Tree {
   std::uint16_t value = 0;
-  std::vector<std::pair<bool, Tree>> children;
+  std::vector<Tree> children;
 };
 
 /// Compares the shape with the decoder, on `sample` and on many garbled copies of it.
@@ -76,7 +76,7 @@ TEST_CASE("a shape and the decoder agree on garbled values") {
   compare(Plain{true, 127, Colour::green, "x"});
   compare(Plain{});
   compare(Named{'x', {1, 2}, std::chrono::seconds(300)});
-  compare(Tree{1, {{true, Tree{300, {{false, Tree{}}}}}}});
+  compare(std::pair(true, Tree{1, {Tree{300, {Tree{}, Tree{}}}}}));
   compare(std::map<std::int8_t, std::set<std::string>>{{-3, {"1"}}, {100, {}}});
   compare(std::map<Colour, std::optional<bool>>{{Colour::red, true}});
 }
@@ -101,10 +101,20 @@ TEST_CASE("a shape needs every named field that is not optional, and one argumen
   CHECK_FALSE(shape.check(Views{only_c, yes, yes}));
 }
 
+TEST_CASE("a shape can refer to an outer structure") {
+  const Shape shape = Shape::parse("(b*(s?^1:))").value();
+  const auto accepts = [&](const auto& inner) {
+    const Bytes bytes = encode_value(std::pair(true, std::vector{std::pair(std::string("x"), inner)}));
+    return shape.check(std::array{std::string_view(bytes)}).has_value();
+  };
+  CHECK(accepts(std::pair(false, std::vector<bool>())));
+  CHECK_FALSE(accepts(std::tuple(std::string("x"))));
+}
+
 TEST_CASE("shapes are written as the format says") {
   CHECK(detail::shape_of<Plain, std::string>() == "(b?i7:u8:?s)s");
   CHECK(detail::shape_of<Named>() == "<1:a?i7:3:b:)a2:f1:ci15:>");
-  CHECK(detail::shape_of<Tree>() == "(u16:*(b^1:))");
+  CHECK(detail::shape_of<std::pair<bool, Tree>>() == "(b(u16:*^0:))");
   CHECK(detail::shape_of<std::map<int, std::map<std::string, bool>>>() == "#i31:{sb");
 }
 
