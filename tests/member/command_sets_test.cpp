@@ -168,6 +168,8 @@ TEST_CASE("members that join after a command was changed get the data that it fi
   DB first = open_member(dir / "first", "", writes("50"));
   DB second = open_member(dir / "second", first.status().listen, writes("50"));
   CHECK(second.get("t", "fee", Consistency::linearizable).value() == "1");
+  // The status shows the snapshot a moment after its data can be read.
+  eventually([&] { return second.status().snapshots_installed == 1 && second.status().first_index > Index{1}; });
 }
 
 TEST_CASE("a timer waits if this member, a voter or a voter's next run cannot decode it") {
