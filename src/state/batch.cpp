@@ -43,6 +43,11 @@ Error normalised(const Error& error) {
   return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max)};
 }
 
+/// Whether the caller has given the call a request id.
+bool is_named(const CommandPayload& payload) {
+  return !payload.request.is_timer() && !payload.request.id.empty();
+}
+
 }  // namespace
 
 Batch::Batch(lmdb::Txn txn, const Parts& parts, const Applied& before)
@@ -160,37 +165,29 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (version != 1 || applied_.versions != nullptr) note_version(payload.name, {version, entry.index});
   if (auto known = parts_.sessions.admit(payload)) return answer(std::move(*known));
 
-  const auto finish = [&](Ending& ending) {
-    if (!ending.result && ending.result.error() == Errc::session_full) {
-      return answer(parts_.sessions.refuse_full(payload.call));
-    }
-    parts_.sessions.store(payload.call, ending.result, ending.replicated_text);
-    return answer(std::move(ending.result));
-  };
-  const bool timed = payload.request.is_timer();
-  if (timed && !too_early) {
+  if (payload.request.is_timer() && !too_early) {
     const int code = end_timer(payload.request.id);
     if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
     if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "end a timer"));
   }
-  const bool named = !timed && !payload.request.id.empty();
-  if (named) {
+  if (is_named(payload)) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
-    if (*before) return finish(**before);
+    if (*before) return finish(entry, std::move(**before));
   }
+  return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
+}
 
-  if (too_early) {
-    Ending refused{fail(**refusal)};
-    return finish(refused);
-  }
-
+/// Runs a call that has not run before, and records how it ended. With a `refusal`, the call fails without running.
+Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& entry,
+                                 const std::optional<Error>& refusal) {
+  const CommandPayload& payload = parts_.command;
   auto& failed_commands = parts_.earlier_runs.failed;
   const auto failed = failed_commands.find(entry.index.value);
   const bool skipped = failed != failed_commands.end();
   const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
-  auto ending = skipped ? Result<Ending>(failed->second) : *refusal ? Ending{fail(**refusal)} : call(*command, entry);
+  auto ending = skipped ? Result<Ending>(failed->second) : refusal ? Ending{fail(*refusal)} : call(command, entry);
   if (!ending) {
     if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
     return fail(ending.error());
@@ -200,24 +197,36 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     if (!too_much) return fail(too_much.error());
     if (!*too_much) return BatchStep::again;
   }
-  if (timed && !ending->result && !skipped) {  // nobody else hears of it
+  if (payload.request.is_timer() && !ending->result && !skipped) {  // nobody else hears of it
     log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
              ending->result.error().message());
   }
-  if (!ending->result && !skipped && !*refusal && (state_.wrote() || ending->out_of_memory)) {
+  if (!ending->result && !skipped && !refusal && (state_.wrote() || ending->out_of_memory)) {
     failed_commands.emplace(entry.index.value, std::move(*ending));
     return BatchStep::again;
   }
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
-  if (named && (ending->result || ending->result.error() != Errc::session_full)) {
+  if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
     if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
-  return finish(*ending);
+  return finish(entry, std::move(*ending));
+}
+
+/// Stores the result in the caller's session, and answers the call.
+BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
+  const CallId& call = parts_.command.call;
+  if (!ending.result && ending.result.error() == Errc::session_full) {
+    answer(call, entry, parts_.sessions.refuse_full(call));
+  } else {
+    parts_.sessions.store(call, ending.result, ending.replicated_text);
+    answer(call, entry, std::move(ending.result));
+  }
+  return BatchStep::done;
 }
 
 /// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;

@@ -99,6 +99,8 @@ class Batch {
   void ran(const raft::Entry& entry);
   void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
   Result<BatchStep> apply_command(const raft::Entry& entry);
+  Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
+  BatchStep finish(const raft::Entry& entry, Ending ending);
   int end_timer(std::string_view id);
   void note_version(std::string_view command, const VersionInUse& newest);
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
