@@ -11,12 +11,13 @@ namespace flotilla::state {
 void VoterShapes::update(const Commands& own, const Sessions& sessions, const Applied& applied) {
   if (nodes_version_ == sessions.nodes_version() && configuration_index_ == applied.configuration_index) return;
   std::map<std::string, std::map<std::string_view, NodeId>> recorded;
+  const Shapes own_shapes = shapes_of(own);
   for (const NodeId id : applied.configuration.ids()) {
     const Shapes* const shapes = applied.configuration.is_voter(id) ? sessions.shapes_of(id) : nullptr;
     if (shapes == nullptr) continue;
     for (const auto& [label, text] : *shapes) recorded[label].emplace(text, id);
+    for (const auto& [label, text] : own_shapes) recorded[label];  // a command that no voter types accepts any bytes
   }
-  const Shapes own_shapes = shapes_of(own);
   differing_.clear();
   for (const auto& [label, texts] : recorded) {
     const auto mine = own_shapes.find(label);

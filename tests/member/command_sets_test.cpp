@@ -237,6 +237,19 @@ TEST_CASE("a learner with other parameters gets the results of the voters") {
     CHECK(here.error() == Errc::invalid_argument);
     CHECK(here.error().message() == there.error().message());
   }
+  SUBCASE("it does not fail a call that their untyped command has accepted") {
+    const auto untyped = [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+      txn.table("orders").put("bolt", "");
+      return Bytes();
+    };
+    DB voter = open_member(dir / "voter", "", Commands().add("place", untyped));
+    DB learner = open_learner(voter.status().listen, shop<OldOrder>());
+    REQUIRE(learner.barrier().get());
+    CHECK(learner.command("place", {"no", "order"}).get());
+    Result<std::optional<Bytes>> read;
+    eventually([&] { return (read = learner.get("orders", "bolt", Consistency::linearizable)).has_value(); });
+    CHECK(read->has_value());
+  }
   SUBCASE("it does not fail a call that they have applied") {
     DB voter = open_member(dir / "voter", "", shop<NewOrder>());
     DB learner = open_learner(voter.status().listen, shop<OldOrder>());
