@@ -177,6 +177,8 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view,
       preparation.waits_for = how_far_behind(view, line.id);
     } else if (auto lacks = lacks_commands(line.id, core.configuration(), nodes)) {
       preparation.waits_for = std::move(*lacks);
+    } else if (view.agreement != nullptr && view.agreement->differs(line.id)) {
+      preparation.waits_for = name_of(line.id) + " has other data than the voters, and must be repaired first";
     }
     const bool joining = now != nullptr && now->joining;
     put(preparation.members, {line.id, line.address, false, joining});
@@ -287,8 +289,8 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   return {Verdict::begun, {}, Error(Errc::overloaded, std::move(preparation.waits_for))};
 }
 
-std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store,
-                                          const Address& own_address) {
+std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store, const Address& own_address,
+                                          const Agreement* agreement) {
   const raft::Configuration& now = core.configuration();
   if (core.role() != Role::leader || now.joint()) return std::nullopt;
   const MemberInfo* self = now.find(core.id());
@@ -300,6 +302,7 @@ std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::S
   for (const MemberInfo& line : now.members) {
     if (!line.joining || !core.caught_up(line.id)) continue;
     if (lacks_commands(line.id, now, *store.nodes())) continue;
+    if (agreement != nullptr && agreement->differs(line.id)) continue;
     raft::Configuration wanted = now;
     put(wanted.members, {line.id, line.address, true});
     std::erase_if(wanted.members,

@@ -59,7 +59,9 @@ void Snapshots::send(NodeId receiver) {
   raft::Core& core = parts_.driver.core();
   const std::optional<MemberInfo> member = find(receiver);
   if (!member || !sender_ || fenced_) return core.snapshot_failed(receiver);
-  sender_->send(*member, core.term(), core.facts().first_index);
+  // A new member must not run commands from before it joined, because its program may have changed them since.
+  const Index joined = core.match_index(receiver) ? Index() : std::min(core.configuration_index(), core.commit_index());
+  sender_->send(*member, core.term(), std::max(core.facts().first_index, joined));
 }
 
 void Snapshots::sent(NodeId receiver, const raft::SnapshotMeta& meta) {

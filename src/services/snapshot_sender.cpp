@@ -23,7 +23,7 @@ constexpr unsigned wait_doublings_max = 6;
 struct SnapshotSender::Transfer {
   MemberInfo receiver;
   Term term;
-  Index log_begins;
+  Index at_least;
   Index first_needed;
   Duration due{};  ///< when the receiver is dialled at the earliest
   std::unique_ptr<net::Link> link;
@@ -47,12 +47,12 @@ SnapshotSender::SnapshotSender(const Context& context, Executor& bulk, state::St
 
 SnapshotSender::~SnapshotSender() = default;
 
-void SnapshotSender::send(const MemberInfo& receiver, Term term, Index log_begins) {
+void SnapshotSender::send(const MemberInfo& receiver, Term term, Index at_least) {
   FLOTILLA_ASSERT_ON(loop_);
   auto transfer = std::make_shared<Transfer>();
   transfer->receiver = receiver;
   transfer->term = term;
-  transfer->log_begins = log_begins;
+  transfer->at_least = at_least;
   transfer->first_needed = store_.applied_index();
   const auto failures = failures_.find(receiver.id);
   const unsigned doublings = failures == failures_.end() ? 0 : std::min(failures->second.count, wait_doublings_max);
@@ -87,7 +87,7 @@ void SnapshotSender::connect(const std::shared_ptr<Transfer>& transfer) {
 void SnapshotSender::connected(const std::shared_ptr<Transfer>& transfer) {
   transfer->up = true;
   transfer->progress_at = loop_.now();
-  if (newest_ && newest_->applied().index >= transfer->log_begins) {
+  if (newest_ && newest_->applied().index >= transfer->at_least) {
     transfer->copy = newest_;
     return begin(*transfer);
   }

@@ -40,9 +40,8 @@ class SnapshotSender final : public Service {
     context_.local = local;
   }
   /// Starts a transfer to `receiver`, in place of one in progress. After failures, it waits before it connects. `term`
-  /// is the term of this leader. `log_begins` is the oldest entry in its log: a copy that ends earlier would be
-  /// useless.
-  void send(const MemberInfo& receiver, Term term, Index log_begins);
+  /// is the term of this leader. A copy that was made earlier is reused if it includes the entry `at_least`.
+  void send(const MemberInfo& receiver, Term term, Index at_least);
   /// What the consensus core knows about a receiver.
   struct Receiver {
     bool needs_snapshot = false;

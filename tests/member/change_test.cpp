@@ -4,7 +4,9 @@
 
 #include "base/codec.hpp"
 #include "led_core.hpp"
+#include "member/agreement.hpp"
 #include "store_fixture.hpp"
+#include "testing/sim_loop.hpp"
 
 using namespace flotilla;
 using flotilla::member::is_done;
@@ -120,6 +122,27 @@ TEST_CASE("is_done() decides from the list of members whether a change has taken
   CHECK(done(Change::join(joining), {one, learner}));
   CHECK(done(Change::join(joining), {one, promoted}));
   CHECK_FALSE(done(Change::join({NodeId{3}, "d:1", false, true}), {one, promoted}));
+}
+
+TEST_CASE("a learner whose data differs becomes a voter only after its repair") {
+  Leader leader(joining);
+  leader.hear_from(joining.id);
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop(scheduler);
+  member::Agreement agreement(loop, leader.core, {});
+  agreement.heard(joining.id, {Index{1}, 7});
+  const DigestAt right{Index{1}, 8};
+  agreement.applied(right, {&right, 1});
+  const member::LeaderView view{.core = leader.core,
+                                .store = *leader.store,
+                                .applied_index = leader.core.last_index(),
+                                .own_address = one.address,
+                                .time = 1,
+                                .agreement = &agreement};
+  CHECK(member::carry_out(Change::promote(joining.id), view).verdict == Verdict::later);
+  CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
+  agreement.heard(joining.id, right);
+  CHECK(member::upkeep(leader.core, *leader.store, one.address, &agreement));
 }
 
 TEST_CASE("a joining learner becomes a voter only once it has caught up (D11)") {

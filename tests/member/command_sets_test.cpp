@@ -159,13 +159,25 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
 TEST_CASE("members that join after a command was changed get the data that it first wrote") {
   test::TempDir dir;
   const auto writes = [](std::string fee) {
-    return Commands().add("pay", [fee](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    return Commands().add("pay", [fee](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+      if (args.size() > 0) return fail(Errc::invalid_argument, "it takes no arguments");
       txn.table("t").put("fee", fee);
       return Bytes();
     });
   };
-  REQUIRE(open_member(dir / "first", "", writes("1")).command("pay", {}).get());
-  DB first = open_member(dir / "first", "", writes("50"));
+  DB first = open_member(dir / "first", "", writes("1"));
+  std::optional<DB> earlier;
+  SUBCASE("the leader was restarted with the changed command") {
+    REQUIRE(first.command("pay", {}).get());
+    REQUIRE(first.close());
+    first = open_member(dir / "first", "", writes("50"));
+  }
+  SUBCASE("the leader still has a snapshot from before the command ran") {
+    REQUIRE_FALSE(first.command("pay", {"refused"}).get());  // once a command is in the log, new members get snapshots
+    earlier.emplace(open_member(dir / "earlier", first.status().listen, writes("1")));
+    REQUIRE(earlier->barrier().get());
+    REQUIRE(first.command("pay", {}).get());
+  }
   DB second = open_member(dir / "second", first.status().listen, writes("50"));
   CHECK(second.get("t", "fee", Consistency::linearizable).value() == "1");
   // The status shows the snapshot a moment after its data can be read.
