@@ -159,10 +159,12 @@ struct Status {
   /// * Why this member refuses new commands, or would refuse them if it were the leader: disk_full or map_full.
   /// nullopt if it accepts them.
   std::optional<Error> refusing;
+  /// * Which write has failed, if that is the reason for `refusing`.
+  Unwritten unwritten = Unwritten::nothing;
   /// * Set if this member knows that the members' data differs. The message names the members and the log entry.
   /// Members compare the effects of their commands about once per second. The code is `unknown_command` if this member
-  /// has fallen behind because its program lacks a command. It is `damaged` if this member is the only voter, and
-  /// has found its database damaged.
+  /// has fallen behind because its program lacks a command. It is `damaged` if this member has found its
+  /// database damaged.
   std::optional<Error> diverged;
   /// * Whether this member serves no reads and completes no commands, because it waits for another member's data.
   /// `diverged` has the reason.

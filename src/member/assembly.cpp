@@ -104,7 +104,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .announcer = announcer_},
                  {.installed = [this](const Applier::Report& progress) { installed(progress); },
                   .failed = [this](const Error& error) { fail_stop(error); },
-                  .damaged = [this](const Error& error) { healing_.replace_damaged(error); },
+                  .damaged = [this](const Error& error) { storage_.started.store->record_damage(error); },
                   .address_of = [this](NodeId id) { return consensus_ ? consensus_->address_of(id) : Address(); }}),
       healing_({.loop = platform_.loop,
                 .driver = driver_,

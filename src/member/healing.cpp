@@ -48,7 +48,6 @@ void Healing::replace_damaged(const Error& damage) {
   if (reason_) return;
   const raft::Core& core = parts_.driver.core();
   const std::string what = damaged_database(damage);
-  if (!damage_) parts_.store.verify_at_next_start();
   if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), core.commit_index());
   if (damage_) return;
   damage_ = Error(Errc::damaged, fmt::format("{}, and no other voter can repair it. It still serves its data, but no "
@@ -72,6 +71,11 @@ void Healing::tick() {
   if (parts_.snapshots.heal_this() || !core.leader_id() || now < ask_at_) return;
   ask_at_ = now + ask_interval;
   ask_(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
+}
+
+std::optional<Error> Healing::trouble() const {
+  if (!reason_) return damage_;
+  return parts_.store.damage() ? Error(Errc::damaged, reason_->message()) : *reason_;
 }
 
 bool Healing::needs_log() const {

@@ -37,21 +37,21 @@ class Healing {
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   void begin(const Error& why, Index at_least);
-  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
-  /// any more, because a command that reads a wrong value would spread it.
-  void replace_damaged(const Error& damage);
-  /// Fences this member if it differs from a majority. While it is fenced, asks for a copy and installs it.
+  /// Fences this member if it is damaged or differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
   void end(const DigestAt& copy);
   /// Why this member is fenced; nullopt if it is not.
   const std::optional<Error>& reason() const { return reason_; }
-  /// Like reason(), but also returns the damage of an only voter, which is not fenced.
-  const std::optional<Error>& trouble() const { return reason_ ? reason_ : damage_; }
+  /// Like reason(), but also returns the damage of an only voter, which is not fenced. Damage has the code `damaged`.
+  std::optional<Error> trouble() const;
   /// Whether the log must not be trimmed. If no voter can repair this member, its log is what rebuilds the data.
   bool needs_log() const;
 
  private:
+  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
+  /// any more, because a command that reads a wrong value would spread it.
+  void replace_damaged(const Error& damage);
   void transfer_leadership();
 
   const Parts parts_;

@@ -154,16 +154,16 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
   auto env = open_env(options);
   if (!env) return fail(env.error());
   std::shared_ptr<Environment> opened(new Environment(std::move(*env), std::move(*claim), options));
-  if (damage) opened->note_damage(*damage);
+  opened->damage_ = damage;
   return opened;
 }
 
-void Environment::note_damage(const Error& damage) const {
-  const std::lock_guard lock(damage_mutex_);
-  if (!damage_) damage_ = damage;
-}
-
-void Environment::verify_at_next_open() const {
+void Environment::record_damage(const Error& damage) const {
+  {
+    const std::lock_guard lock(damage_mutex_);
+    if (damage_) return;
+    damage_ = damage;
+  }
   static_cast<void>(files::write_file_durably(files(), damage_marker(directory()), ""));
 }
 

@@ -124,11 +124,10 @@ class Environment {
   /// Frees the slots of processes that died while they read.
   void sweep_readers() noexcept;
 
-  /// Records that a check has found this database damaged. The first report stays.
-  void note_damage(const Error& damage) const;
+  /// Records that a check has found this database damaged. The first report stays. The next open() checks all
+  /// pages, however large the file is, unless the disk is too full for the marker.
+  void record_damage(const Error& damage) const;
   std::optional<Error> damage() const;
-  /// Makes the next open() check all pages, however large the file is. It does nothing if the disk is full.
-  void verify_at_next_open() const;
 
  private:
   Environment(lmdb::Env env, FileClaim claim, const EnvironmentOptions& options);

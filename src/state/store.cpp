@@ -278,7 +278,7 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
     return copy_newest(parts_->databases, copy, reserve_bytes, false);
   });
   if (written || written.error() != Errc::damaged) return written;
-  database->environment().note_damage(written.error());
+  database->environment().record_damage(written.error());
   return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
                                          "another member, and keep your earlier backups",
                                          written.error().message()));
@@ -375,14 +375,14 @@ Result<void> Store::check_table(const ReadTxn& txn, const std::string& table, st
   if (txn.error()) return fail(*txn.error());
   if (row && row->checksum == checksum) return {};
   auto damage = check_checksums({table});
-  env.note_damage(damage.error());
+  env.record_damage(damage.error());
   return damage;
 }
 
 // --- What this store knows
 
-void Store::verify_at_next_start() const {
-  if (const auto database = parts_->databases.get()) database->environment().verify_at_next_open();
+void Store::record_damage(const Error& damage) const {
+  if (const auto database = parts_->databases.get()) database->environment().record_damage(damage);
 }
 
 std::optional<Error> Store::damage() const {

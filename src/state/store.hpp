@@ -181,8 +181,8 @@ class Store {
   [[nodiscard]] static Result<void> check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum);
   /// What a start, a backup or check_table() has found wrong with the present database. It can still be used.
   std::optional<Error> damage() const;
-  /// Makes the next start check this database even if it exceeds verify_bytes_max.
-  void verify_at_next_start() const;
+  /// Sets damage(), and makes the next start check this database even if it exceeds verify_bytes_max.
+  void record_damage(const Error& damage) const;
   /// Closes the database, or leaves that to its last read transaction, and releases the commands. While this runs, no
   /// function but read() may be called; afterwards, read() returns `closed`.
   void close();

@@ -158,6 +158,7 @@ TEST_CASE("if all voters have changed values, none serves them, and status and r
   const Ran status = flotilla_program("status --connect " + cluster.options(0).listen);
   CHECK_MESSAGE(has(status.output, "UNAVAILABLE"), status.output);
   CHECK_MESSAGE(has(status.output, "recovery.md"), status.output);
+  CHECK_MESSAGE(has(status.output, "reports damaged data"), status.output);
   for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
   const Ran salvaged = flotilla_program("recover --yes --salvage" + directories);
   CHECK_MESSAGE(salvaged.status == 0, salvaged.output);
@@ -202,6 +203,42 @@ TEST_CASE("an only voter that has found damage keeps its log, and finds the dama
   REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
   CHECK(DB::open(options, test_commands()));
   CHECK_FALSE(std::filesystem::exists(options.data_dir / "state" / "damaged"));
+}
+
+TEST_CASE("damage is remembered even if the database is closed at once") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  options.verify_bytes_max = 0;
+  {
+    DB db = DB::open(options, test_commands()).value();
+    put_balance(db);
+    flip_balance(options.data_dir);
+    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    CHECK(std::filesystem::exists(options.data_dir / "state" / "damaged"));
+  }
+  CHECK_FALSE(DB::open(options, test_commands()));
+}
+
+TEST_CASE("an only voter whose snapshot was refused as damaged is repaired once a sound learner votes") {
+  Cluster cluster(1);
+  const TempDir directory;
+  const auto open_learner = [&](const char* name) {
+    Options options = test_options(directory / name);
+    options.listen = "127.0.0.1:0";
+    options.bootstrap = false;
+    options.join = {cluster.options(0).listen};
+    options.join_as_learner = true;
+    return DB::open(options, test_commands()).value();
+  };
+  DB sound = open_learner("sound");
+  put_balance(cluster[0]);
+  REQUIRE(sound.barrier().get());
+  flip_balance(cluster.options(0).data_dir);
+  const DB refuses = open_learner("refuses");
+  eventually([&] { return cluster[0].status().diverged.has_value(); });
+  static_cast<void>(sound.promote(sound.status().node_id).get());  // the leader may be fenced before it answers
+  eventually([&] { return is_repaired(cluster[0]); });
+  CHECK(get(cluster[0], "alice") == "balance 100");
 }
 
 TEST_CASE("a member does not start if its list of members has changed on the disk") {
