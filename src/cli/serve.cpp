@@ -210,8 +210,9 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   auto db = DB::open(options, commands);
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
-    if (const auto http = serve_http(*db, HttpOptions{.token = *token, .hosts = words.http_hosts}); !http)
-      return refuse(http.error());
+    HttpOptions http{.token = *token, .hosts = words.http_hosts};
+    http.body_bytes_max = std::max<std::size_t>(http.body_bytes_max, options.entry_bytes_max);
+    if (const auto served = serve_http(*db, http); !served) return refuse(served.error());
   }
   if (words.redis || !password->empty()) {
     const auto warn = [](std::string_view name) {
