@@ -1,6 +1,9 @@
 // The verbs for the upkeep of a running member: backup, compact, checkpoint.
 #include <unistd.h>
 
+#include <climits>
+#include <csignal>
+
 #include <string>
 
 #include <fmt/format.h>
@@ -27,9 +30,25 @@ struct UpkeepWords {
   bool local = false;
 };
 
+/// Makes a signal that ends this program remove the file, which would otherwise block the next backup.
+void remove_if_interrupted(const std::string& file) {
+  static char path[PATH_MAX];
+  if (file.size() >= sizeof path || ::access(file.c_str(), F_OK) == 0) return;  // it belongs to another backup
+  file.copy(path, file.size());
+  const auto remove = [](int number) {
+    ::unlink(path);
+    std::signal(number, SIG_DFL);
+    std::raise(number);
+  };
+  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
+    if (std::signal(number, remove) == SIG_IGN) std::signal(number, SIG_IGN);
+  }
+}
+
 int run_backup(const UpkeepWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
+  remove_if_interrupted(words.file + ".unfinished");
   const bool on_terminal = ::isatty(STDERR_FILENO) != 0;
   std::uint64_t size = 0;
   const auto progress = [&](std::uint64_t copied, std::uint64_t total) {
