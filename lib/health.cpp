@@ -22,6 +22,7 @@ constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
 constexpr seconds time_ahead_max{1};
+constexpr seconds timer_delay_max{10};
 /// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
 constexpr seconds clock_error_max{60};
 /// With less free space, a member will soon refuse commands.
@@ -37,8 +38,7 @@ bool leads(const Status& status) {
 /// only below its reserve still stores them, as long as it has room for a segment of the log.
 bool has_full_disk(const Status& status) {
   if (!status.refusing || *status.refusing != Errc::disk_full) return false;
-  const bool write_failed = status.refusing->message().find("cannot be written") != std::string::npos;
-  return write_failed || status.free_disk_bytes < Options().segment_bytes;
+  return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
 }
 
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
@@ -153,12 +153,15 @@ class Assessment {
   bool still_stores(const MemberHealth& member) const {
     const MemberProgress* known = progress(member.info.id);
     return member.status && has_full_disk(*member.status) && known != nullptr && known->stalled < silence_max &&
-           known->silent < silence_max && member.status->refusing->message().starts_with("the database cannot be");
+           known->silent < silence_max && member.status->unwritten == Unwritten::database;
   }
 
   void add(const MemberInfo& info) {
     MemberHealth member{.info = info};
-    if (const MemberProgress* known = progress(info.id)) member.lacks = known->lacks;
+    if (const MemberProgress* known = progress(info.id)) {
+      member.lacks = known->lacks;
+      if (known->stalled >= silence_max) member.snapshot_failure = known->snapshot_failure;
+    }
     const MemberAnswer* answer = answer_of(info);
     if (answer != nullptr && answer->status && answer->status->node_id == info.id &&
         !is_in_another_cluster(*answer->status)) {
@@ -168,6 +171,7 @@ class Assessment {
       member.behind = best_.commit_index - std::min(applied, best_.commit_index);
     } else {
       member.lost = answer != nullptr && answer->status;
+      member.foreign = member.lost && is_in_another_cluster(*answer->status);
     }
     if (info.voter) {
       ++health_.voters;
@@ -199,14 +203,15 @@ class Assessment {
                        missing == 1 ? "is" : "are", recovery);
   }
 
+  std::ptrdiff_t count_voters(bool fenced) const {
+    return std::ranges::count_if(health_.members, [fenced](const MemberHealth& member) {
+      return member.info.voter && member.status && member.status->fenced == fenced;
+    });
+  }
+
   /// Returns false if members that wait for data keep commands from succeeding.
   bool judge_data() {
-    const auto voters = [&](bool fenced) {
-      return std::count_if(health_.members.begin(), health_.members.end(), [fenced](const MemberHealth& member) {
-        return member.info.voter && member.status && member.status->fenced == fenced;
-      });
-    };
-    if (voters(true) > 0 && voters(false) == 0) {
+    if (count_voters(true) > 0 && count_voters(false) == 0) {
       report(
           "No voter that answers has usable data, so no commands complete.",
           "Start a voter whose data is right, or a program that has the commands which the members below lack. If they "
@@ -253,7 +258,10 @@ class Assessment {
     if (!health_.leader || (!leads(best_) && named != nullptr && named->status)) {
       report(fmt::format("No member leads. An election usually takes one or two seconds.{}",
                          best_.no_leader ? " One member gives this reason: " + sentence(*best_.no_leader) : ""),
-             "If this lasts, check the network between the members.");
+             count_voters(true) > 0
+                 ? "The best candidate may be waiting for a repair of its data. That delays the election, "
+                   "so wait for a minute."
+                 : "If this lasts, check the network between the members.");
       return false;
     }
     return true;
@@ -270,10 +278,9 @@ class Assessment {
                     keeps_directory ? "Repair the cause, then start it again."
                                     : "Move its data directory away, and start it again with an empty one.");
     }
-    const MemberProgress* const known = progress(member.info.id);
-    if (known != nullptr && !known->snapshot_failure.empty() && known->stalled >= silence_max && !status.refusing) {
+    if (!member.snapshot_failure.empty() && !status.refusing) {
       return report(
-          fmt::format("{} needs a snapshot, but the leader's last attempt failed: {}.", name, known->snapshot_failure),
+          fmt::format("{} needs a snapshot, but the leader's last attempt failed: {}.", name, member.snapshot_failure),
           "Remove the cause. The leader tries again by itself.");
     }
     if (const std::string why = cut_off(status); !why.empty() && !has_full_disk(status)) {
@@ -292,8 +299,9 @@ class Assessment {
     }
     if (status.refusing && !leads(status)) {
       const std::string_view effect = !has_full_disk(status) ? "would refuse new commands if it led"
-                                      : still_stores(member) ? "will soon be unable to store new commands"
-                                                             : "cannot store new commands";
+                                      : still_stores(member)
+                                          ? "completes no calls, and will soon be unable to store new commands"
+                                          : "cannot store new commands";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
     }
     const bool has_joined = std::any_of(health_.members.begin(), health_.members.end(), [&](const MemberHealth& other) {
@@ -312,11 +320,22 @@ class Assessment {
       if (!is_link_broken(member, other) || (is_link_broken(other, member) && other.info.id < member.info.id)) continue;
       report(fmt::format("{} cannot connect to {}, so they may be unable to replace the leader.", name,
                          other.info.address),
-             "Check the network between them. Do not restart or remove the leader until then.");
+             "Check the network between them. Until then, do not restart or remove the leader, or transfer its "
+             "leadership.");
     }
     if (status.bad_credentials) {
       report(fmt::format("{} still uses its previous credentials: {}", name, sentence(*status.bad_credentials)),
              "Correct the file. Do not restart the member until then.");
+    }
+    if (!status.expiring_certificate.empty()) {
+      report(fmt::format("On {}, {}.", name, status.expiring_certificate),
+             "Replace the file, which needs no restart. New connections fail once a certificate has expired.");
+    }
+    if (available && status.timers_overdue >= timer_delay_max) {
+      report(fmt::format("A timer has been due for {} s, but has not run.",
+                         std::chrono::duration_cast<seconds>(status.timers_overdue).count()),
+             "Timers wait until all voters have their command and can decode its arguments. The leader's log then "
+             "names the command. Otherwise, more timers are due than the cluster can run.");
     }
     for (const std::string& command : status.commands_without_version) {
       report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),
@@ -341,7 +360,8 @@ class Assessment {
     if (status.free_disk_bytes > 0 && status.free_disk_bytes < std::max(free_disk_min, status.state_bytes)) {
       report(fmt::format("The disk of {} has {} MiB left, and its database has {} MiB.", name,
                          status.free_disk_bytes >> 20, status.state_bytes >> 20),
-             "Make room: a new member and a compaction need space for a copy of the database.");
+             fmt::format("Keep at least {} MiB free, for the log and for a copy of the database.",
+                         std::max(free_disk_min, status.state_bytes) >> 20));
     } else if (status.disk_full_in.count() > 0 && status.disk_full_in < disk_full_soon) {
       report(fmt::format("The disk of {} is full in about {} at this rate.", name, about(status.disk_full_in)),
              "Find out what fills it, or make room. A member whose disk is full refuses commands.");
@@ -439,21 +459,25 @@ bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
 
 std::string summary(const Health& health) {
   if (health.members.empty()) return "UNAVAILABLE: no member that belongs to a cluster answers";
-  const std::string working = fmt::format("{} of {}", health.working, count(health.voters, "voter", "voters"));
+  const std::string working = fmt::format("{} of {} {}", health.working, count(health.voters, "voter", "voters"),
+                                          health.working == 1 ? "works" : "work");
   if (health.condition == Condition::unavailable) {
-    return fmt::format("UNAVAILABLE, {} {}, {} needed", working, health.working == 1 ? "works" : "work",
-                       count(health.needed, "is", "are"));
+    if (health.working >= health.needed) return fmt::format("UNAVAILABLE, although {}", working);
+    return fmt::format("UNAVAILABLE, {}, {} needed", working, count(health.needed, "is", "are"));
   }
-  return fmt::format("{}, {} {}, {} may fail", to_string(health.condition), working,
-                     health.working == 1 ? "works" : "work",
+  if (health.working < health.needed) {
+    return fmt::format("degraded, the leader hears from a majority, but only {}", working);
+  }
+  return fmt::format("{}, {}, {} may fail", to_string(health.condition), working,
                      health.may_fail == 0 ? "none" : fmt::to_string(health.may_fail));
 }
 
 std::string_view role_of(const MemberHealth& member) noexcept {
-  if (member.lost) return "data lost";
+  if (member.lost) return member.foreign ? "other cluster" : "data lost";
   if (!member.status) return "no answer";
   if (member.status->fault) return "stopped";
-  if (!member.works) return has_full_disk(*member.status) ? "disk full" : "cut off";
+  if (!member.works && has_full_disk(*member.status)) return "disk full";
+  if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
   if (member.info.joining) return "joining";
   if (!member.info.voter) return "learner";
   const Role role = member.status->role;

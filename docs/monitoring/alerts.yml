@@ -44,6 +44,19 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} will be full within half a day.
           description: A member whose disk is full refuses commands. Find out what fills it, or make room.
+      - alert: FlotillaCredentialsAtRisk
+        expr: flotilla_credentials_at_risk == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate or the secret of {{ $labels.instance }} needs attention.
+          description: A certificate expires soon, or a changed file cannot be used. `flotilla status` says which.
+      - alert: FlotillaTimersWait
+        expr: flotilla_timers_overdue_seconds > 60
+        labels: {severity: warning}
+        annotations:
+          summary: A timer of {{ $labels.job }} has been due for {{ $value | humanizeDuration }}.
+          description: Timers wait until all voters have their command. The leader's log names the command.
       - alert: FlotillaMemberBehind
         expr: max by (job) (flotilla_commit_index) - on (job) group_right () flotilla_applied_index > 10000
         for: 1m

@@ -27,6 +27,14 @@ namespace flotilla {
 /// has started an election.
 enum class Role : std::uint8_t { follower, pre_candidate, candidate, leader };
 
+/// What a member has failed to write for lack of space. It tries again by itself.
+enum class Unwritten : std::uint8_t {
+  nothing,
+  database,  ///< the member applies no entries, but stores them as long as its log has room
+  log,       ///< the member stores no entries
+  snapshot,  ///< the member cannot store the snapshot that it needs
+};
+
 /// A member as the cluster's configuration describes it.
 struct MemberInfo {
   NodeId id;
@@ -121,6 +129,9 @@ struct Status {
   /// Why the changed files with the secret or the certificates cannot be used. The member still uses their previous
   /// contents, but could not start again.
   std::optional<Error> bad_credentials;
+  /// A message if this member's certificate, or one that signed it, has expired or expires soon. Otherwise empty. Soon
+  /// means within 14 days, and in the last fifth of the certificate's lifetime.
+  std::string expiring_certificate;
 
   // Positions in the log. On each member, applied_index <= commit_index.
   Index commit_index;      ///< entries up to here are durable on a majority, as far as this member knows
@@ -135,6 +146,9 @@ struct Status {
   std::chrono::milliseconds time_ahead{0};
   /// * How far the clock of this machine is ahead of the median of the members' clocks. Negative if it is behind.
   std::chrono::milliseconds clock_ahead{0};
+  /// * On the leader: for how long the oldest timer has been due, counted at most from the election. Timers wait while
+  /// some voter lacks their command or cannot decode their arguments.
+  std::chrono::milliseconds timers_overdue{0};
 
   std::uint64_t snapshots_installed = 0;    ///< snapshots that this member received and installed since its start
   std::uint64_t snapshots_sent = 0;         ///< snapshots that other members received from this one since its start
@@ -183,5 +197,6 @@ struct Status {
 
 /// The name of the enumerator, such as "leader".
 std::string_view to_string(Role role) noexcept;
+std::string_view to_string(Unwritten unwritten) noexcept;
 
 }  // namespace flotilla

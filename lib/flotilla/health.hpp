@@ -48,9 +48,11 @@ struct MemberHealth {
   std::optional<Status> status;  ///< nullopt: this member has not answered, or it has lost its data
   /// How many committed entries the member still has to apply. nullopt: not known.
   std::optional<std::uint64_t> behind;
-  std::string lacks = {};  ///< see MemberProgress::lacks
-  bool works = false;      ///< the member answers, has no fault, and stores the leader's commands
-  bool lost = false;       ///< another member answers at its address, so its data is lost
+  std::string lacks = {};             ///< see MemberProgress::lacks
+  std::string snapshot_failure = {};  ///< see MemberProgress::snapshot_failure; only set once the member has stalled
+  bool works = false;                 ///< the member answers, has no fault, and stores the leader's commands
+  bool lost = false;                  ///< another member answers at its address, so its data is lost
+  bool foreign = false;               ///< that other member belongs to another cluster
 };
 
 struct Health {

@@ -43,9 +43,7 @@ std::string why_not_ready(const Status& status) {
   if (status.fenced) return status.diverged->message();
   if (status.cannot_forward) return status.cannot_forward->message();
   // Such a member applies nothing, so its calls and linearizable reads time out.
-  if (status.refusing && status.refusing->message().find("cannot be written") != std::string::npos) {
-    return status.refusing->message();
-  }
+  if (status.unwritten != Unwritten::nothing) return status.refusing->message();
   return status.leader ? "" : "this member knows no leader";
 }
 
@@ -57,6 +55,10 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
             status.diverged.has_value());
+  out.gauge("flotilla_credentials_at_risk", "Whether a certificate expires soon, or a changed file cannot be used.",
+            status.bad_credentials || !status.expiring_certificate.empty());
+  out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",
+            static_cast<std::uint64_t>(status.timers_overdue / std::chrono::seconds(1)));
   out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
   out.gauge("flotilla_term", "The term of this member.", status.term.value);
   out.gauge("flotilla_commit_index", "Newest log entry that is known to be committed.", status.commit_index.value);

@@ -151,6 +151,16 @@ std::string_view to_string(MemberEvent::Kind kind) noexcept {
   return "?";
 }
 
+std::string_view to_string(Unwritten unwritten) noexcept {
+  switch (unwritten) {
+    case Unwritten::nothing: return "nothing";
+    case Unwritten::database: return "database";
+    case Unwritten::log: return "log";
+    case Unwritten::snapshot: return "snapshot";
+  }
+  return "?";
+}
+
 std::string_view to_string(Role role) noexcept {
   switch (role) {
     case Role::follower: return "follower";

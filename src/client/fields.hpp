@@ -74,6 +74,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("unreachable", status.unreachable);
   visit("cannot_forward", status.cannot_forward);
   visit("bad_credentials", status.bad_credentials);
+  visit("expiring_certificate", status.expiring_certificate);
   visit("commands_without_version", status.commands_without_version);
   visit("foreign_caller", status.foreign_caller);
   visit("commit_index", status.commit_index);
@@ -84,6 +85,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("checkpoint_index", status.checkpoint_index);
   visit("time_ahead", status.time_ahead);
   visit("clock_ahead", status.clock_ahead);
+  visit("timers_overdue", status.timers_overdue);
   visit("snapshots_installed", status.snapshots_installed);
   visit("snapshots_sent", status.snapshots_sent);
   visit("snapshots", status.snapshots);
@@ -100,6 +102,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("oldest_reader_age", status.oldest_reader_age);
   visit("pinned_bytes", status.pinned_bytes);
   visit("refusing", status.refusing);
+  visit("unwritten", status.unwritten);
   visit("diverged", status.diverged);
   visit("fenced", status.fenced);
   visit("old_versions", status.old_versions);

@@ -59,7 +59,7 @@ std::string to_json(const T& value) {
     return fmt::format("\"{:016x}{:016x}\"", value.high, value.low);
   } else if constexpr (std::is_same_v<T, NodeId>) {
     return fmt::format("\"{:016x}\"", value.value);
-  } else if constexpr (std::is_same_v<T, Role>) {
+  } else if constexpr (std::is_same_v<T, Role> || std::is_same_v<T, Unwritten>) {
     return json_string(to_string(value));
   } else if constexpr (std::is_same_v<T, Errc>) {
     return json_string(Error(value).message());

@@ -239,7 +239,10 @@ Status DbImpl::status() const {
     status = last_ ? last_->status : member_->status();
   }
   add_memory(status);
-  if (const auto secrets = secrets_.lock()) status.bad_credentials = secrets->problem();
+  if (const auto secrets = secrets_.lock()) {
+    status.bad_credentials = secrets->problem();
+    status.expiring_certificate = secrets->expiring(std::chrono::system_clock::now());
+  }
   for (const CommandInfo& command : commands_) {
     if (command.types) status.typed_commands.push_back(command.name);
   }

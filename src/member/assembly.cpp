@@ -400,10 +400,9 @@ void Assembly::publish_slowly() {
     status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
     status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());
     status.checkpoint_index = checkpoints_.index();
-    status.free_disk_bytes = space_.free_bytes();
-    status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(space_.forecast().full_in());
     status.compacting = compaction_.running();
-    status.refusing = space_.refusal() ? space_.refusal() : space_.blocked();
+    status.timers_overdue = std::min(timers_.overdue(), status.leader_known_for);
+    space_.report(status);
     snapshots_.report(status);
     status.diverged = diverged;
     status.fenced = healing_.reason().has_value();

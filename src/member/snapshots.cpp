@@ -181,7 +181,9 @@ void Snapshots::report(Status& status) const {
   if (!receiver_) return;
   receiver_->report(status.snapshots);
   const auto why = receiver_->no_room(fenced_ ? Index() : parts_.store.applied_index());
-  if (why && parts_.driver.core().role() != Role::leader) status.refusing = why;
+  if (!why || parts_.driver.core().role() == Role::leader) return;
+  status.refusing = why;
+  status.unwritten = Unwritten::snapshot;
 }
 
 std::optional<Index> Snapshots::first_needed() const {

@@ -118,6 +118,15 @@ bool Space::retry_due() {
   return true;
 }
 
+void Space::report(Status& status) const {
+  status.free_disk_bytes = found_.free_bytes;
+  status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(forecast_.full_in());
+  status.refusing = refusal() ? refusal() : blocked_;
+  status.unwritten = full_[static_cast<std::size_t>(Writer::log)]     ? Unwritten::log
+                     : full_[static_cast<std::size_t>(Writer::state)] ? Unwritten::database
+                                                                      : Unwritten::nothing;
+}
+
 const std::optional<Error>& Space::unwritable() const {
   for (const auto& why : full_) {
     if (why) return why;

@@ -20,6 +20,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
+#include "flotilla/status.hpp"
 #include "member/disk_forecast.hpp"
 #include "raft/core.hpp"
 #include "state/store.hpp"
@@ -40,7 +41,6 @@ class Space {
   void set_full(Writer writer, const std::optional<Error>& why);
   /// Records why the other voters keep this leader from committing, or, with nullopt, that they do not.
   void set_blocked(std::optional<Error> why) { blocked_ = std::move(why); }
-  const std::optional<Error>& blocked() const { return blocked_; }
   /// Whether a writer waits and should try again now.
   bool retry_due();
   /// Returns the result of find_gone() at the last measurement.
@@ -49,9 +49,8 @@ class Space {
   /// `failures`, it also returns one if the directory cannot be examined.
   static std::optional<Error> find_gone(files::FileSystem& files, const std::filesystem::path& data_dir,
                                         bool failures = false);
-  /// Returns how many bytes were free on the disk at the last measurement.
-  std::uint64_t free_bytes() const { return found_.free_bytes; }
-  const DiskForecast& forecast() const { return forecast_; }
+  /// Fills in the free space and what this member refuses.
+  void report(Status& status) const;
   /// Returns why commands are refused at present (disk_full or map_full); nullopt if they are accepted.
   const std::optional<Error>& refusal() const;
   /// Returns why a leader must not append a command of this size; nullopt if it may. With proposal_dropped, there may

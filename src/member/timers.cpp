@@ -64,6 +64,13 @@ bool Timers::due_within(Duration span) const {
   return first != state::no_timer && first <= parts_.timekeeper.log_time() + span / std::chrono::microseconds(1);
 }
 
+std::chrono::milliseconds Timers::overdue() const {
+  const std::uint64_t first = parts_.store.next_timer();
+  if (first == state::no_timer || parts_.driver.core().role() != Role::leader) return {};
+  const std::uint64_t now = parts_.timekeeper.log_time();
+  return std::chrono::milliseconds((now - std::min(first, now)) / 1000);
+}
+
 void Timers::wake_at(std::uint64_t due, std::uint64_t now) {
   if (due - now >= static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(tick_).count())) {
     return;  // a tick comes first

@@ -1,6 +1,7 @@
 // Runs the commands of timers (state/timers.hpp) when they are due. Only the leader does this.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <map>
 #include <set>
@@ -36,6 +37,8 @@ class Timers {
   void advance();
   /// Requires: this member leads.
   bool due_within(Duration span) const;
+  /// Returns for how long the oldest timer has been due; 0 if this member does not lead.
+  std::chrono::milliseconds overdue() const;
   void stop();
 
  private:

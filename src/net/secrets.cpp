@@ -2,6 +2,7 @@
 
 #include <sys/stat.h>
 
+#include <algorithm>
 #include <array>
 #include <condition_variable>
 #include <fstream>
@@ -138,7 +139,7 @@ FileVersions versions_of(const CredentialFiles& files) {
 }
 
 bool has_expired(const Credentials& credentials) {
-  return credentials.context != nullptr && days_until_expiry(*credentials.context) < 0;
+  return credentials.context != nullptr && net::has_expired(*credentials.context);
 }
 
 /// Returns what is wrong with the certificate; empty if nothing is.
@@ -263,7 +264,7 @@ Result<std::shared_ptr<SecretFile>> SecretFile::open(const CredentialFiles& file
   std::shared_ptr<SecretFile> file(new SecretFile(files, std::move(log_sink)));
   const Reader::Changes first = file->reader_->take();
   if (first.error) return fail(*first.error);
-  file->credentials_ = first.credentials.value_or(Credentials());
+  file->adopt(first.credentials.value_or(Credentials()));
   file->warn_of_expiry();
   if (const std::string flaw = find_flaw(files, file->credentials_);
       !flaw.empty() && !has_expired(file->credentials_)) {
@@ -292,7 +293,7 @@ Credentials SecretFile::current() {
     problem_ = changes.error;
   }
   if (changes.credentials) {
-    credentials_ = *changes.credentials;
+    adopt(*changes.credentials);
     log_line(log_sink_, LogLevel::info, "port: the files with secrets and certificates were read again");
     next_warning_ = {};
   }
@@ -318,19 +319,36 @@ std::optional<Error> SecretFile::problem() const {
   return problem_;
 }
 
+void SecretFile::adopt(const Credentials& credentials) {
+  credentials_ = credentials;
+  auto expiries = credentials.context == nullptr ? std::vector<Expiry>() : expiries_of(*credentials.context);
+  std::ranges::stable_sort(expiries, {}, &Expiry::end);
+  const std::lock_guard lock(problem_mutex_);
+  expiries_ = std::move(expiries);
+}
+
+std::string SecretFile::expiring(std::chrono::system_clock::time_point time) const {
+  const auto now = std::chrono::ceil<std::chrono::seconds>(time);
+  const std::lock_guard lock(problem_mutex_);
+  const auto first = std::ranges::find_if(expiries_, [now](const Expiry& one) { return now > one.warning; });
+  if (first == expiries_.end()) return {};
+  const auto hours = std::chrono::ceil<std::chrono::hours>(first->end - now).count();
+  return fmt::format("{}the certificate {} {}", first->of_issuer ? "the authority that signed " : "",
+                     reader_->files.certificate.string(),
+                     now > first->end ? "has expired"
+                     : hours <= 1     ? "expires within an hour"
+                     : hours < 48     ? fmt::format("expires within {} hours", hours)
+                                      : fmt::format("expires in {} days", hours / 24));
+}
+
 void SecretFile::warn_of_expiry() {
-  constexpr int soon = 14;
   const auto now = std::chrono::steady_clock::now();
-  if (credentials_.context == nullptr || now < next_warning_) return;
+  if (now < next_warning_) return;
+  const std::string warning = expiring(std::chrono::system_clock::now());
+  if (warning.empty()) return;
   next_warning_ = now + std::chrono::hours(24);
-  if (const int days = days_until_expiry(*credentials_.context); days < soon) {
-    log_line(log_sink_, LogLevel::warning,
-             "port: the certificate {} {}. Replace the file, which needs no restart. Members refuse an expired one",
-             reader_->files.certificate.string(),
-             days < 0   ? "has expired"
-             : days < 2 ? "expires within two days"
-                        : fmt::format("expires in {} days", days));
-  }
+  log_line(log_sink_, LogLevel::warning,
+           "port: {}. Replace the file, which needs no restart. Members refuse an expired certificate", warning);
 }
 
 }  // namespace flotilla::net

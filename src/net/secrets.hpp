@@ -43,6 +43,13 @@ struct Credentials {
   bool required() const { return secrets != nullptr || authority; }
 };
 
+/// When a certificate expires, and from when the operator is warned.
+struct Expiry {
+  std::chrono::sys_seconds warning;
+  std::chrono::sys_seconds end;
+  bool of_issuer = false;  ///< it is not the context's own certificate, but one that signed it
+};
+
 /// The files named in Options. An empty path means that there is no such file.
 struct CredentialFiles {
   std::filesystem::path secrets;
@@ -69,10 +76,13 @@ class SecretFile {
   Credentials current();
   /// Returns why the files could not be used when they last changed. Thread: any, even in the log sink.
   std::optional<Error> problem() const;
+  /// Returns Status::expiring_certificate for this time. Thread: any, even in the log sink.
+  std::string expiring(std::chrono::system_clock::time_point time) const;
 
  private:
   class Reader;
   SecretFile(const CredentialFiles& files, LogSink log_sink);
+  void adopt(const Credentials& credentials);
   bool may_use_held_back();
   void warn_of_expiry();
 
@@ -80,7 +90,8 @@ class SecretFile {
   const LogSink log_sink_;
   mutable std::mutex problem_mutex_;
   std::optional<Error> problem_;
-  std::mutex mutex_;  ///< guards the rest
+  std::vector<Expiry> expiries_;  ///< the earliest first; also guarded by problem_mutex_
+  std::mutex mutex_;              ///< guards the rest
   std::chrono::steady_clock::time_point next_warning_{};
   Credentials credentials_;
   std::optional<Credentials> held_back_;  ///< newer, but with a certificate that is not valid

@@ -113,6 +113,17 @@ std::string last_error() {
   return reason == nullptr ? "TLS failed" : reason;
 }
 
+/// Prepares a verification of the context's own certificate.
+auto begin_check(ssl_ctx_st& context) {
+  STACK_OF(X509)* chain = nullptr;
+  SSL_CTX_get0_chain_certs(&context, &chain);
+  std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(), X509_STORE_CTX_free);
+  X509* const own = SSL_CTX_get0_certificate(&context);
+  if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) != 1)
+    throw std::bad_alloc();
+  return check;
+}
+
 }  // namespace
 
 Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& files) {
@@ -148,24 +159,35 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
   return context;
 }
 
-int days_until_expiry(ssl_ctx_st& context) {
-  int days = 0;
-  int seconds = 0;
-  const X509* const certificate = SSL_CTX_get0_certificate(&context);
-  ASN1_TIME_diff(&days, &seconds, nullptr, X509_get0_notAfter(certificate));
-  return seconds < 0 ? days - 1 : days;
+bool has_expired(ssl_ctx_st& context) {
+  return X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(&context))) < 0;
+}
+
+std::vector<Expiry> expiries_of(ssl_ctx_st& context) {
+  const auto time_of = [](const ASN1_TIME* time) {
+    std::tm parts{};
+    ASN1_TIME_to_tm(time, &parts);
+    return std::chrono::sys_seconds(std::chrono::seconds(::timegm(&parts)));
+  };
+  const auto check = begin_check(context);
+  X509_verify_cert(check.get());  // this finds the issuers, even if it fails
+  ERR_clear_error();
+  std::vector<Expiry> expiries;
+  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
+  for (int i = 0; i < sk_X509_num(chain); ++i) {
+    const auto end = time_of(X509_get0_notAfter(sk_X509_value(chain, i)));
+    const auto lifetime = end - time_of(X509_get0_notBefore(sk_X509_value(chain, i)));
+    // Certificates that are renewed every day must not always cause a warning.
+    const auto notice = std::clamp<std::chrono::seconds>(lifetime / 5, {}, std::chrono::days(14));
+    expiries.push_back({end - notice, end, i > 0});
+  }
+  return expiries;
 }
 
 std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
-  STACK_OF(X509)* chain = nullptr;
-  SSL_CTX_get0_chain_certs(&context, &chain);
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     if (only_dials && purpose == X509_PURPOSE_SSL_SERVER) continue;
-    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                                X509_STORE_CTX_free);
-    X509* const own = SSL_CTX_get0_certificate(&context);
-    if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) != 1)
-      throw std::bad_alloc();
+    const auto check = begin_check(context);
     X509_STORE_CTX_set_purpose(check.get(), purpose);
     const bool accepted = X509_verify_cert(check.get()) == 1;
     ERR_clear_error();

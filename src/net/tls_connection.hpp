@@ -20,8 +20,11 @@ namespace flotilla::net {
 /// A context with the certificate and the authority of these files. Error: invalid_argument, with the path.
 Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& files);
 
-/// Whole days until the certificate of the context expires; negative if it has expired.
-int days_until_expiry(ssl_ctx_st& context);
+/// Returns the expiries of the context's certificate and of its known issuers.
+std::vector<Expiry> expiries_of(ssl_ctx_st& context);
+
+/// Whether the context's own certificate has expired.
+bool has_expired(ssl_ctx_st& context);
 /// Returns why a member with the same authorities would now refuse the certificate of the context, as a client or, unless
 /// it `only_dials`, as a server. Empty if it would accept it.
 std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials);

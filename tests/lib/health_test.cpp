@@ -401,11 +401,39 @@ TEST_CASE("nobody is told to replace a member that only has another secret") {
 TEST_CASE("a member whose database is full still counts for the majority while it stores entries") {
   Cluster cluster;
   cluster.stop(1);
-  cluster[2].refusing = Error(Errc::disk_full, "the database cannot be written");
+  cluster[2].refusing = Error(Errc::disk_full, "no space");
+  cluster[2].unwritten = Unwritten::database;
   CHECK(assess(cluster.answers).condition == Condition::degraded);
-  says(assess(cluster.answers), "c will soon be unable to store new commands");
+  says(assess(cluster.answers), "c completes no calls, and will soon be unable to store new commands");
   cluster[0].progress[1].stalled = 3s;
   CHECK(assess(cluster.answers).condition == Condition::unavailable);
+  cluster[0].progress[1].stalled = 0s;
+  cluster[2].unwritten = Unwritten::log;
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
+TEST_CASE("the summary explains a condition that the number of working voters contradicts") {
+  Cluster cluster;
+  SUBCASE("the leader hears from members that this program cannot reach") {
+    cluster.stop(1, 0s);
+    cluster.stop(2, 0s);
+    CHECK(summary(assess(cluster.answers)) ==
+          "degraded, the leader hears from a majority, but only 1 of 3 voters works");
+  }
+  SUBCASE("all members work, but none leads") {
+    cluster.lose_leader();
+    CHECK(summary(assess(cluster.answers)) == "UNAVAILABLE, although 3 of 3 voters work");
+  }
+}
+
+TEST_CASE("overdue timers and an expiring certificate need attention") {
+  Cluster cluster;
+  cluster[0].timers_overdue = 2s;
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  cluster[0].timers_overdue = 30s;
+  cluster[1].expiring_certificate = "the certificate b.crt expires in 3 days";
+  says(assess(cluster.answers), "A timer has been due for 30 s");
+  says(assess(cluster.answers), "On b, the certificate b.crt expires in 3 days.");
 }
 
 TEST_CASE("a snapshot that the leader cannot send is not blamed on the network") {
@@ -413,6 +441,7 @@ TEST_CASE("a snapshot that the leader cannot send is not blamed on the network")
   cluster[0].progress[0].stalled = 20s;
   cluster[0].progress[0].snapshot_failure = "12 MiB are free";
   says(assess(cluster.answers), "b needs a snapshot, but the leader's last attempt failed: 12 MiB are free.");
+  CHECK(role_of(assess(cluster.answers).members[1]) == "needs data");
 }
 
 TEST_CASE("a leader that has restarted no longer counts, even if the others still name it") {

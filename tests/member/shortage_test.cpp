@@ -65,6 +65,7 @@ TEST_CASE("a member without free file descriptors refuses commands until there a
           return db.status().refusing.has_value();
         });
         CHECK(db.status().refusing->message().find("Too many open files") != std::string::npos);
+        CHECK(db.status().unwritten != Unwritten::nothing);
         CHECK_FALSE(db.compact().get().has_value());
         CHECK_FALSE(db.status().fault.has_value());
       }

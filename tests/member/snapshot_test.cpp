@@ -131,6 +131,7 @@ TEST_CASE("a member that has no room for the snapshot that it needs says so in i
     const auto why = cluster[1].status().refusing;
     return why && why->message().find("snapshot that this member needs cannot be written") != std::string::npos;
   });
+  CHECK(cluster[1].status().unwritten == Unwritten::snapshot);
 }
 
 TEST_CASE("a new member receives a snapshot and becomes a voter") {

@@ -123,6 +123,7 @@ TEST_CASE("timers wait for a voter that lacks their command, and others run mean
   REQUIRE(cluster.command(0, "both", {}));
   cluster.run_for(5s);
   CHECK(size(cluster, 0, "late") == 1);
+  CHECK(cluster.status(*cluster.leader()).timers_overdue > 4s);
   for (std::size_t member = 0; member < cluster.size(); ++member) {
     CHECK(size(cluster, 0, "new") == 0);
     cluster.close(member);
@@ -132,6 +133,7 @@ TEST_CASE("timers wait for a voter that lacks their command, and others run mean
     cluster.run_for(2s);
   }
   CHECK(size(cluster, 0, "new") == 1100);
+  CHECK(cluster.status(*cluster.leader()).timers_overdue == 0s);
 }
 
 TEST_CASE("timers stop waiting for a voter that got their command, although other timers leave no pause") {

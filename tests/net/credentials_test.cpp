@@ -24,6 +24,23 @@ TEST_CASE("an expired certificate does not replace a valid one") {
   CHECK(file->problem().value().message().find("has expired") != std::string::npos);
 }
 
+TEST_CASE("a certificate is reported near the end of its life, and so is its authority") {
+  using namespace std::chrono_literals;
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");  // for 30 days
+  const auto file = SecretFile::open(authority.sign("member", true, "1")).value();
+  const auto now = std::chrono::system_clock::now();
+  CHECK(file->expiring(now + 18h).empty());
+  CHECK(file->expiring(now + 20h + 30min).ends_with("member.crt expires within 4 hours"));
+  CHECK(file->expiring(now + 25h).ends_with("member.crt has expired"));
+  authority.sign("member", true, "365");
+  file->current();
+  CHECK(file->expiring(now + 23 * 24h).empty());
+  const std::string warning = file->expiring(now + 26 * 24h + 12h);
+  CHECK(warning.starts_with("the authority that signed"));
+  CHECK(warning.ends_with("expires in 3 days"));
+}
+
 TEST_CASE("a certificate of another authority replaces the old one only when that authority is trusted") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "ours").sign("member", true);
