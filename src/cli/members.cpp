@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/connection.hpp"
+#include "cli/quorum.hpp"
 #include "cli/report.hpp"
 #include "cli/table.hpp"
 #include "client/json.hpp"
@@ -65,32 +66,10 @@ Result<Health> ask_cluster(const ConnectionWords& words) {
               fmt::format("{}. `flotilla status` says what to do. Nothing was changed", summary(health)));
 }
 
-struct Quorum {
-  std::size_t voters = 0;
-  std::size_t working = 0;
-
-  std::size_t needed() const { return voters / 2 + 1; }
-  std::size_t may_fail() const { return working - std::min(working, needed()); }
-  /// Whether some voter other than `gone` reaches enough others.
-  bool can_elect(const Health& health, NodeId gone) const {
-    const auto counts = [gone](const MemberHealth& one) { return one.works && one.info.voter && one.info.id != gone; };
-    return std::any_of(health.members.begin(), health.members.end(), [&](const MemberHealth& one) {
-      const auto reached = std::count_if(health.members.begin(), health.members.end(), [&](const MemberHealth& other) {
-        return counts(other) && !is_link_broken(one, other) && !is_link_broken(other, one);
-      });
-      return counts(one) && static_cast<std::size_t>(reached) >= needed();
-    });
-  }
-  std::string text() const {
-    if (voters == 0) return "no voter";
-    const std::string all = fmt::format("{} {}", voters, voters == 1 ? "voter" : "voters");
-    if (working < needed()) return fmt::format("{}, but only {} of the {} that it needs", all, working, needed());
-    return fmt::format("{}, and {} may fail", all, may_fail() == 0 ? "none" : fmt::to_string(may_fail()));
-  }
-};
+enum class Direction : std::uint8_t { joins, leaves };
 
 /// Waits for a change. If it takes long, this says how far the members are.
-int finish(const ConnectionWords& words, const std::string& member, std::string_view done,
+int finish(const ConnectionWords& words, const std::string& member, Direction direction, std::string_view done,
            const std::function<Result<void>(Client&, CallOptions)>& change) {
   auto client = connect(words);
   if (!client) return refuse(client.error());
@@ -98,13 +77,14 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
   Survey survey(client_options(words));
   bool is_explained = false;
   for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
+    const Health health = survey.ask().health;
+    const auto one = std::find_if(health.members.begin(), health.members.end(),
+                                  [&](const MemberHealth& other) { return other.info.address == member; });
     if (!std::exchange(is_explained, true)) {
       print(stderr,
-            fmt::format("The change continues if you interrupt this. If {} is a new member, removing it cancels "
-                        "the change.\n",
-                        member));
+            fmt::format("The change continues if you interrupt this.{}\n",
+                        direction == Direction::joins ? fmt::format(" To cancel it: flotilla remove {}", member) : ""));
     }
-    const Health health = survey.ask().health;
     unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
     if (unavailable >= unavailable_max) {
       // The call cannot be cancelled, and its future would wait for it.
@@ -117,17 +97,13 @@ int finish(const ConnectionWords& words, const std::string& member, std::string_
       print(stderr, fmt::format("waiting for the cluster: {}\n", summary(health)));
       continue;
     }
-    const auto one = std::find_if(health.members.begin(), health.members.end(),
-                                  [&](const MemberHealth& other) { return other.info.address == member; });
     if (one != health.members.end() && !one->lacks.empty()) {
       print(stderr, fmt::format("waiting for {} to be restarted with another program: {}\n", member, one->lacks));
       continue;
     }
-    const auto problem = std::find_if(health.problems.begin(), health.problems.end(), [&](const Problem& one_problem) {
-      return one_problem.what.starts_with(member + " needs a snapshot");
-    });
-    if (problem != health.problems.end()) {
-      print(stderr, fmt::format("waiting: {}\n", problem->what));
+    if (one != health.members.end() && !one->snapshot_failure.empty()) {
+      print(stderr, fmt::format("waiting: {} needs a snapshot, but the leader's last attempt failed: {}.\n", member,
+                                one->snapshot_failure));
       continue;
     }
     const bool known = one != health.members.end() && one->behind.has_value();
@@ -217,12 +193,13 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
                   after.may_fail() > before.may_fail() ? "" : " That is not more than now: an odd number is best."));
   if (!confirmed("Make it a voter?", words.yes)) return not_confirmed();
-  return finish(words.connection, member.address, "It is a voter.", [&](Client& client, const CallOptions& call) {
-    if (!is_member) {
-      if (auto learner = client.add_learner(member.id, member.address, call); !learner) return learner;
-    }
-    return client.promote(member.id, call);
-  });
+  return finish(words.connection, member.address, Direction::joins, "It is a voter.",
+                [&](Client& client, const CallOptions& call) {
+                  if (!is_member) {
+                    if (auto learner = client.add_learner(member.id, member.address, call); !learner) return learner;
+                  }
+                  return client.promote(member.id, call);
+                });
 }
 
 int run_add(const MemberWords& words) {
@@ -266,7 +243,8 @@ int run_remove(const MemberWords& words) {
     say(fmt::format("{} does not vote, so the cluster survives as many failures as now.", name_of(info)));
   }
   if (!confirmed("Remove it?", words.yes)) return not_confirmed();
-  return finish(words.connection, info.address, "It is removed, and stops. To join again, it needs an empty directory.",
+  return finish(words.connection, info.address, Direction::leaves,
+                "It is removed, and stops. To join again, it needs an empty directory.",
                 [&](Client& client, const CallOptions& call) { return client.remove(info.id, call); });
 }
 
@@ -297,7 +275,7 @@ int run_replace(const MemberWords& words) {
                         successor->voter ? "becomes a voter" : "is a learner too"));
   if (!confirmed("Replace it?", words.yes)) return not_confirmed();
   return finish(
-      words.connection, words.address, fmt::format("{} is replaced.", old->info.address),
+      words.connection, words.address, Direction::joins, fmt::format("{} is replaced.", old->info.address),
       [&](Client& client, const CallOptions& call) { return client.replace(old->info.id, *successor, call); });
 }
 
@@ -315,9 +293,11 @@ int run_transfer(const MemberWords& words) {
     }
     to = member->info.id;
   }
+  const auto chosen = choose_leader(*health, to);
+  if (!chosen) return refuse(chosen.error());
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
-  if (const auto done = client->transfer_leadership(to); !done) return refuse(done.error());
+  if (const auto done = client->transfer_leadership(*chosen); !done) return refuse(done.error());
   const auto now = client->status();
   say(now && now->leader ? fmt::format("{} leads.", now->leader->address) : "The leader has changed.");
   return Exit::done;

@@ -3,6 +3,6 @@ cli_tests = executable('test_cli', 'bad_day_test.cpp', 'verbs_test.cpp', depende
   include_directories: include_directories('..'))
 test('cli', beside, args: [cli_tests, sanitized ? '1' : '3'], env: {'FLOTILLA_PROGRAM': flotilla_program.full_path()},
      depends: flotilla_program, suite: 'process', timeout: 120, priority: 1)
-test('cli_text', executable('test_cli_text', 'text_test.cpp', link_with: [cli_lib, standard_lib],
-  dependencies: [db_dep, test_dep]), suite: 'unit')
+test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp', link_with: [cli_lib, standard_lib],
+  include_directories: lib_include, dependencies: [db_dep, test_dep]), suite: 'unit')
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120)

@@ -1,0 +1,41 @@
+#include "cli/quorum.hpp"
+
+#include <fmt/format.h>
+
+namespace flotilla::cli {
+
+bool Quorum::can_win(const Health& health, const MemberHealth& candidate, NodeId gone) const {
+  const auto counts = [gone](const MemberHealth& one) { return one.works && one.info.voter && one.info.id != gone; };
+  const auto reached = std::count_if(health.members.begin(), health.members.end(), [&](const MemberHealth& other) {
+    return counts(other) && !is_link_broken(candidate, other) && !is_link_broken(other, candidate);
+  });
+  return counts(candidate) && static_cast<std::size_t>(reached) >= needed();
+}
+
+bool Quorum::can_elect(const Health& health, NodeId gone) const {
+  return std::ranges::any_of(health.members, [&](const MemberHealth& one) { return can_win(health, one, gone); });
+}
+
+std::string Quorum::text() const {
+  if (voters == 0) return "no voter";
+  const std::string all = fmt::format("{} {}", voters, voters == 1 ? "voter" : "voters");
+  if (working < needed()) return fmt::format("{}, but only {} of the {} that it needs", all, working, needed());
+  return fmt::format("{}, and {} may fail", all, may_fail() == 0 ? "none" : fmt::to_string(may_fail()));
+}
+
+Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<NodeId> wanted) {
+  const auto lacks_link = [&](const MemberHealth& one) {
+    return std::ranges::any_of(health.members, [&](const MemberHealth& other) { return is_link_broken(one, other); });
+  };
+  if (std::ranges::none_of(health.members, lacks_link)) return wanted;
+  for (const MemberHealth& one : health.members) {
+    const bool is_candidate = wanted ? one.info.id == wanted : one.info.id != health.leader->id;
+    if (is_candidate && Quorum{health.voters, health.working}.can_win(health, one)) return one.info.id;
+  }
+  return fail(Errc::invalid_argument,
+              fmt::format("{} reach a majority of the voters, so a transfer would stop the cluster. Nothing was "
+                          "changed. `flotilla status` says more.",
+                          wanted ? "That member is not a voter that can" : "No other voter can"));
+}
+
+}  // namespace flotilla::cli
