@@ -120,7 +120,7 @@ std::string Link::reasons() const {
     const auto found = reasons_.find(address);
     const bool present = frames_ && address == addresses_[next_];
     text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
-                        present && state_ == State::up && !has_leader_ ? "is connected, but knows no leader"
+                        present && state_ == State::up && !has_leader_ ? "is connected, but " + obstacle_
                         : present                                      ? "is connected, but has not answered yet"
                         : found == reasons_.end()                      ? "not tried yet"
                                                                        : found->second);
@@ -193,13 +193,15 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   request_bytes_max_ = greeting->request_bytes_max;
   log_time_ = {greeting->time, heard_};
   has_leader_ = greeting->has_leader;
+  const std::string obstacle = greeting->obstacle.empty() ? "knows no leader" : "reports: " + greeting->obstacle;
+  obstacle_ = obstacle;
   learn(*greeting);
   const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
   const bool is_new = state_ != State::up;
   if (!serves && (is_new ? !accept_any_ : !stays_ && heard_ - served_ > options_.leaderless_max)) {
     accept_any_ = false;
     lock.unlock();
-    return lost(attempt, Error(Errc::no_leader, "knows no leader"));
+    return lost(attempt, Error(Errc::no_leader, obstacle));
   }
   if (serves) accept_any_ = false;
   if (serves || is_new) served_ = heard_;

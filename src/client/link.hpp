@@ -94,6 +94,7 @@ class Link : public std::enable_shared_from_this<Link> {
   std::size_t next_ = 0;   ///< of addresses_
   std::size_t tried_ = 0;  ///< addresses since the last one that served, or since the last pause
   bool has_leader_ = false;
+  std::string obstacle_;     ///< completes "the member ...", if has_leader_ is false
   bool accept_any_ = false;  ///< no member knows a leader, so one without is better than none
   Clock::time_point not_before_{};
   Clock::time_point heard_{};   ///< when the member last sent something

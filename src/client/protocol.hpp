@@ -45,6 +45,7 @@ struct Greeting {
   std::uint64_t request_bytes_max = UINT64_MAX;  ///< without the head
   std::vector<std::string> addresses;            ///< of all members
   std::uint64_t time = 0;                        ///< an estimate of the log time that an entry would get now
+  std::string obstacle = {};  ///< why the member cannot use the leader that it knows; `has_leader` is then false
 };
 
 template <Is<Greeting> T, class Visit>
@@ -57,6 +58,7 @@ void visit_fields(T& greeting, Visit&& visit) {
   visit("request_bytes_max", greeting.request_bytes_max);
   visit("addresses", greeting.addresses);
   visit("time", greeting.time);
+  visit("obstacle", greeting.obstacle);
 }
 
 /// All requests begin with this.

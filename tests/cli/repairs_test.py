@@ -142,6 +142,32 @@ class Repairs(unittest.TestCase):
         self.assertIn(size, said)
         self.assertIn(size, self.program.run('verify', file))
 
+    def test_an_interrupted_backup_does_not_block_the_next_one(self):
+        unfinished = self.files / 'backup.unfinished'
+        words = [self.program.path, 'backup', '-c', '127.0.0.1:1', self.files / 'backup']
+        with subprocess.Popen(words) as backup:
+            wait_until('it has begun', unfinished.exists)
+            self.assertIn('exists already', self.program.attempt(*words[1:]).stderr)
+            self.assertTrue(unfinished.exists())
+            backup.terminate()
+        self.assertEqual(backup.returncode, -signal.SIGTERM)
+        self.assertFalse(unfinished.exists())
+
+    def test_a_member_that_cannot_write_is_not_ready_and_clients_avoid_it(self):
+        voter = self.member('voter')
+        self.assertEqual(voter.http('PUT', '/tables/t/key', 'value')[0], 204)
+        full = Member(self.program, self.files / 'full', '--join', voter.address, '--learner', '--map-size', '2MiB')
+        self.enterContext(full).wait()
+        for key in range(75):
+            self.assertEqual(voter.http('PUT', f'/tables/t/{key}', 'x' * (1 << 20))[0], 204)
+        wait_until('it is full', lambda: full.status()['unwritten'] == 'database')
+        self.assertEqual(full.http('GET', '/readyz')[0], 503)
+        self.assertEqual(self.program.run('get', '-c', f'{full.address},{voter.address}', 't', 'key'), 'value\n')
+
+    def test_a_larger_limit_for_commands_also_holds_for_http(self):
+        member = self.member('large', '--set', f'entry_bytes_max={16 << 20}')
+        self.assertEqual(member.http('PUT', '/tables/t/key', 'x' * (9 << 20))[0], 204)
+
     def test_status_gives_up_waiting(self):
         ran = self.program.attempt('status', '--wait', '--timeout', 1, '-c', '127.0.0.1:1')
         self.assertEqual(ran.returncode, 3)
