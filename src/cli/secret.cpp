@@ -22,7 +22,7 @@ To replace the secret of a running cluster, without a restart:
   3. On all members, make it the first line of that file.
   4. On all members, remove the old line.
 
-Members check a changed file at their next connection, and log a warning if they cannot use it. Connections that were made
+Members notice a changed file within a second, and log a warning if they cannot use it. Connections that were made
 with the old secret stay open. If somebody else knows it, restart the members one by one after step 4.
 
 Exit status: 0 done; 1 the file exists or cannot be written; 64 wrong usage.)";
