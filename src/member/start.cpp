@@ -68,6 +68,8 @@ Result<void> remove_files(files::FileSystem& files, const std::string& directory
   std::stable_partition(names->begin(), names->end(), [&](const std::string& name) {
     return directory + "/" + name == log::synced_position_path(directory);
   });
+  // A killed start may have removed a segment, and a power loss must not bring it back without the files that follow.
+  if (auto synced = files.sync_directory(directory); !synced) return synced;
   for (auto name = names->rbegin(); name != names->rend(); ++name) {
     if (auto removed = files.remove(directory + "/" + *name); !removed) return removed;
     if (auto synced = files.sync_directory(directory); !synced) return synced;
