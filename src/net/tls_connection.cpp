@@ -242,7 +242,7 @@ TlsConnection::TlsConnection(Loop& loop, std::unique_ptr<Connection> inner, Cred
 
 TlsConnection::~TlsConnection() {
   if (shakes_late_) --late_handshakes;
-  if (state_ != State::open) return;
+  if (state_ != State::open || !loop_->is_current()) return;  // if its loop has stopped, another thread destroys it
   SSL_shutdown(ssl_.get());
   flush();
 }
