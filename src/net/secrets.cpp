@@ -147,7 +147,7 @@ std::string find_flaw(const CredentialFiles& files, const Credentials& credentia
   if (has_expired(credentials)) return fmt::format("the certificate in {} has expired", files.certificate.string());
   // With a secret, members need no certificates, so the authority may be one for clients only.
   if (!credentials.authority || credentials.secrets != nullptr) return {};
-  const std::string_view why = why_peers_refuse(*credentials.context, files.only_dials);
+  const std::string why = why_peers_refuse(*credentials.context, files.only_dials);
   if (why.empty()) return {};
   return fmt::format("the certificate in {} would be refused by the other members ({})", files.certificate.string(),
                      why);

@@ -113,6 +113,13 @@ std::string last_error() {
   return reason == nullptr ? "TLS failed" : reason;
 }
 
+void make_server(SSL* ssl) {
+  SSL_set_accept_state(ssl);
+  SSL_set_max_cert_list(ssl, chain_bytes_max);
+  constexpr unsigned char context = 1;  // a server of OpenSSL accepts no session without a context
+  SSL_set_session_id_context(ssl, &context, sizeof context);
+}
+
 /// Prepares a verification of the context's own certificate.
 auto begin_check(ssl_ctx_st& context) {
   STACK_OF(X509)* chain = nullptr;
@@ -122,6 +129,31 @@ auto begin_check(ssl_ctx_st& context) {
   if (!check || X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(&context), own, chain) != 1)
     throw std::bad_alloc();
   return check;
+}
+
+/// Shakes hands with itself, as two members with this context would. Returns why that fails; empty if it succeeds.
+std::string rehearse(ssl_ctx_st& context) {
+  using Side = std::unique_ptr<SSL, decltype(&SSL_free)>;
+  const Side client(SSL_new(&context), SSL_free);
+  const Side server(SSL_new(&context), SSL_free);
+  BIO* near = nullptr;
+  BIO* far = nullptr;
+  if (!client || !server || BIO_new_bio_pair(&near, 0, &far, 0) != 1) throw std::bad_alloc();
+  SSL_set_bio(client.get(), near, near);
+  SSL_set_bio(server.get(), far, far);
+  SSL_set_connect_state(client.get());
+  SSL_set_verify(client.get(), SSL_VERIFY_PEER, nullptr);
+  SSL_set_verify(server.get(), SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, nullptr);
+  make_server(server.get());
+  constexpr int rounds_max = 32;  // each carries up to 17 KiB
+  for (int round = 0; round < rounds_max && SSL_is_init_finished(server.get()) == 0; ++round) {
+    for (SSL* const side : {client.get(), server.get()}) {
+      ERR_clear_error();
+      const int code = SSL_get_error(side, SSL_do_handshake(side));
+      if (code != SSL_ERROR_NONE && code != SSL_ERROR_WANT_READ && code != SSL_ERROR_WANT_WRITE) return last_error();
+    }
+  }
+  return SSL_is_init_finished(server.get()) == 1 ? "" : "it does not end";
 }
 
 }  // namespace
@@ -184,7 +216,7 @@ std::vector<Expiry> expiries_of(ssl_ctx_st& context) {
   return expiries;
 }
 
-std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
+std::string why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
   for (const int purpose : {X509_PURPOSE_SSL_SERVER, X509_PURPOSE_SSL_CLIENT}) {
     if (only_dials && purpose == X509_PURPOSE_SSL_SERVER) continue;
     const auto check = begin_check(context);
@@ -193,7 +225,11 @@ std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
     ERR_clear_error();
     if (!accepted) return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));
   }
-  return {};
+  const std::string why = only_dials ? "" : rehearse(context);
+  ERR_clear_error();
+  if (why.empty()) return {};
+  return fmt::format(
+      "a handshake fails: {}. Check the type of the key, and the sizes of the chain and of the authority file", why);
 }
 
 void TlsConnection::Free::operator()(ssl_st* ssl) const noexcept {
@@ -269,12 +305,9 @@ void TlsConnection::begin(bool dial) {
   // Clients of the application need no certificate.
   SSL_set_verify(ssl_.get(), dial || credentials_.authority ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
   if (dial) return SSL_set_connect_state(ssl_.get());
-  SSL_set_accept_state(ssl_.get());
-  SSL_set_max_cert_list(ssl_.get(), chain_bytes_max);
+  make_server(ssl_.get());
   SSL_set_msg_callback(ssl_.get(), on_message);
   SSL_set_msg_callback_arg(ssl_.get(), this);
-  constexpr unsigned char context = 1;  // a server of OpenSSL accepts no session without a context
-  SSL_set_session_id_context(ssl_.get(), &context, sizeof context);
 }
 
 void TlsConnection::shake_hands(std::function<void(Result<void>)> done) {

@@ -27,7 +27,7 @@ std::vector<Expiry> expiries_of(ssl_ctx_st& context);
 bool has_expired(ssl_ctx_st& context);
 /// Returns why a member with the same authorities would now refuse the certificate of the context, as a client or, unless
 /// it `only_dials`, as a server. Empty if it would accept it.
-std::string_view why_peers_refuse(ssl_ctx_st& context, bool only_dials);
+std::string why_peers_refuse(ssl_ctx_st& context, bool only_dials);
 
 /// Thread: loop.
 class TlsConnection final : public Connection, private ConnectionHandler {

@@ -20,9 +20,10 @@ class Authority {
     run("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 30 -subj /CN=" + subject +
         " -keyout " + file(".key") + " -out " + file(".crt"));
   }
-  net::CredentialFiles sign(const std::string& who, bool with_authority, const std::string& days = "30") const {
+  net::CredentialFiles sign(const std::string& who, bool with_authority, const std::string& days = "30",
+                            const std::string& curve = "prime256v1") const {
     const std::string own = base_.string() + "." + who;
-    run("req -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -subj /CN=" + who + " -keyout " + own +
+    run("req -newkey ec -pkeyopt ec_paramgen_curve:" + curve + " -nodes -subj /CN=" + who + " -keyout " + own +
         ".key -out " + own + ".csr");
     run("x509 -req -days " + days + " -in " + own + ".csr -CA " + file(".crt") + " -CAkey " + file(".key") +
         " -CAcreateserial -out " + own + ".crt");

@@ -1,9 +1,11 @@
 // Files with secrets and certificates, and what happens when they change.
 #include <fstream>
+#include <future>
 
 #include <doctest/doctest.h>
 
 #include "net/authority.hpp"
+#include "net/port.hpp"
 #include "support/temp_dir.hpp"
 
 namespace credentials_test {
@@ -55,6 +57,42 @@ TEST_CASE("a certificate of another authority replaces the old one only when tha
   std::ofstream(files.authority, std::ios::app) << std::ifstream(foreign.authority).rdbuf();
   CHECK(file->current().context != old);
   CHECK_FALSE(file->problem());
+}
+
+TEST_CASE("a valid certificate does not replace the old one if handshakes would fail with it") {
+  const TempDir directory;
+  const Authority authority(directory.path(), "authority");
+  const auto file = SecretFile::open(authority.sign("member", true)).value();
+  const auto old = file->current().context;
+  SUBCASE("it is too large") {
+    std::ofstream(directory.path() / "large") << "nsComment=" << std::string(9000, 'x') << "\n";
+    authority.sign("member", true, "30 -extfile " + (directory.path() / "large").string());
+  }
+  SUBCASE("TLS 1.3 does not have its curve") {
+    authority.sign("member", true, "30", "secp256k1");
+  }
+  CHECK(file->current().context == old);
+  CHECK(file->problem().value().message().find("a handshake fails") != std::string::npos);
+}
+
+TEST_CASE("an encrypted connection can be destroyed after its loop has stopped") {
+  const TempDir directory;
+  const auto file = SecretFile::open(Authority(directory.path(), "authority").sign("member", true)).value();
+  const auto port = net::Port::start(
+      {}, [](const Error& error) { FAIL_CHECK(error.message()); }, file, 0);
+  std::promise<Result<std::unique_ptr<net::Connection>>> dialed;
+  std::shared_ptr<void> dial;
+  port->run_and_wait([&] {
+    CHECK(port->mux().listen("127.0.0.1:0"));
+    dial = port->transport().dial(port->mux().address(), std::chrono::seconds(60), [&](auto connection) {
+      dial.reset();
+      if (connection) (*connection)->pause();
+      dialed.set_value(std::move(connection));
+    });
+  });
+  auto connection = dialed.get_future().get().value();
+  port->stop();
+  CHECK_NOTHROW(connection.reset());
 }
 
 TEST_CASE("the key of a certificate is refused if other users may read it") {
