@@ -159,14 +159,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   void end() override { finish(fail(Error(Errc::shutting_down, "the client was closed"))); }
 
   Result<void> create() {
-    for (const std::filesystem::path& path : {path_, temporary_}) {
-      const auto exists = files_.exists(path);
-      if (!exists) return fail(exists.error());
-      if (*exists)
-        return fail(Errc::invalid_argument,
-                    fmt::format("{} exists already, and was not changed{}", path.string(),
-                                path == temporary_ ? ". Remove it, unless another backup is being written" : ""));
-    }
+    if (auto unused = check_unused(path_); !unused) return unused;
+    if (auto unused = check_unused(temporary_); !unused) return unused;
     auto file = files_.open(temporary_, files::FileSystem::Mode::create);
     if (!file) return fail(file.error());
     file_ = std::move(*file);
@@ -190,12 +184,21 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
       if (written_ == size_) finish(complete());
     }
   }
+  Result<void> check_unused(const std::filesystem::path& path) {
+    const auto exists = files_.exists(path);
+    if (!exists) return fail(exists.error());
+    if (!*exists) return {};
+    return fail(Errc::invalid_argument,
+                fmt::format("{} exists already, and was not changed{}", path.string(),
+                            path == temporary_ ? ". Remove it, unless another backup is being written" : ""));
+  }
   Result<void> complete() {
     if (const auto backup = state::read_backup(files_, temporary_); !backup && backup.error() == Errc::damaged) {
       return fail(Errc::damaged,
                   "what the member sent is not a complete backup, so no file was kept. Try another member");
     }
     if (auto synced = file_->sync(); !synced) return synced;
+    if (auto unused = check_unused(path_); !unused) return unused;  // the download may have taken hours
     if (auto renamed = files_.rename(temporary_, path_); !renamed) return renamed;
     return files_.sync_directory(files::directory_of(path_));
   }

@@ -118,9 +118,10 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
 Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                           const std::function<Result<Copied>(const std::filesystem::path&)>& copy) {
   const std::filesystem::path temporary = path.string() + ".unfinished";
-  if (auto unused = check_unused(files, path, "choose another name for the backup, or remove the file"); !unused) {
-    return unused;
-  }
+  const auto check_name = [&] {
+    return check_unused(files, path, "choose another name for the backup, or remove the file");
+  };
+  if (auto unused = check_name(); !unused) return unused;
   // Another member may be writing it.
   if (auto unused = check_unused(files, temporary, "remove it if no other backup of this name is being written");
       !unused) {
@@ -128,6 +129,7 @@ Result<void> write_backup(files::FileSystem& files, const std::filesystem::path&
   }
   const auto copied = copy(temporary);
   Result<void> done = copied ? seal(files, temporary, cluster_id, *copied) : fail(copied.error());
+  if (done) done = check_name();  // the copy may have taken hours
   if (done) done = files.rename(temporary, path);
   if (done) {
     done = files.sync_directory(files::directory_of(path));

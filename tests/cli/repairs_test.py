@@ -153,6 +153,15 @@ class Repairs(unittest.TestCase):
         self.assertEqual(backup.returncode, -signal.SIGTERM)
         self.assertFalse(unfinished.exists())
 
+    def test_a_backup_does_not_replace_a_file_that_appears_while_it_runs(self):
+        member, file = self.member('saved'), self.files / 'backup'
+        member.close()
+        with subprocess.Popen([self.program.path, 'backup', '-c', member.address, file]) as backup:
+            wait_until('it has begun', (self.files / 'backup.unfinished').exists)
+            file.write_text('mine')
+            member.start(self.program)
+        self.assertEqual((backup.returncode, file.read_bytes()[:9]), (1, b'mine'))
+
     def test_a_member_that_cannot_write_is_not_ready_and_clients_avoid_it(self):
         voter = self.member('voter')
         self.assertEqual(voter.http('PUT', '/tables/t/key', 'value')[0], 204)
