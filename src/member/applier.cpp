@@ -93,6 +93,15 @@ bool Applier::has_more() {
   return scheduled_;
 }
 
+void Applier::finish() {
+  FLOTILLA_ASSERT_ON(loop_);
+  executor_.post([this] {
+    finishing_ = true;
+    const Duration end = loop_.now() + std::chrono::seconds(1);
+    while (!failed_ && !paused_ && !full_ && !held_back_ && has_more() && loop_.now() < end) drain();
+  });
+}
+
 void Applier::retry() {
   FLOTILLA_ASSERT_ON(loop_);
   if (retrying_.exchange(true)) return;
@@ -161,7 +170,7 @@ Result<void> Applier::apply() {
     const HoldWakes hold(loop_);
     for (state::Outcome& outcome : untold.first(told_together)) end_call(outcome, applied, progress_);
   }
-  executor_.continue_with(loop_);
+  if (!finishing_) executor_.continue_with(loop_);  // a task may do this only once
   for (state::Outcome& outcome : untold) end_call(outcome, applied, progress_);
   if (!progress_.ended.empty()) completion_.add(loop_.now() - applied);
   store_.feed().announce();

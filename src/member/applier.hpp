@@ -58,6 +58,9 @@ class Applier {
   /// The entries must follow those that were submitted before without a gap. One transaction may have `batches` times
   /// Options::batch_entries_max of them.
   void submit(std::vector<raft::Entry> entries, unsigned batches = 1);
+  /// Applies the submitted entries in one task, because an executor that stops takes no further ones. Begins no batch
+  /// after a second, so that a member that is far behind can close.
+  void finish();
   /// Tries a waiting batch again. To be called when there may be space again, or when `hold_back` may have changed.
   void retry();
   bool held_back() const { return held_back_.load(std::memory_order_relaxed); }
@@ -127,6 +130,7 @@ class Applier {
   bool full_ = false;                  ///< as last reported to Events::full
   bool paused_ = false;
   bool failed_ = false;
+  bool finishing_ = false;
   std::uint64_t installed_ = 0;  ///< number of databases that install() has replaced
   Report reported_;              ///< used on the loop only
   Histogram wait_, apply_, completion_, command_;

@@ -63,6 +63,11 @@ void ApplyQueue::drop_until(Index index) {
   }
 }
 
+void ApplyQueue::finish(Index stable_index) {
+  pass_on(stable_index, true);
+  applier_.finish();
+}
+
 void ApplyQueue::stop() {
   FLOTILLA_ASSERT_ON(loop_);
   if (timer_ != 0) loop_.cancel(timer_);

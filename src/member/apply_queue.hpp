@@ -30,6 +30,9 @@ class ApplyQueue {
   void tick(std::uint64_t reads, bool is_watched);
   /// Drops the entries up to `index`, because an installed snapshot includes them.
   void drop_until(Index index);
+  /// Has the waiting entries applied before the member closes. An entry that is first applied after a restart has no
+  /// digest that could reveal a changed command.
+  void finish(Index stable_index);
   void stop();
 
  private:

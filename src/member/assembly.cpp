@@ -219,8 +219,7 @@ void Assembly::stop(const Error& why) {
   FLOTILLA_ASSERT_ON(platform_.loop);
   if (std::exchange(stopped_, true)) return services_.close();
   if (timer_ != 0) platform_.loop.cancel(timer_);
-  // An entry that a follower first applies after a restart has no digest that could reveal a changed command.
-  if (why == Errc::shutting_down) apply_queue_.pass_on(driver_.core().stable_index(), true);
+  if (why == Errc::shutting_down) apply_queue_.finish(driver_.core().stable_index());
   driver_.stop();
   apply_queue_.stop();
   checkpoints_.stop(why);
