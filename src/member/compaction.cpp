@@ -223,6 +223,7 @@ void Compaction::change_over(const std::shared_ptr<Run>& run) {
         if (store.applied_index() != run->copy->applied_index()) {
           return fail(Errc::stopped, "a snapshot has replaced the database");
         }
+        if (auto damage = store.damage()) return fail(std::move(*damage));  // the copy would have it, but not the mark
         if (store.applied().digest != run->copy->applied().digest) {
           return fail(Errc::diverged,
                       "a command had a different effect when it ran again for the copy, so it depends on more "

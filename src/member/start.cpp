@@ -482,6 +482,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
     if (!newest_configuration(*started).has_other_voters(started->identity.node_id)) {
       return fail(state::with_advice(*damage, started->directory->path()));
     }
+    started->store->record_damage(*damage);
     started->store->fence(Errc::diverged);
     started->needs_copy = Error(Errc::diverged, damaged_database(*damage));
     return started;

@@ -161,10 +161,11 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
 void Environment::record_damage(const Error& damage) const {
   {
     const std::lock_guard lock(damage_mutex_);
-    if (damage_) return;
-    damage_ = damage;
+    if (!damage_) damage_ = damage;
   }
-  static_cast<void>(files::write_file_durably(files(), damage_marker(directory()), ""));
+  const std::filesystem::path marker = damage_marker(directory());
+  if (files().exists(marker).value_or(false)) return;
+  static_cast<void>(files::write_file_durably(files(), marker, ""));
 }
 
 std::optional<Error> Environment::damage() const {

@@ -209,14 +209,30 @@ TEST_CASE("damage is remembered even if the database is closed at once") {
   const TempDir directory;
   Options options = test_options(directory / "data");
   options.verify_bytes_max = 0;
+  options.heartbeat_interval = std::chrono::seconds(5);
+  options.election_timeout = std::chrono::seconds(50);
   {
     DB db = DB::open(options, test_commands()).value();
     put_balance(db);
     flip_balance(options.data_dir);
     REQUIRE_FALSE(db.backup(directory / "backup").get());
     CHECK(std::filesystem::exists(options.data_dir / "state" / "damaged"));
+    CHECK_FALSE(db.compact().get());  // before the next tick
   }
   CHECK_FALSE(DB::open(options, test_commands()));
+}
+
+TEST_CASE("damage that a start has found is remembered") {
+  Cluster cluster(3);
+  put_balance(cluster[0]);
+  REQUIRE(cluster[0].barrier().get());
+  for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
+  flip_balance(cluster.options(0).data_dir);
+  cluster.start(0);
+  cluster.stop(0);
+  cluster.options(0).verify_bytes_max = 0;
+  cluster.start(0);
+  CHECK_FALSE(cluster[0].read());
 }
 
 TEST_CASE("an only voter whose snapshot was refused as damaged is repaired once a sound learner votes") {
