@@ -91,7 +91,12 @@ void SnapshotSender::connected(const std::shared_ptr<Transfer>& transfer) {
     transfer->copy = newest_;
     return begin(*transfer);
   }
-  if (!copying_) make_copy();
+  copy_for(*transfer);
+}
+
+/// Begins a copy for a transfer that waits for one, as soon as that copy would be new enough.
+void SnapshotSender::copy_for(const Transfer& transfer) {
+  if (!copying_ && store_.applied_index() >= transfer.at_least) make_copy();
 }
 
 void SnapshotSender::make_copy() {
@@ -126,7 +131,7 @@ void SnapshotSender::copied(Result<Copy> copy) {
   for (const auto& transfer : waiting) {
     if (!copy) {
       end(transfer->receiver.id, copy.error().message());
-    } else {
+    } else if ((*copy)->applied().index >= transfer->at_least) {  // otherwise, tick() makes a newer one
       transfer->copy = *copy;
       begin(*transfer);
     }
@@ -308,7 +313,8 @@ void SnapshotSender::tick(const std::function<std::optional<Receiver>(NodeId)>& 
       transfer.progress_at = now;
     }
     if (!transfer.link && !transfer.sent && now >= transfer.due) connect(at->second);
-    const bool copying = transfer.up && !transfer.copy;
+    const bool copying = transfer.up && !transfer.copy && !transfer.sent;
+    if (copying) copy_for(transfer);
     if (now >= transfer.due && !copying && now - transfer.progress_at > snapshot_patience) late.push_back(at->first);
     ++at;
   }

@@ -40,7 +40,7 @@ class SnapshotSender final : public Service {
     context_.local = local;
   }
   /// Starts a transfer to `receiver`, in place of one in progress. After failures, it waits before it connects. `term`
-  /// is the term of this leader. A copy that was made earlier is reused if it includes the entry `at_least`.
+  /// is the term of this leader. The copy, which may be one that was made earlier, includes the entry `at_least`.
   void send(const MemberInfo& receiver, Term term, Index at_least);
   /// What the consensus core knows about a receiver.
   struct Receiver {
@@ -75,6 +75,7 @@ class SnapshotSender final : public Service {
 
   void connect(const std::shared_ptr<Transfer>& transfer);
   void connected(const std::shared_ptr<Transfer>& transfer);
+  void copy_for(const Transfer& transfer);
   void make_copy();
   void copied(Result<Copy> copy);
   void verify(Copy copy);

@@ -61,6 +61,21 @@ TEST_CASE("receivers share one copy of the database while the log still has the 
   CHECK(from.sent[NodeId{9}][3].index == Index{30});
 }
 
+TEST_CASE("a transfer waits until the sender has applied the entry that its copy must include") {
+  World world;
+  Sender from(world);
+  Receiver to(world);
+  from.place.write(10);
+  from.sender->send(receiver_member, Term{2}, Index{15});
+  world.scheduler.run_for(1s);
+  from.sender->tick(waiting);
+  CHECK(from.sent.empty());
+  from.place.write(10);
+  from.sender->tick(waiting);
+  REQUIRE(world.scheduler.run_until([&] { return from.sent.size() == 1; }, 60s));
+  CHECK(from.sent[NodeId{9}][0].index == Index{20});
+}
+
 TEST_CASE("the log is kept for a receiver until it has caught up, but not for ever") {
   World world;
   Sender from(world);
