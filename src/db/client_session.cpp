@@ -219,6 +219,7 @@ void ClientSession::greet(const Request& request) {
                             .request_bytes_max = request_bytes_max(db_)};
   if (status.cannot_forward) greeting.obstacle = status.cannot_forward->message();
   if (status.unwritten != Unwritten::nothing) greeting.obstacle = status.refusing->message();
+  if (status.fenced) greeting.obstacle = status.diverged->message();
   if (!greeting.obstacle.empty()) greeting.has_leader = false;  // its calls would time out, so clients prefer others
   // The log's time follows the median of the members' clocks, but it never goes back.
   const auto clocks = (std::chrono::system_clock::now() - status.clock_ahead).time_since_epoch();
