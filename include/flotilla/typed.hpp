@@ -316,7 +316,8 @@ class Command<R(P...)> {
     std::size_t wrong = 0;
     const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
     if (right) return {};
-    return fail(detail::wrong_argument(wrong));
+    const std::string shapes[] = {std::string(), detail::shape_of<P>()...};
+    return fail(detail::wrong_argument(wrong, shapes[wrong][shapes[wrong].find_first_not_of('?')]));
   }
 
   std::string_view name_;
@@ -341,13 +342,14 @@ class [[nodiscard]] FutureOf {
 };
 
 /// Rows of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. See Range.
-template <class K, class V>
+/// Each row is a copy of the type `Row`.
+template <class K, class V, class Row = std::pair<K, V>>
 class RangeOf {
  public:
   class Iterator {
    public:
     explicit Iterator(Range::Iterator at) : at_(at) {}
-    std::pair<K, V> operator*() const { return detail::decode_row<K, V>(*at_); }
+    Row operator*() const { return detail::decode_row<K, V>(*at_); }
     Iterator& operator++() {
       ++at_;
       return *this;
@@ -375,10 +377,13 @@ class RowsOf {
  public:
   explicit RowsOf(Base table) : table_(table) {}
 
-  /// Returns a copy. In a command it is const, because `get(key)->field += 1` would change nothing in the table.
-  using Copy = std::conditional_t<std::is_same_v<Base, WriteTable> && !detail::IsText<V>, const std::optional<V>,
-                                  std::optional<V>>;
-  Copy get(const K& key) const {
+  /// Rows are returned as copies. In a command they are const, because `get(key)->field += 1` would change nothing in
+  /// the table. Use put().
+  template <class T>
+  using Copy = std::conditional_t<std::is_same_v<Base, WriteTable> && !detail::IsText<V>, const T, T>;
+  using Rows = RangeOf<K, V, Copy<std::pair<K, V>>>;
+
+  Copy<std::optional<V>> get(const K& key) const {
     const auto found = table_.get(encode_key(key));
     if (!found) return std::nullopt;
     return detail::decode_row_value<V>(*found);
@@ -386,21 +391,19 @@ class RowsOf {
   bool contains(const K& key) const { return table_.contains(encode_key(key)); }
   std::uint64_t size() const { return table_.size(); }
   bool empty() const { return table_.empty(); }
-  std::optional<std::pair<K, V>> first() const { return first_of(all()); }
-  std::optional<std::pair<K, V>> last() const { return first_of(all_backward()); }
+  Copy<std::optional<std::pair<K, V>>> first() const { return first_of(all()); }
+  Copy<std::optional<std::pair<K, V>>> last() const { return first_of(all_backward()); }
 
-  RangeOf<K, V> all() const { return RangeOf<K, V>(table_.all()); }
-  RangeOf<K, V> all_backward() const { return RangeOf<K, V>(table_.all_backward()); }
+  Rows all() const { return Rows(table_.all()); }
+  Rows all_backward() const { return Rows(table_.all_backward()); }
   /// The rows with low <= key < high, or all from `low` on.
-  RangeOf<K, V> range(const K& low) const { return RangeOf<K, V>(table_.range(encode_key(low))); }
-  RangeOf<K, V> range(const K& low, const K& high) const {
-    return RangeOf<K, V>(table_.range(encode_key(low), encode_key(high)));
-  }
+  Rows range(const K& low) const { return Rows(table_.range(encode_key(low))); }
+  Rows range(const K& low, const K& high) const { return Rows(table_.range(encode_key(low), encode_key(high))); }
   /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure with more parts, or a string.
   /// Throws std::out_of_range if an integer does not fit its part.
   template <class... Parts>
-  RangeOf<K, V> prefix(const Parts&... parts) const {
-    return RangeOf<K, V>(table_.prefix(detail::key_prefix<K>(parts...)));
+  Rows prefix(const Parts&... parts) const {
+    return Rows(table_.prefix(detail::key_prefix<K>(parts...)));
   }
 
   void put(const K& key, const V& value) {
@@ -418,7 +421,7 @@ class RowsOf {
     static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
     return static_cast<WriteTable&>(table_);
   }
-  static std::optional<std::pair<K, V>> first_of(RangeOf<K, V> rows) {
+  static std::optional<std::pair<K, V>> first_of(Rows rows) {
     for (auto row : rows) return row;
     return std::nullopt;
   }

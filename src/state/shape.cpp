@@ -113,7 +113,10 @@ Result<void> Shape::check(std::span<const std::string_view> args) const {
   if (auto count = Args(args).expect(parameters_.size()); !count) return count;
   for (std::size_t i = 0; i < args.size(); ++i) {
     ValueReader in(args[i]);
-    if (!read(in, types_[parameters_[i]]) || !in.at_end()) return fail(detail::wrong_argument(i + 1));
+    const Type* type = &types_[parameters_[i]];
+    if (read(in, *type) && in.at_end()) continue;
+    while (type->kind == '?') type = &types_[type->parts[0]];
+    return fail(detail::wrong_argument(i + 1, type->kind));
   }
   return {};
 }

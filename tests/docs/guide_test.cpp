@@ -34,7 +34,8 @@ Result<Cents> pay(DB& db, const std::string& invoice) {
     Result<Cents> left = db.call(transfer("alice", "bob", 25), {.timeout = 5s, .request_id = invoice});
     if (left || attempt == 10) return left;
     const Errc why = left.error().errc();
-    const bool transient = why == Errc::no_leader || why == Errc::timeout || why == Errc::overloaded;
+    const bool transient =
+        why == Errc::no_leader || why == Errc::timeout || why == Errc::overloaded || why == Errc::session_full;
     if (!transient && why != Errc::outcome_unknown) return left;
     std::this_thread::sleep_for(100ms * attempt);
   }

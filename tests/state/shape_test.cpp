@@ -81,6 +81,13 @@ TEST_CASE("a shape and the decoder agree on garbled values") {
   compare(std::map<Colour, std::optional<bool>>{{Colour::red, true}});
 }
 
+TEST_CASE("a shape says what a wrong argument must be") {
+  const Shape shape = Shape::parse(detail::shape_of<std::optional<Named>>()).value();
+  const Bytes list = encode_value(std::vector<int>{1});
+  const auto checked = shape.check(std::array{std::string_view(list)});
+  CHECK(checked.error().message().find("must be a map of its named fields") != std::string::npos);
+}
+
 TEST_CASE("a shape accepts integer keys as strings, like the decoder") {
   const Shape shape = Shape::parse(detail::shape_of<std::map<std::uint8_t, bool>>()).value();
   for (const auto& [key, accepted] : {std::pair("255", true), {"256", false}, {"-1", false}, {"x", false}}) {
