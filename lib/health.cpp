@@ -221,7 +221,8 @@ class Assessment {
     }
     if (!leads(best_) || !best_.fenced) return true;
     report("The leader completes no commands, because its data is wrong or old.",
-           "Another voter usually takes over within seconds. If none does, keep all directories and see "
+           "Another voter usually takes over within seconds. If none does, start all voters that do not answer. Only "
+           "if that is impossible, keep all directories and see "
            "\"After a value has changed on the disk\" in docs/recovery.md.");
     return false;
   }
@@ -294,7 +295,7 @@ class Assessment {
     if (status.cannot_forward) {
       report(fmt::format("Calls through {} time out: {}", name, sentence(*status.cannot_forward)));
     }
-    if (available && !status.leader && status.no_leader) {
+    if (available && !status.leader && status.no_leader && status.unwritten != Unwritten::snapshot) {
       report(fmt::format("{} finds no leader, so its calls fail: {}", name, sentence(*status.no_leader)));
     }
     if (status.refusing && !leads(status)) {
@@ -439,7 +440,10 @@ Health assess(const std::vector<MemberAnswer>& answers) {
   for (const MemberAnswer& answer : answers) {
     if (!answer.status) {
       health.problems.push_back(
-          {fmt::format("{} does not answer: {}.", answer.address, answer.status.error().message()), {}});
+          {fmt::format("{} does not answer: {}.", answer.address, answer.status.error().message()),
+           refuses_the_secret(answer) ? "It runs, and its cluster may work. Correct its files or those of this "
+                                        "program, which needs no restart."
+                                      : ""});
     } else {
       const std::string why = answer.status->no_leader ? ": " + answer.status->no_leader->message() : "";
       health.problems.push_back({fmt::format("{} waits for its cluster{}.", answer.address, why), {}});

@@ -396,6 +396,7 @@ TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
   says(assess(cluster.answers), "It runs, so do not replace it.");
+  says(assess({cluster.answers[2]}), "It runs, and its cluster may work.");
 }
 
 TEST_CASE("a member whose database is full still counts for the majority while it stores entries") {
