@@ -12,29 +12,36 @@
 namespace flotilla::member {
 namespace {
 
+/// Whether make_member() may have created this name in the data directory.
+bool is_own(std::string_view name) {
+  if (name.ends_with(".tmp")) name.remove_suffix(4);
+  const bool is_database = name.starts_with("state.") && name.find_first_not_of("0123456789", 6) == name.npos;
+  return is_database || name == "state" || name == "state.link" || name == "log" || name == "node";
+}
+
 /// Checks that the directory is missing or empty, or holds only what an interruption of the same verb has left.
 Result<void> check_unused(files::FileSystem& files, const std::filesystem::path& data_dir, std::string_view verb) {
-  const std::filesystem::path unfinished = unfinished_path(data_dir, verb);
-  const auto interrupted = files.exists(unfinished);
-  if (!interrupted) return fail(interrupted.error());
-  if (*interrupted) return {};
   auto names = files.list(data_dir);
   if (!names && names.error() == Errc::not_found) return {};
   if (!names) return fail(names.error());
+  const std::string unfinished = std::filesystem::path(unfinished_path(data_dir, verb)).filename();
+  if (std::erase(*names, unfinished) > 0) std::erase_if(*names, is_own);
+  std::erase(*names, unfinished + ".tmp");
   std::erase(*names, "LOCK");
-  std::erase(*names, unfinished.filename().string() + ".tmp");
+  std::erase(*names, "lost+found");  // a new file system has it
   if (names->empty()) return {};
   return fail(Errc::invalid_argument,
-              fmt::format("{} is not empty, and was not changed; name a new or empty directory", data_dir.string()));
+              fmt::format("{} is not empty (it has {}), and was not changed; name a new or empty directory",
+                          data_dir.string(), names->front()));
 }
 
-/// Removes everything but the lock. A crash leaves a directory in which no member can start.
+/// Removes what make_member() has created. A crash leaves a directory in which no member can start.
 Result<void> clear(files::FileSystem& files, const std::filesystem::path& data_dir, std::string_view verb) {
   const std::filesystem::path unfinished = unfinished_path(data_dir, verb);
   const auto names = files.list(data_dir);
   if (!names) return fail(names.error());
   for (const std::string& name : *names) {
-    if (name == "LOCK" || name == unfinished.filename()) continue;
+    if (!is_own(name)) continue;
     if (auto removed = files.remove(data_dir / name); !removed) return removed;
   }
   if (auto synced = files.sync_directory(data_dir); !synced) return synced;
