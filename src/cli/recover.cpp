@@ -24,7 +24,7 @@ the lost members do not come back. To be able to go back yourself, copy the dire
 
 If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
 follow it up to the damage. If a table has a wrong checksum, --salvage keeps the table as it is now. Both also work for a
-cluster of one member.
+cluster of one member. Data that differed from that of a majority also needs --salvage.
 
 It refuses if something still answers at the address of a lost member.
 
@@ -56,6 +56,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     }
     if (found.has_damaged_tables())
       lines.add("WARNING", "{}", state::check_checksums(found.content->damaged_tables).error().message());
+    if (found.diverged) lines.add("WARNING", "the data differed from that of a majority, and was not repaired");
     if (found.lacks_synced) {
       lines.add("WARNING",
                 "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
@@ -83,6 +84,13 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 }
 
 Error offer_salvage(const member::Examination& found) {
+  if (found.diverged) {
+    return {Errc::diverged,
+            fmt::format("{} has the longest log, but its data differed from that of a majority. Nothing was changed. "
+                        "Leave this member out and lose the entries that only it has, or repeat this with --salvage "
+                        "to keep its data",
+                        found.directory.string())};
+  }
   if (!found.needs_salvage) {
     const std::string_view rebuilds =
         found.log && found.log->first_index == Index{1}
@@ -143,6 +151,15 @@ int run_recover(const RecoverWords& words) {
   }
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
+  for (const member::Examination& other : survivors) {
+    if (!member::may_have_more(other, found)) continue;
+    print(stdout, wrapped(fmt::format("The log of {0} ends in an earlier term, and may have entries that the chosen "
+                                      "one lacks. In rare cases, "
+                                      "these were reported successful. Keep that directory, and compare `flotilla log "
+                                      "{0}` with `flotilla log {1}`.",
+                                      other.directory.string(), directory),
+                          ""));
+  }
   if (found.has_damaged_tables()) {
     print(stdout, "The damaged keys or values count as right from now on. Check the data of these tables:\n");
     for (const std::string& table : found.content->damaged_tables)

@@ -143,6 +143,7 @@ class Examiner {
       return false;
     }
     found_.database = fmt::format("state.{}", state->number);
+    found_.diverged = files_.exists(state::divergence_marker(database())).value_or(false);
     if (found_.live) return true;  // the running member may be using files that look like leftovers
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) then("removes {}, which an interrupted change left", name);

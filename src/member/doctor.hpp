@@ -51,6 +51,7 @@ struct Examination {
   bool lacks_synced = false;    ///< log/synced is missing, and ExamineOptions::for_recovery allows that
   bool needs_salvage = false;   ///< the same for a damaged log; `log` and `last` describe what can be saved
   bool repairs_itself = false;  ///< a table is damaged, but the member would start and ask another voter for the data
+  bool diverged = false;        ///< the member had found that its data differs from a majority's, and was not repaired
   std::string database;         ///< "state.N", the target of the link data/state
   std::vector<std::string> leftovers;  ///< files of interrupted changes, which a start removes
   std::optional<state::Checkpoint> checkpoint;
@@ -76,7 +77,7 @@ struct Examination {
   /// Whether a table does not match its checksum. With ExamineOptions::for_recovery, this is not among the problems.
   bool has_damaged_tables() const { return content && !content->damaged_tables.empty(); }
   /// Whether a recovery from this directory has to accept damage.
-  bool is_damaged() const { return needs_salvage || has_damaged_tables(); }
+  bool is_damaged() const { return needs_salvage || has_damaged_tables() || diverged; }
   bool sound() const { return problems.empty(); }
   /// Whether a start would fail.
   bool refused() const {

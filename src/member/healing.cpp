@@ -63,6 +63,7 @@ void Healing::tick() {
   if (!reason_) {
     const auto difference = parts_.agreement.own_difference();
     if (!difference) return;
+    parts_.store.record_divergence();
     begin(*parts_.agreement.differences(), difference->differs);
   }
   const raft::Core& core = parts_.driver.core();

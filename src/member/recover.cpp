@@ -14,6 +14,7 @@
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
+#include "state/environment.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
@@ -79,6 +80,11 @@ bool can_repair(const std::vector<Examination>& survivors, const Examination& lo
          std::any_of(survivors.begin(), survivors.end(), can_lead);
 }
 
+auto rank_of(const Examination& found) {
+  return std::tuple(found.last->term, found.last->index, !found.diverged, !found.has_damaged_tables(),
+                    !found.needs_salvage);
+}
+
 /// Says how a cluster that has not lost its majority continues.
 std::string how_to_continue(const std::vector<Examination>& survivors) {
   if (survivors.size() == 1)
@@ -136,14 +142,18 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             found.directory.string(), survivors.front().directory.string()));
   }
   const auto is_behind = [](const Examination& left, const Examination& right) {
-    return std::tuple(left.last->term, left.last->index, !left.has_damaged_tables(), !left.needs_salvage) <
-           std::tuple(right.last->term, right.last->index, !right.has_damaged_tables(), !right.needs_salvage);
+    return rank_of(left) < rank_of(right);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
   if (!is_interrupted(*chosen) && can_repair(survivors, *chosen) && is_majority(survivors, chosen->configuration)) {
     return fail(Errc::invalid_argument, how_to_continue(survivors));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());
+}
+
+bool may_have_more(const Examination& other, const Examination& chosen) {
+  const Index committed = std::max(chosen.log ? chosen.log->known_committed() : Index{}, chosen.checkpointed().index);
+  return other.last->term < chosen.last->term && other.last->index > committed;
 }
 
 Result<void> recover(const Surroundings& surroundings, const std::vector<Examination>& survivors, std::size_t chosen) {
@@ -174,6 +184,11 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
     const auto accepted =
         state::Store::accept_damage(found.directory / found.database, *found.checkpoint, *found.content, files);
     if (!accepted) return accepted;
+  }
+  if (found.diverged) {
+    const std::filesystem::path database = found.directory / found.database;
+    if (auto removed = files.remove(state::divergence_marker(database)); !removed) return removed;
+    if (auto synced = files.sync_directory(database); !synced) return synced;
   }
   Identity identity = *found.identity;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.

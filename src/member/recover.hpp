@@ -17,6 +17,10 @@ namespace flotilla::member {
 /// if the directories do not belong to one cluster, or if they hold a majority of its voters, so that nothing is lost.
 [[nodiscard]] Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors);
 
+/// Whether `other` may have entries that `chosen` lacks. The lost members may have committed those in an even later
+/// term (thesis figure 3.7), and no minority can tell.
+bool may_have_more(const Examination& other, const Examination& chosen);
+
 /// Makes the chosen member the only voter of a new cluster. It keeps its data and all entries of its log, and commits
 /// them when it starts. Of a damaged log, it keeps what can be saved (salvage.hpp).
 ///

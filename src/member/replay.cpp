@@ -42,7 +42,7 @@ std::string name_commands(log::Log& log, const state::ReplayCheck::Range& range)
     if (is_command && state::decode_command(entry.payload.view(), command)) names.emplace(command.name);
     if (names.size() == names_max) break;
   }
-  return fmt::format("'{}'", fmt::join(names, "', '"));
+  return names.empty() ? "of an earlier entry" : fmt::format("'{}'", fmt::join(names, "', '"));
 }
 
 Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {

@@ -129,6 +129,10 @@ std::filesystem::path damage_marker(const std::filesystem::path& directory) {
   return directory / "damaged";
 }
 
+std::filesystem::path divergence_marker(const std::filesystem::path& directory) {
+  return directory / "diverged";
+}
+
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path) {
   struct stat named {};
   if (::stat(path.c_str(), &named) == 0) return named.st_ino;

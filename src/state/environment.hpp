@@ -26,6 +26,8 @@ inline constexpr unsigned idle_readers_max = 64;
 
 /// The file that Environment::verify_at_next_open() creates.
 std::filesystem::path damage_marker(const std::filesystem::path& directory);
+/// This file exists if a majority of the voters had other data than the database in `directory`.
+std::filesystem::path divergence_marker(const std::filesystem::path& directory);
 
 /// Returns the inode of a real file or directory: 0 if it does not exist, and nullopt if that is not known.
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path);

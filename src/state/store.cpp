@@ -385,6 +385,13 @@ void Store::record_damage(const Error& damage) const {
   if (const auto database = parts_->databases.get()) database->environment().record_damage(damage);
 }
 
+void Store::record_divergence() const {
+  const auto database = parts_->databases.get();
+  if (database == nullptr) return;
+  const Environment& env = database->environment();
+  static_cast<void>(files::write_file_durably(env.files(), divergence_marker(env.directory()), ""));
+}
+
 std::optional<Error> Store::damage() const {
   const auto database = parts_->databases.get();
   return database == nullptr ? std::nullopt : database->environment().damage();

@@ -4,6 +4,7 @@
 
 #include <map>
 
+#include "member/doctor.hpp"
 #include "supervised.hpp"
 #include "support/change_bytes.hpp"
 
@@ -72,7 +73,10 @@ TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds a
   members[members.follower].misapply();
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
+  const std::filesystem::path directory = members[members.follower].options().data_dir;
+  CHECK(member::examine(directory, {.content = false}).diverged);
   REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
+  CHECK_FALSE(member::examine(directory, {.content = false}).diverged);
   members.check_equal();
   CHECK(members.until(5s, [&] { return !members[members.leader].status().diverged; }));
 }

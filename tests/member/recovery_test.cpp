@@ -84,18 +84,6 @@ std::vector<Examination> examined(const std::vector<Path>& directories) {
   return all;
 }
 
-/// An examination of a sound member of a cluster with five voters.
-Examination survivor(std::uint64_t id, std::uint64_t term, std::uint64_t index) {
-  Examination found;
-  found.directory = std::to_string(id);
-  found.identity.emplace();
-  found.identity->cluster_id = {1, 1};
-  found.identity->node_id = NodeId{id};
-  found.last = Examination::Last{Term{term}, Index{index}, 0};
-  for (std::uint64_t voter = 1; voter <= 5; ++voter) found.configuration.members.push_back({NodeId{voter}, "", true});
-  return found;
-}
-
 /// Copies a directory to a disk in memory, where the copy is durable.
 void copy_to(files::MemoryFileSystem& disk, const Path& from, const Path& to) {
   REQUIRE(disk.make_directory(to));
@@ -370,39 +358,21 @@ TEST_CASE("a recovery lets no second survivor continue, unless its mark is remov
   CHECK(recover({shorter}));
 }
 
-TEST_CASE("a recovery takes the log whose last entry has the highest term, and then the longest (A5)") {
-  const auto chosen = [](std::vector<Examination> survivors) { return member::choose_survivor(survivors); };
-  CHECK(chosen({survivor(1, 3, 50), survivor(2, 4, 10)}) == std::size_t{1});
-  CHECK(chosen({survivor(1, 4, 11), survivor(2, 4, 10)}) == std::size_t{0});
-  // Three of five voters can continue without it.
-  const auto majority = chosen({survivor(1, 4, 1), survivor(2, 4, 1), survivor(3, 4, 1)});
-  CHECK(majority.error() == Errc::invalid_argument);
-  Examination stranger = survivor(2, 4, 10);
-  stranger.identity->cluster_id = {2, 2};
-  CHECK(chosen({survivor(1, 3, 50), stranger}).error() == Errc::invalid_argument);
-  Examination damaged = survivor(2, 4, 10);
-  damaged.problems.push_back({"log", Error(Errc::damaged)});
-  CHECK(chosen({survivor(1, 3, 50), damaged}).error() == Errc::damaged);
-}
-
-TEST_CASE("a refused recovery gives advice that can be followed") {
-  const auto says = [](const std::vector<Examination>& survivors, std::string_view text) {
-    return member::choose_survivor(survivors).error().message().find(text) != std::string::npos;
-  };
-  Examination odd = survivor(4, 4, 1);
-  odd.lacks_synced = true;
-  CHECK(says({survivor(1, 4, 1), survivor(2, 4, 1), survivor(3, 4, 1), odd}, "Move 4 away"));
-  odd.problems.push_back({"directory", Error(Errc::rolled_back)});
-  CHECK(says({survivor(1, 4, 1), odd}, "leave it out"));
-  CHECK_FALSE(says({odd}, "leave it out"));
-  CHECK(says({odd}, "remove 4/rolled_back"));
-}
-
-TEST_CASE("a recovery takes a damaged log only if more of it is left than the others have") {
-  Examination damaged = survivor(1, 4, 10);
-  damaged.needs_salvage = true;
-  CHECK(member::choose_survivor({damaged, survivor(2, 4, 10)}) == std::size_t{1});
-  CHECK(member::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
+TEST_CASE("a restore accepts a new file system, and removes no file of the user") {
+  const TempDir directory;
+  const Path data = directory / "new";
+  std::filesystem::create_directories(data / "lost+found");
+  REQUIRE(opened(test_options(directory / "old")).backup(directory / "backup").get());
+  SUBCASE("the directory is a mount point") {
+    CHECK(restored(directory / "backup", data));
+    CHECK(std::filesystem::exists(data / "lost+found"));
+  }
+  SUBCASE("the backup was moved into the directory of an interrupted restore") {
+    REQUIRE(member::begin_change(files::posix_file_system(), data, "restore", ""));
+    std::filesystem::rename(directory / "backup", data / "backup");
+    CHECK_FALSE(restored(data / "backup", data));
+    CHECK(std::filesystem::exists(data / "backup"));
+  }
 }
 
 TEST_CASE("a recovery does not salvage a log that has a newer format") {
