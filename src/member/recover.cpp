@@ -1,7 +1,6 @@
 #include "member/recover.hpp"
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -67,16 +66,20 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   return raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
-/// Whether damaged tables would be repaired after a start. That needs a sound voter that can catch up from the log alone.
+bool needs_repair(const Examination& found) {
+  return found.has_damaged_tables() || found.diverged;
+}
+
+/// Whether wrong data would be repaired after a start. That needs a sound voter that can catch up from the log alone.
 bool can_repair(const std::vector<Examination>& survivors, const Examination& longest) {
   const auto can_lead = [&](const Examination& one) {
-    if (!can_start(one) || one.has_damaged_tables() || !one.log || !longest.log) return false;
+    if (!can_start(one) || needs_repair(one) || !one.log || !longest.log) return false;
     // The sender needs the term of the last entry that both logs share, and only committed ones certainly match.
     const Index first = longest.log->first_index;
     const Index shared = std::max(one.log->known_committed(), one.checkpointed().index);
     return longest.configuration.is_voter(one.identity->node_id) && (first == Index{1} || shared >= first);
   };
-  return std::none_of(survivors.begin(), survivors.end(), std::mem_fn(&Examination::has_damaged_tables)) ||
+  return std::none_of(survivors.begin(), survivors.end(), needs_repair) ||
          std::any_of(survivors.begin(), survivors.end(), can_lead);
 }
 

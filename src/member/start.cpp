@@ -19,6 +19,7 @@
 #include "member/formation_guard.hpp"
 #include "member/replay.hpp"
 #include "member/unfinished.hpp"
+#include "state/environment.hpp"
 #include "state/loaded.hpp"
 
 namespace flotilla::member {
@@ -440,6 +441,26 @@ Result<void> check_room_to_start(const std::filesystem::path& data_dir) {
 
 namespace {
 
+/// Returns whether the member waits for a copy, because its data is damaged or was outvoted. No command may run on it.
+Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, Started& started) {
+  const auto damage = started.store->damage();
+  const auto outvoted = files.exists(state::divergence_marker(started.directory->path()));
+  if (!outvoted) return fail(outvoted.error());
+  if (!damage && !*outvoted) return false;
+  auto restored = restore(started.store->applied(), *started.log);
+  if (!restored) return fail(restored.error());
+  started.restored = std::move(*restored);
+  if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
+  if (!newest_configuration(started).has_other_voters(started.identity.node_id)) {
+    if (damage) return fail(state::with_advice(*damage, started.directory->path()));
+    return false;  // the operator has removed the others
+  }
+  if (damage) started.store->record_damage(*damage);
+  started.store->fence(Errc::diverged);
+  started.needs_copy = Error(Errc::diverged, damage ? damaged_database(*damage) : std::string(outvoted_before));
+  return true;
+}
+
 Result<Started> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
   if (auto made = make_durably(files, options.data_dir); !made) return fail(made.error());
@@ -474,19 +495,9 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
       !agree) {
     return fail(agree.error());
   }
-  if (const auto damage = started->store->damage()) {  // no command may run on this data
-    auto restored = restore(started->store->applied(), *started->log);
-    if (!restored) return fail(restored.error());
-    started->restored = std::move(*restored);
-    if (started->store->was_removed(started->identity.node_id)) return fail(removed(options.data_dir));
-    if (!newest_configuration(*started).has_other_voters(started->identity.node_id)) {
-      return fail(state::with_advice(*damage, started->directory->path()));
-    }
-    started->store->record_damage(*damage);
-    started->store->fence(Errc::diverged);
-    started->needs_copy = Error(Errc::diverged, damaged_database(*damage));
-    return started;
-  }
+  const auto fenced = fence_wrong_data(files, options, *started);
+  if (!fenced) return fail(fenced.error());
+  if (*fenced) return started;
   const auto& recovered = started->log->recovered();
   Index last = recovered.known_committed();
   for (;;) {

@@ -39,6 +39,8 @@ struct Started {
   bool saved_elsewhere = false;  ///< a lost database was saved outside the data directory
 };
 
+inline constexpr std::string_view outvoted_before =
+    "the data of this member differed from that of a majority when it last ran";
 /// Says that the database of this member is damaged, and how.
 std::string damaged_database(const Error& damage);
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.

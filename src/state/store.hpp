@@ -183,7 +183,7 @@ class Store {
   std::optional<Error> damage() const;
   /// Sets damage(), and makes the next start check this database even if it exceeds verify_bytes_max.
   void record_damage(const Error& damage) const;
-  /// Marks this database as wrong, so that a recovery prefers another member's. Does nothing if the disk is full.
+  /// Marks this database as wrong, so that neither a restart nor a recovery trusts it. Does nothing if the disk is full.
   void record_divergence() const;
   /// Closes the database, or leaves that to its last read transaction, and releases the commands. While this runs, no
   /// function but read() may be called; afterwards, read() returns `closed`.

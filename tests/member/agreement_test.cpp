@@ -81,6 +81,23 @@ TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds a
   CHECK(members.until(5s, [&] { return !members[members.leader].status().diverged; }));
 }
 
+TEST_CASE("a member that was outvoted stays fenced after a restart, although no majority can confirm it any more") {
+  Agreeing members;
+  members.write(members.leader, 1);
+  members[members.follower].misapply();
+  members.write(members.leader, 1);
+  REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
+  for (std::size_t i = 0; i < 3; ++i) members[i].kill();
+  const auto found = member::examine(members[members.follower].options().data_dir, {});
+  CHECK_FALSE(found.sound());
+  CHECK_FALSE(found.refused());
+  members.start(members.follower);
+  members.scheduler.run_for(1s);
+  CHECK(members.is_fenced(members.follower));
+  members.start(members.leader);
+  CHECK(members.until(60s, [&] { return members.is_healed(members.follower); }));
+}
+
 TEST_CASE("a command that depends on more than its arguments and its transaction is found (G4, P8)") {
   Agreeing members;
   const auto is_other = [follower = members.follower](std::size_t i) { return i == follower; };

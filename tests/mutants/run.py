@@ -102,6 +102,7 @@ def checks(seeds):
         Check("testing", "tests/testing/test_testing"),
         Check("services", "tests/services/test_services"),
         Check("durability", "tests/member/test_durability"),
+        Check("cli_text", "tests/cli/test_cli_text"),
         Check("feed", "tests/member/test_feed"),
         Check("formation", "tests/member/test_formation"),
         Check("agreement", "tests/member/test_agreement"),
