@@ -231,6 +231,14 @@ int run_remove(const MemberWords& words) {
       return refuse(Error(Errc::invalid_argument,
                           "The cluster would stop, so nothing was changed. First start or add other members."));
     }
+    const auto keeps_data = [&](const MemberHealth& one) {
+      return one.info.voter && one.info.id != info.id && one.works && !one.status->fenced;
+    };
+    if (std::ranges::none_of(health->members, keeps_data)) {
+      return refuse(Error(Errc::invalid_argument,
+                          "All other voters that work wait for a repair of their data, so nothing was changed. "
+                          "`flotilla status` says more."));
+    }
     if (health->leader && health->leader->id == info.id && !after.can_elect(*health, info.id)) {
       return refuse(Error(Errc::invalid_argument,
                           "The other voters cannot reach each other, so they could elect no leader. Nothing was "

@@ -86,10 +86,12 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 Error offer_salvage(const member::Examination& found) {
   if (found.diverged) {
     return {Errc::diverged,
-            fmt::format("{} has the longest log, but its data differed from that of a majority. Nothing was changed. "
-                        "Leave this member out and lose the entries that only it has, or repeat this with --salvage "
-                        "to keep its data",
-                        found.directory.string())};
+            fmt::format(
+                "{0} has the longest log, but its data differed from that of a majority. Nothing was changed. "
+                "With the right program, `flotilla replay {0} NEW --include-uncertain --accept-changed-replay` "
+                "rebuilds the data. Otherwise, recover another member without this one, or repeat this with --salvage "
+                "to keep its data",
+                found.directory.string())};
   }
   if (!found.needs_salvage) {
     const std::string_view rebuilds =

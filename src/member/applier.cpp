@@ -117,12 +117,13 @@ void Applier::go_on() {
   executor_.post([this] { drain(); });
 }
 
-void Applier::fence(Errc why, std::uint64_t installed) {
+void Applier::fence(Errc why, std::uint64_t installed, bool outvoted) {
   FLOTILLA_ASSERT_ON(loop_);
-  executor_.post([this, why, installed] {
+  executor_.post([this, why, installed, outvoted] {
     if (installed_ != installed) return;
     paused_ = true;
     store_.fence(why);
+    if (outvoted) store_.record_divergence();
   });
 }
 

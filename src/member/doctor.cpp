@@ -189,10 +189,11 @@ class Examiner {
   }
 
   void look_at_checksums() {
-    if (!options_.for_recovery && found_.diverged && found_.sound() && !found_.has_damaged_tables() &&
-        found_.configuration.has_other_voters(found_.identity->node_id)) {
-      found_.repairs_itself = true;
-      found_.problems.push_back({"database", Error(Errc::diverged, std::string(outvoted_before)), false});
+    if (!options_.for_recovery && found_.diverged && found_.sound() && !found_.has_damaged_tables()) {
+      found_.repairs_itself = found_.configuration.has_other_voters(found_.identity->node_id);
+      const Error why =
+          found_.repairs_itself ? Error(Errc::diverged, std::string(outvoted_before)) : outvoted_alone(dir());
+      found_.problems.push_back({"database", why, !found_.repairs_itself});
     }
     if (options_.for_recovery || !found_.has_damaged_tables()) return;
     const Error damage = state::check_checksums(found_.content->damaged_tables).error();

@@ -20,7 +20,7 @@ constexpr Duration pause_max = std::chrono::minutes(10);
 
 }  // namespace
 
-void Healing::begin(const Error& why, Index at_least) {
+void Healing::begin(const Error& why, Index at_least, bool outvoted) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   FLOTILLA_ASSERT(!reason_);
   const Errc code = why == Errc::diverged ? Errc::diverged : Errc::unknown_command;
@@ -38,7 +38,7 @@ void Healing::begin(const Error& why, Index at_least) {
   ask_at_ = now + pause_;
   parts_.driver.core().set_reluctant(true);
   parts_.compaction.abort(*reason_);  // before fence(), because abort() may let apply go on
-  parts_.applier.fence(code, parts_.snapshots.installed());
+  parts_.applier.fence(code, parts_.snapshots.installed(), outvoted);
   // Data that is only old may be sent. The only voter that could take over may need it.
   if (code == Errc::diverged) parts_.snapshots.fence();
 }
@@ -63,8 +63,7 @@ void Healing::tick() {
   if (!reason_) {
     const auto difference = parts_.agreement.own_difference();
     if (!difference) return;
-    parts_.store.record_divergence();
-    begin(*parts_.agreement.differences(), difference->differs);
+    begin(*parts_.agreement.differences(), difference->differs, true);
   }
   const raft::Core& core = parts_.driver.core();
   if (core.role() == Role::leader) return transfer_leadership();

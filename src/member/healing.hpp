@@ -36,7 +36,8 @@ class Healing {
       : parts_(parts), options_(options), ask_(std::move(ask)) {}
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
-  void begin(const Error& why, Index at_least);
+  /// If a majority has `outvoted` its data, a restart does not end the fence.
+  void begin(const Error& why, Index at_least, bool outvoted = false);
   /// Fences this member if it is damaged or differs from a majority. While it is fenced, asks for a copy and installs it.
   void tick();
   /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.

@@ -14,6 +14,7 @@
 #include "member/unfinished.hpp"
 #include "state/backup.hpp"
 #include "state/directory.hpp"
+#include "state/environment.hpp"
 #include "state/loaded.hpp"
 
 namespace flotilla::member {
@@ -184,6 +185,15 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   const auto found = state::Directory::look(options_.member_dir, files_);
   if (!found) return from_the_first ? Result<void>() : fail(found.error());
   const std::filesystem::path database = options_.member_dir / fmt::format("state.{}", found->number);
+  const auto outvoted = files_.exists(state::divergence_marker(database));
+  if (!outvoted) return fail(outvoted.error());
+  if (*outvoted && from_the_first) return {};
+  if (*outvoted) {
+    return fail(
+        Errc::diverged,
+        fmt::format("the database of {} differed from that of a majority. Begin with a backup, or use another member",
+                    options_.member_dir.string()));
+  }
   const auto checkpoint = state::checkpoint_of(database, files_);
   const bool usable = checkpoint && *checkpoint && (*checkpoint)->index <= wanted_;
   if (from_the_first && (!usable || !is_sound(files_, database, **checkpoint))) return {};

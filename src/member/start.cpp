@@ -411,6 +411,15 @@ std::string damaged_database(const Error& damage) {
   return fmt::format("the database of this member is damaged ({})", damage.message());
 }
 
+Error outvoted_alone(const std::filesystem::path& data_dir) {
+  return {
+      Errc::diverged,
+      fmt::format("{0}, and no other voter can repair it. Nothing was changed. Restore a backup, or rebuild the data "
+                  "with the right program: `flotilla replay {1} NEW --accept-changed-replay`. If that is impossible, "
+                  "`flotilla recover --salvage {1}` keeps the data as it is",
+                  outvoted_before, data_dir.string())};
+}
+
 Error start_old_program(const Error& unknown) {
   return {Errc::unknown_command,
           fmt::format("{}. Nothing is lost: start the program that ran here before. When it has closed the "
@@ -453,7 +462,7 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
   if (!newest_configuration(started).has_other_voters(started.identity.node_id)) {
     if (damage) return fail(state::with_advice(*damage, started.directory->path()));
-    return false;  // the operator has removed the others
+    return fail(outvoted_alone(options.data_dir));
   }
   if (damage) started.store->record_damage(*damage);
   started.store->fence(Errc::diverged);

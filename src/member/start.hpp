@@ -41,6 +41,8 @@ struct Started {
 
 inline constexpr std::string_view outvoted_before =
     "the data of this member differed from that of a majority when it last ran";
+/// Why such a member does not start if it has become the only voter.
+Error outvoted_alone(const std::filesystem::path& data_dir);
 /// Says that the database of this member is damaged, and how.
 std::string damaged_database(const Error& damage);
 /// Adds to an unknown_command error what to do if no other member can give a copy of its database.

@@ -1,4 +1,6 @@
 // A bit of a value flips on the disk. The checksums of tables keep it from spreading.
+#include <fstream>
+
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
@@ -255,6 +257,24 @@ TEST_CASE("an only voter whose snapshot was refused as damaged is repaired once 
   static_cast<void>(sound.promote(sound.status().node_id).get());  // the leader may be fenced before it answers
   eventually([&] { return is_repaired(cluster[0]); });
   CHECK(get(cluster[0], "alice") == "balance 100");
+}
+
+TEST_CASE("the data of an outvoted only voter is used only after a salvage") {
+  const TempDir directory;
+  const Options options = test_options(directory / "data");
+  const std::string data = options.data_dir.string();
+  {
+    DB db = DB::open(options, test_commands()).value();
+    put_balance(db);
+  }
+  std::ofstream(options.data_dir / "state" / "diverged").close();
+  const auto refused = DB::open(options, test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+  CHECK(has(flotilla_program("doctor " + data).output, "a start would fail"));
+  CHECK(flotilla_program("recover --yes " + data).status == 1);
+  REQUIRE(flotilla_program("recover --yes --salvage " + data).status == 0);
+  CHECK(DB::open(options, test_commands()));
 }
 
 TEST_CASE("a member does not start if its list of members has changed on the disk") {

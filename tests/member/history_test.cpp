@@ -5,6 +5,8 @@
 #include <map>
 #include <utility>
 
+#include <fstream>
+
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
@@ -184,6 +186,20 @@ TEST_CASE("a replay to a time includes the commands up to that time") {
   const auto end = replay(options, test_commands());
   REQUIRE(end);
   CHECK_FALSE(end->next_time);
+}
+
+TEST_CASE("a replay does not begin with a checkpoint that a majority has outvoted") {
+  const TempDir dir;
+  Options options = test_options(dir / "member");
+  short_log(options);
+  {
+    DB db = open_db(options);
+    write_until_trimmed(db, Index{1});
+  }
+  std::ofstream(options.data_dir / "state" / "diverged").close();
+  const auto refused = replay(replay_options(options.data_dir, dir / "new"), test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
 }
 
 TEST_CASE("a replay begins with the checkpoint if the log no longer has its first entry") {
