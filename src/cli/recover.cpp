@@ -85,13 +85,13 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
 
 Error offer_salvage(const member::Examination& found) {
   if (found.diverged) {
+    const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
-            fmt::format(
-                "{0} has the longest log, but its data differed from that of a majority. Nothing was changed. "
-                "With the right program, `flotilla replay {0} NEW --include-uncertain --accept-changed-replay` "
-                "rebuilds the data. Otherwise, recover another member without this one, or repeat this with --salvage "
-                "to keep its data",
-                found.directory.string())};
+            fmt::format("{0} has the longest log, but its data differed from that of a majority. Nothing was changed. "
+                        "With the right program, `flotilla replay {0} NEW --include-uncertain "
+                        "--accept-changed-replay{1}` rebuilds the data. Otherwise, recover another member and lose "
+                        "the entries that only this one has, or repeat this with --salvage to keep the wrong data",
+                        found.directory.string(), is_complete ? "" : " --backup FILE")};
   }
   if (!found.needs_salvage) {
     const std::string_view rebuilds =
@@ -155,12 +155,16 @@ int run_recover(const RecoverWords& words) {
   print(stdout, consequences(found));
   for (const member::Examination& other : survivors) {
     if (!member::may_have_more(other, found)) continue;
-    print(stdout, wrapped(fmt::format("The log of {0} ends in an earlier term, and may have entries that the chosen "
-                                      "one lacks. In rare cases, "
-                                      "these were reported successful. Keep that directory, and compare `flotilla log "
-                                      "{0}` with `flotilla log {1}`.",
-                                      other.directory.string(), directory),
-                          ""));
+    print(stdout,
+          fmt::format("The log of {0} ends in an earlier term, and may have entries that the chosen one lacks.\n"
+                      "In rare cases, these were reported successful. Keep that directory, and compare\n"
+                      "`flotilla log {0}` with `flotilla log {1}`.\n",
+                      other.directory.string(), directory));
+  }
+  if (found.diverged) {
+    print(stdout,
+          "Its wrong data counts as right from now on. Start it with the right program and the option\n"
+          "accept_changed_replay, so that the commands after its last checkpoint get the right results.\n");
   }
   if (found.has_damaged_tables()) {
     print(stdout, "The damaged keys or values count as right from now on. Check the data of these tables:\n");

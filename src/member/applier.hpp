@@ -73,7 +73,7 @@ class Applier {
   /// Ends all reads of the database (see Store::fence()). Until install() replaces it, nothing is applied, and no call
   /// completes. `installed` is the number of replacements that the loop knows of. If there were more, this does
   /// nothing, because the database that the loop wants to fence is no longer in use. If it is `outvoted`, this
-  /// also marks it on the disk. That happens on the apply executor, so that no compaction can replace it in between.
+  /// also marks it on the disk, because a compaction may just have replaced the database that the loop has marked.
   void fence(Errc why, std::uint64_t installed, bool outvoted);
 
   /// Replaces the database with the snapshot that `directory` has received, between two batches. The snapshot may

@@ -63,6 +63,7 @@ void Healing::tick() {
   if (!reason_) {
     const auto difference = parts_.agreement.own_difference();
     if (!difference) return;
+    parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
     begin(*parts_.agreement.differences(), difference->differs, true);
   }
   const raft::Core& core = parts_.driver.core();

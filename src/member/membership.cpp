@@ -281,6 +281,10 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   if (is_done(change, now.members)) return {Verdict::done, {}, Error(Errc::overloaded)};
   if (auto reason = refuse(change, now.members, view.store)) return refused(std::move(*reason));
   std::vector<MemberInfo> goal = goal_of(change, now.members);
+  const auto has_right_data = [&](const MemberInfo& one) {
+    return one.voter && (view.agreement == nullptr || !view.agreement->differs(one.id));
+  };
+  if (std::ranges::none_of(goal, has_right_data)) return later("all wanted voters wait for a repair of their data");
   Preparation preparation = prepare(goal, view, *view.store.nodes());
   if (preparation.waits_for.empty()) return propose(view, std::move(goal));
   if (preparation.members == now.members) return later(std::move(preparation.waits_for));

@@ -414,9 +414,10 @@ std::string damaged_database(const Error& damage) {
 Error outvoted_alone(const std::filesystem::path& data_dir) {
   return {
       Errc::diverged,
-      fmt::format("{0}, and no other voter can repair it. Nothing was changed. Restore a backup, or rebuild the data "
-                  "with the right program: `flotilla replay {1} NEW --accept-changed-replay`. If that is impossible, "
-                  "`flotilla recover --salvage {1}` keeps the data as it is",
+      fmt::format("{0}, and no other voter can repair it. Nothing was changed. If a removed voter still has its "
+                  "directory, run `flotilla recover` with both. Otherwise, rebuild the data with the right program: "
+                  "`flotilla replay {1} NEW --accept-changed-replay`, adding `--backup FILE` if the log was "
+                  "trimmed. If that is impossible, `flotilla recover --salvage {1}` keeps the wrong data",
                   outvoted_before, data_dir.string())};
 }
 

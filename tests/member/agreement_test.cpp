@@ -74,7 +74,6 @@ TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds a
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
   const std::filesystem::path directory = members[members.follower].options().data_dir;
-  members.scheduler.run_for(1ms);  // for the apply executor
   CHECK(member::examine(directory, {.content = false}).diverged);
   REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
   CHECK_FALSE(member::examine(directory, {.content = false}).diverged);
@@ -88,7 +87,6 @@ TEST_CASE("a member that was outvoted stays fenced after a restart, although no 
   members[members.follower].misapply();
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
-  members.scheduler.run_for(1ms);  // for the apply executor
   for (std::size_t i = 0; i < 3; ++i) members[i].kill();
   const auto found = member::examine(members[members.follower].options().data_dir, {});
   CHECK_FALSE(found.sound());

@@ -141,6 +141,8 @@ TEST_CASE("a learner whose data differs becomes a voter only after its repair") 
                                 .agreement = &agreement};
   CHECK(member::carry_out(Change::promote(joining.id), view).verdict == Verdict::later);
   CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
+  const ChangeAnswer alone = member::carry_out(Change::configure({promoted}), view);
+  CHECK(alone.reason.message().find("wait for a repair") != std::string::npos);
   agreement.heard(joining.id, right);
   CHECK(member::upkeep(leader.core, *leader.store, one.address, &agreement));
 }
