@@ -168,6 +168,11 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
   Waiters& waiters = server_->waiters;
   const Time deadline = deadline_of(wait.timeout_ms());
   Waiters::Rows rows = rows_to_watch(db_, database_, wait);
+  // Each key has a queue and a subscription, with several copies of its name.
+  std::size_t bytes = 0;
+  for (const Waiters::RowName& row : rows) bytes += 4 * indexed_bytes(row.first) + wait.rivalry().size();
+  mailbox_->hold(Held::awaited_keys, bytes);
+  if (mailbox_->is_expelled()) co_return Bytes(no_list);
   std::uint64_t id = waiters.add(rows, wait.rivalry(), alarm());
   ++server_->blocked;
   std::vector<std::string> attempt;
@@ -198,6 +203,7 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
   Words written;
   add_written_keys(Words(attempt.begin(), attempt.end()), written);
   waiters.remove(id, written);
+  mailbox_->hold(Held::awaited_keys, 0);
   if (!is_nothing(*reply)) co_return std::move(*reply);  // also if the client was unblocked at the same time
   co_return unblocked_.value_or(false) ? error_reply("UNBLOCKED client unblocked via CLIENT UNBLOCK") : Bytes(no_list);
 }

@@ -31,6 +31,7 @@ enum class Held {
   replies,
   input,
   words,
+  awaited_keys,
   transaction,
   watches,
   subscriptions,

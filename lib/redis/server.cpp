@@ -30,6 +30,7 @@ std::string_view objection_to_setting(const std::string& name, std::string_view 
   if ((name == "maxmemory" && value != "0") || (name == "maxmemory-policy" && value != "noeviction"))
     return "this server never removes keys to save memory";
   if (name == "requirepass" && !value.empty()) return "the password is an option of the member; see docs/redis.md";
+  if (name.starts_with("tls-")) return "TLS is set by the options of the member; see SECURITY.md";
   for (const char* fixed :
        {"bind", "cluster-enabled", "daemonize", "databases", "dir", "port", "replicaof", "slaveof"}) {
     if (name == fixed) return "can't set immutable config";

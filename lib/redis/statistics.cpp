@@ -129,7 +129,7 @@ void SlowLog::add(std::span<const std::string_view> words, std::chrono::microsec
   for (const std::int64_t number : {next_id_++, local_time() / 1000, time.count()}) out.integer(number);
   write_all(out, shown);
   out.bulk(address);
-  out.bulk(name);
+  out.bulk(name.substr(0, word_bytes_max));
   replies_.push_front(out.take());
   while (std::ssize(replies_) > length_max) replies_.pop_back();
 }

@@ -179,6 +179,17 @@ class Memory(WithMember):
     def test_unread_http_answers_have_a_common_limit(self):
         self.check_crowd(request('GET /tables/t/k'))
 
+    def test_the_keys_for_which_clients_wait_count_towards_the_limit(self):
+        for client in range(40):
+            self.sign_in().send(['BLPOP', *(f'{client}:{key}' for key in range(4000)), 0])
+        self.check_most_are_expelled()
+
+    def test_the_slow_log_keeps_no_long_client_names(self):
+        self.redis.ask('CONFIG', 'SET', 'slowlog-log-slower-than', 0)
+        self.redis.ask('CLIENT', 'SETNAME', 'n' * MIB)
+        self.redis.ask('PING')
+        self.assertEqual(self.redis.ask('SLOWLOG', 'GET', 1)[0][5], b'n' * 128)
+
     def test_unread_watches_have_a_common_limit(self):
         for _ in range(40):
             with self.send(request('GET /tables/new?watch')).makefile('rb') as lines:
