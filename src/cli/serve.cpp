@@ -188,12 +188,6 @@ void wait_for_own_cluster(DB& db) {
 }
 
 int run_serve(const ServeWords& words, const Commands& commands) {
-  // All threads of the member inherit this, so only sigwait() receives the signals.
-  sigset_t end;
-  sigemptyset(&end);
-  sigaddset(&end, SIGINT);
-  sigaddset(&end, SIGTERM);
-  ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   // Everything that can be wrong is checked before there is a member.
   if (words.learner && words.join.empty()) {
     return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
@@ -207,6 +201,12 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   for (const std::string& setting : words.settings) {
     if (const auto set = apply_setting(options, setting); !set) return refuse(set.error());
   }
+  // All threads of the member inherit this, so only sigwait() receives the signals.
+  sigset_t end;
+  sigemptyset(&end);
+  sigaddset(&end, SIGINT);
+  sigaddset(&end, SIGTERM);
+  ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   auto db = DB::open(options, commands);
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
