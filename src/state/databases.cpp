@@ -32,12 +32,12 @@ void Databases::close() {
 
 void Databases::fence(Errc why) {
   fenced_ = why;
-  lend(nullptr);
+  lend(nullptr, why);
 }
 
 /// Replaces the database for all threads at once. So once a thread has read from the new database, no other thread
 /// reads from the old one.
-void Databases::lend(const std::shared_ptr<Database>& database) {
+void Databases::lend(const std::shared_ptr<Database>& database, Errc why_not) {
   // Each stripe gets its own reference count, because every read transaction changes it twice.
   struct alignas(stripe_alignment) Share {
     std::shared_ptr<Database> database;
@@ -48,7 +48,10 @@ void Databases::lend(const std::shared_ptr<Database>& database) {
   }
   std::array<std::unique_lock<std::mutex>, stripe_count> locks;
   for (std::size_t i = 0; i < stripe_count; ++i) locks[i] = std::unique_lock(lent_[i].mutex);
-  for (std::size_t i = 0; i < stripe_count; ++i) lent_[i].database.swap(shares[i]);
+  for (std::size_t i = 0; i < stripe_count; ++i) {
+    lent_[i].database.swap(shares[i]);
+    lent_[i].why_not = why_not;
+  }
 }
 
 std::shared_ptr<Database> Databases::get() const {
@@ -58,20 +61,22 @@ std::shared_ptr<Database> Databases::get() const {
 
 Result<ReadTxn> Databases::read() const {
   std::shared_ptr<Database> database;
+  Errc why_not{};
   const Lent& mine = lent_[stripe_of_this_thread()];
   {
     const std::lock_guard lock(mine.mutex);
     database = mine.database;
+    why_not = mine.why_not;
     if (database != nullptr) ++mine.reads;
   }
-  if (database == nullptr && fenced()) {
+  if (database == nullptr && why_not != Errc::closed) {
     return fail(
-        *fenced(),
+        why_not,
         fmt::format("{}, so it cannot be read. The member is getting a copy from another member. Read there, or "
                     "try again later",
-                    *fenced() == Errc::diverged ? "the data of this member is wrong"
-                                                : "the data of this member is old, because its program lacks a "
-                                                  "command of the log"));
+                    why_not == Errc::diverged ? "the data of this member is wrong"
+                                              : "the data of this member is old, because its program lacks a "
+                                                "command of the log"));
   }
   if (database == nullptr) return fail(Errc::closed, "the database was closed; open it again to read from it");
   auto txn = Database::begin_read(std::move(database));

@@ -48,10 +48,11 @@ class Databases {
   /// The database in use, for the threads of one stripe. Readers must keep neither the member nor each other waiting.
   struct alignas(stripe_alignment) Lent {
     mutable std::mutex mutex;
-    std::shared_ptr<Database> database;  // guarded by mutex; nullptr: closed
-    mutable std::uint64_t reads = 0;     // guarded by mutex, like `database`
+    std::shared_ptr<Database> database;  // guarded by mutex, like the next two
+    Errc why_not = Errc::closed;         ///< if `database` is nullptr
+    mutable std::uint64_t reads = 0;
   };
-  void lend(const std::shared_ptr<Database>& database);
+  void lend(const std::shared_ptr<Database>& database, Errc why_not = Errc::closed);
   /// The database in use comes first.
   std::vector<std::shared_ptr<Database>> all() const;
 
