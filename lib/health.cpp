@@ -191,6 +191,10 @@ class Assessment {
       return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
              "members the same secret. Replace any certificate that has expired. Do not recover the cluster.";
     }
+    if (std::ranges::any_of(health_.members, &MemberHealth::foreign)) {
+      return "Other members now belong to another cluster, which may have replaced this one. Read about them below "
+             "before you start or recover anything.";
+    }
     constexpr std::string_view recovery =
         "stop the members that are left, and run `flotilla recover DIR` on their data directories. It first says what "
         "may be lost.";
@@ -386,14 +390,23 @@ class Assessment {
       return report(
           fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
           "If somebody made that cluster with `flotilla recover` or `flotilla restore` to replace this one, stop the "
-          "members of this one and keep their directories. The file `recovered` in a data directory shows where a "
-          "recovery was made. "
-          "Otherwise, move the data directory of that member away, and start it again with an empty one and with "
+          "members of this one and keep their directories. If you are not sure, ask that member for its status and "
+          "look at its data. Otherwise, move the data directory of that member away, and start it again with an empty "
+          "one and with "
           "--join or --cluster (Options::join, Options::cluster).");
     }
-    const bool is_joining = std::any_of(best_.members.begin(), best_.members.end(),
-                                        [&](const MemberInfo& one) { return one.id == other.node_id && one.joining; });
-    if (is_joining) return;  // the successor is reported
+    const auto successor = std::ranges::find(best_.members, other.node_id, &MemberInfo::id);
+    if (successor != best_.members.end() && successor->joining) return;  // it is reported itself
+    if (successor != best_.members.end() && info.joining) {
+      return report(
+          fmt::format("An earlier start of {} with an empty directory has left a second entry.", info.address),
+          "The member has its data again. The leader removes that entry by itself.");
+    }
+    if (other.applied_index && !available) {
+      return report(fmt::format("{} has a new directory and no vote yet, but has received the data up to entry {}.",
+                                info.address, other.applied_index.value),
+                    "Keep that directory. If you run `flotilla recover`, name it too.");
+    }
     std::string what = fmt::format("{} runs with an empty directory, so the data that it had is lost.", info.address);
     if (!available) return report(std::move(what));
     if (!other.no_leader)

@@ -66,7 +66,7 @@ int run(int count, char** words, const Commands& commands) {
   app.footer(
       "`flotilla VERB --help` explains a verb.\n\n"
       "Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.\n"
-      "Any verb exits with 74 if it cannot write its output.");
+      "Any verb but serve exits with 74 if it cannot write its output.");
   Program program{app, commands};
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);

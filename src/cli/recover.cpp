@@ -15,7 +15,7 @@ namespace {
 
 constexpr auto recover_details = R"(First stop the members that are left.
 
-It shows what each directory holds, and chooses the member with the longest log. That member becomes the only voter of a
+It shows what each directory holds, and chooses the member with the newest log. That member becomes the only voter of a
 new cluster, and keeps all of its entries. Start it first. Then start the others with empty directories, and with a
 --cluster list or --join that names it.
 
@@ -87,7 +87,7 @@ Error offer_salvage(const member::Examination& found) {
   if (found.diverged) {
     const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
-            fmt::format("{0} has the longest log, but its data differed from that of a majority. Nothing was changed. "
+            fmt::format("{0} has the newest log, but its data differed from that of a majority. Nothing was changed. "
                         "With the right program, `flotilla replay {0} NEW --include-uncertain "
                         "--accept-changed-replay{1}` rebuilds the data. Otherwise, recover another member and lose "
                         "the entries that only this one has, or repeat this with --salvage to keep the wrong data",
@@ -101,7 +101,7 @@ Error offer_salvage(const member::Examination& found) {
     return {
         Errc::damaged,
         fmt::format(
-            "{0} has the longest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
+            "{0} has the newest log, but a damaged key or value. Nothing was changed. `flotilla replay {0} "
             "NEW --include-uncertain{1} Otherwise, repeat this with --salvage to keep the damaged data, or leave this "
             "member out and lose the entries that only it has",
             found.directory.string(), rebuilds)};
@@ -143,13 +143,15 @@ int run_recover(const RecoverWords& words) {
   const std::string directory = found.directory.string();
   const auto answers = words.ignore_answers ? std::nullopt : answering(survivors, found.configuration);
   if (answers) {
-    return refuse(
-        Error(Errc::invalid_argument,
-              fmt::format("something answers at {}, the address of a member that you did not name. Nothing was "
-                          "changed. If that member still has its data, nothing is lost: start the others, too. If it "
-                          "was started with an empty directory, or if something else uses that address, repeat this "
-                          "with --ignore-answers",
-                          *answers)));
+    return refuse(Error(
+        Errc::invalid_argument,
+        fmt::format(
+            "something answers at {}, the address of a member that you did not name. Nothing was "
+            "changed. If that member still has its data, nothing is lost: start the others, too. If it "
+            "was started with an empty directory, it may have received data: stop it, and name its directory too. "
+            "If it belongs to another cluster, first find out whether that has replaced this one. If something else "
+            "uses that address, repeat this with --ignore-answers",
+            *answers)));
   }
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));

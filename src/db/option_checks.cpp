@@ -101,7 +101,8 @@ Result<void> check_addresses(const Options& options) {
         Errc::invalid_argument,
         fmt::format("{} is not a loopback address, and without a secret, everybody who reaches the port can change all "
                     "data. Make a secret with `flotilla secret FILE`, copy it to all members, and set "
-                    "Options::secret_file. Or set Options::plain_text, if every host on the network is trusted",
+                    "Options::secret_file (--secret). Or set Options::plain_text (--plain-text), if every host on the "
+                    "network is trusted",
                     address));
   }
   return {};

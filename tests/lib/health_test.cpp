@@ -166,6 +166,24 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   says(health, "b runs with an empty directory, so the data that it had is lost.");
 }
 
+TEST_CASE("a new directory that has received the data is not called empty") {
+  Cluster cluster;
+  cluster.wipe(1);
+  cluster.wipe(2);
+  cluster[2].applied_index = Index{90};
+  cluster.lose_leader();
+  says(assess(cluster.answers), "c has a new directory and no vote yet, but has received the data up to entry 90.");
+}
+
+TEST_CASE("a member that was left behind by a recovery does not advise another one") {
+  Cluster cluster;
+  cluster[1].cluster_id = cluster[2].cluster_id = {7, 7};
+  cluster.lose_leader();
+  const Health health = assess(cluster.answers);
+  says(health, "which may have replaced this one");
+  CHECK(health.problems[0].next.find("flotilla recover") == std::string::npos);
+}
+
 TEST_CASE("a member with an empty directory takes its old place, and no other may be restarted until then") {
   Cluster cluster;
   cluster.wipe(2);
