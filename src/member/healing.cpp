@@ -62,7 +62,8 @@ void Healing::tick() {
   if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
   if (!reason_) {
     const auto difference = parts_.agreement.own_difference();
-    if (!difference) return;
+    // While a snapshot is installed, the database in use may no longer be the one that differs.
+    if (!difference || parts_.snapshots.is_installing()) return;
     parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
     begin(*parts_.agreement.differences(), difference->differs, true);
   }

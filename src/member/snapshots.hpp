@@ -55,6 +55,7 @@ class Snapshots {
   /// last entry of the snapshot, this waits until that entry is committed and durable. Returns false if this member still
   /// has to ask for a snapshot.
   bool heal_this();
+  bool is_installing() const { return receiver_ && receiver_->is_taken(); }
   void tick();
   /// The first entry that the log must keep for members that are receiving a snapshot.
   std::optional<Index> first_needed() const;

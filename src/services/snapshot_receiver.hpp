@@ -47,6 +47,7 @@ class SnapshotReceiver final : public Service {
   }
   /// Whether a snapshot is arriving or being installed.
   bool busy() const { return receives() || taken_; }
+  bool is_taken() const { return taken_; }
   void release() {
     FLOTILLA_ASSERT_ON(loop_);
     taken_ = false;
