@@ -114,7 +114,7 @@ void Leadership::tick() {
   // The caller may have given up, and the next one must not rely on old answers.
   const auto patience = (3 * options_.election_timeout + std::chrono::seconds(1)) / tick_interval(options_);
   if (asked_ticks_ && (core.role() != Role::leader || ++*asked_ticks_ > patience)) asked_ticks_.reset();
-  if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.agreement)) {
+  if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.agreement, election_ticks(options_))) {
     static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
   }
   if (silent_voters_.update(core, tick_interval(options_), parts_.timekeeper.wall_clock())) {

@@ -218,6 +218,15 @@ bool heard_of(const raft::Core& core, const MemberInfo& member, unsigned patienc
   return progress != nullptr && !progress->rolled_back && progress->silent_ticks < patience_ticks;
 }
 
+/// Whether the voter that `learner` was to replace is back at their address, for example because its disk is mounted again.
+bool is_superseded(const raft::Core& core, const MemberInfo& learner, unsigned patience_ticks) {
+  return !heard_of(core, learner, 2 * patience_ticks) &&
+         std::ranges::any_of(core.configuration().members, [&](const MemberInfo& one) {
+           return one.voter && one.address == learner.address &&
+                  (one.id == core.id() || heard_of(core, one, patience_ticks));
+         });
+}
+
 /// A transfer blocks commands, so it is retried only after its target has stored the log as of the last attempt.
 bool is_still_behind(const LeaderView& view, NodeId member) {
   if (view.transfers == nullptr || !view.transfers->contains(member)) return false;
@@ -294,7 +303,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
 }
 
 std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store, const Address& own_address,
-                                          const Agreement* agreement) {
+                                          const Agreement* agreement, unsigned patience_ticks) {
   const raft::Configuration& now = core.configuration();
   if (core.role() != Role::leader || now.joint()) return std::nullopt;
   const MemberInfo* self = now.find(core.id());
@@ -304,6 +313,11 @@ std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::S
     if (!refuse_goal(wanted.members)) return wanted;
   }
   for (const MemberInfo& line : now.members) {
+    if (line.joining && is_superseded(core, line, patience_ticks)) {
+      raft::Configuration wanted = now;
+      erase(wanted.members, line.id);
+      return wanted;
+    }
     if (!line.joining || !core.caught_up(line.id)) continue;
     if (lacks_commands(line.id, now, *store.nodes())) continue;
     if (agreement != nullptr && agreement->differs(line.id)) continue;

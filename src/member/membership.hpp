@@ -48,7 +48,8 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view);
 
 /// Returns the next configuration that a leader should propose without a request; nullopt if none is needed. It first
 /// records the leader's own address after a move. Then it makes joining learners voters once they have caught up.
+/// It removes a silent one if the voter that it was to replace has answered within `patience_ticks`.
 std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::Store& store, const Address& own_address,
-                                          const Agreement* agreement = nullptr);
+                                          const Agreement* agreement = nullptr, unsigned patience_ticks = 10);
 
 }  // namespace flotilla::member

@@ -156,6 +156,17 @@ TEST_CASE("a joining learner becomes a voter only once it has caught up (D11)") 
   CHECK(wanted()->members == std::vector{one, promoted});
 }
 
+TEST_CASE("a joining learner is removed once the voter that it was to replace is back at their address") {
+  for (const Address& address : {one.address, joining.address}) {
+    Leader leader({joining.id, address, false, true});
+    const auto wanted = [&] { return member::upkeep(leader.core, *leader.store, one.address); };
+    CHECK_FALSE(wanted());
+    for (int ticks = 0; ticks < 100; ++ticks) leader.core.tick();
+    REQUIRE(wanted().has_value() == (address == one.address));
+    if (wanted()) CHECK(wanted()->members == std::vector{one});
+  }
+}
+
 TEST_CASE("a member that joins at the address of a learner replaces it, and stays a learner") {
   Leader leader(learner);
   Change change = Change::join({NodeId{4}, learner.address, false, true});
