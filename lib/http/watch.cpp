@@ -170,6 +170,13 @@ asio::awaitable<void> send_content(Exchange& exchange, const ReadTxn& txn, const
   co_await exchange.write(std::move(text));
 }
 
+/// A browser's EventSource gives up after an error status, but tries again after an empty stream.
+asio::awaitable<void> refuse(Exchange& exchange, const Error& why) {
+  if (exchange.header("Accept") != "text/event-stream" || why == Errc::invalid_argument)
+    co_return co_await exchange.send(why);
+  co_await exchange.send(beast::status::ok, "text/event-stream", fmt::format(": {}\n\n", json(why.message())));
+}
+
 }  // namespace
 
 asio::awaitable<void> watch(Exchange& exchange) {
@@ -179,7 +186,11 @@ asio::awaitable<void> watch(Exchange& exchange) {
   std::string from = exchange.header("Last-Event-ID");
   if (from.empty()) from = exchange.target.value("from").value_or("");
   wanted.from = parse_id(from);
-  if (const auto wrong = exchange.check_parameters("watch, prefix, from")) co_return co_await exchange.send(*wrong);
+  // A member that is behind, or has just lost its disk, must not call its old table complete.
+  {
+    const Result<ReadTxn> current = co_await open_read(exchange, "watch, prefix, from, consistency");
+    if (!current) co_return co_await refuse(exchange, current.error());
+  }
   const auto news = std::make_shared<News>(exchange.client, exchange.listings, wanted.from);
   const auto subscription =
       exchange.db.subscribe(wanted, [&db = exchange.db, news](const flotilla::News& heard) { news->hear(db, heard); });

@@ -129,6 +129,16 @@ class Strangers(WithMember):
 
 
 class Watchers(WithMember):
+    def test_a_member_without_the_data_does_not_call_an_empty_table_complete(self):
+        self.start('--join', f'127.0.0.1:{free_ports(1)[0]}', '--set', 'command_timeout_ms=200')
+        self.assertEqual(self.status_of(request('GET /tables/t?watch')), 503)
+        as_browser = request('GET /tables/t?watch').replace(b'Host:', b'Accept: text/event-stream\r\nHost:')
+        answer = http.client.HTTPResponse(self.send(as_browser))
+        answer.begin()
+        self.assertEqual(answer.status, 200)
+        self.assertRegex(answer.read(), rb'^: [^\n]*\n\n$')
+        self.assertEqual(self.status_of(request('GET /tables/t?watch&consistency=local')), 200)
+
     def test_a_watcher_that_is_far_behind_advances_with_each_connection(self):
         self.start()
         with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
