@@ -351,7 +351,7 @@ class AsioSubscription {
       ReadResult read = db_.read();
       if (!read) return tl::unexpected(read.error());
       next.view = std::move(*read);
-      next.position.index = next.view->index();
+      next.position = {news.position.cluster_id, next.view->index(), next.view->digest()};
     }
     for (const Event& event : news.events) {
       next.changes.push_back({event.index, event.time, event.operation, std::string(event.table),

@@ -53,12 +53,12 @@ struct Event {
   std::string_view value;
 };
 
-/// A handler's position in the feed. The index alone is not enough, because a cluster that was restored from a backup
-/// uses the same indexes for different entries.
+/// A handler's position in the feed. Keep all of it. The index alone is not enough, because it can stand for other changes
+/// in a restored cluster, on a member whose data has diverged, or after a power loss has undone commands.
 struct FeedPosition {
   ClusterId cluster_id;
-  Index index;            ///< the newest log entry
-  std::uint64_t run = 0;  ///< identifies the member's run if a power loss may undo commands (Options::durability)
+  Index index;               ///< the newest log entry
+  std::uint64_t digest = 0;  ///< see ReadTxn::digest()
 
   friend bool operator==(const FeedPosition&, const FeedPosition&) = default;
 };
@@ -74,6 +74,14 @@ struct News {
   const ReadTxn* view = nullptr;
   /// The changes, in log order. None is missing, and none is delivered twice.
   std::span<const Event> events;
+  /// The digests of the last entries up to `position`, for after().
+  std::span<const std::uint64_t> digests = {};
+
+  /// Returns the position of a handler that stops early, after all `events` with the index of this one.
+  FeedPosition after(const Event& event) const {
+    const std::uint64_t later = position.index.value - event.index.value;
+    return {position.cluster_id, event.index, later < digests.size() ? digests[digests.size() - 1 - later] : 0};
+  }
 };
 
 /// Runs on a thread that all subscriptions of a database share, one call at a time. While it runs, the others wait, but
@@ -89,7 +97,7 @@ struct Subscribe {
   std::string prefix = {};  ///< only with `table`: keys that begin with this, and `clear`
   std::string topic = {};   ///< messages on this topic
   /// The position to continue from, which is News::position of an earlier subscription on this or another member. If
-  /// this member does not know the changes since then, or if it belongs to another cluster, the handler first gets a
+  /// this member does not know the changes since then, or if it had other data there, the handler first gets a
   /// view. Default: begin with a view.
   std::optional<FeedPosition> from = {};
 };
@@ -107,11 +115,11 @@ class [[nodiscard]] Subscription {
   /// Waits until the handler is not running, unless the handler itself is the caller. The handler is not called again.
   ~Subscription();
 
-  /// Returns a log index up to which the handler has received every change that it subscribed to. The index also
-  /// advances while only unrelated data changes. If News::position is older, continue from this index instead
-  /// (Subscribe::from), so that the member still has the changes that follow it. Returns 0 while the handler still has
-  /// something to receive. Any thread may call it.
-  Index heard() const;
+  /// Returns a position up to which the handler has received every change that it subscribed to. It also advances
+  /// while only unrelated data changes. If News::position has a lower index, continue from this position instead
+  /// (Subscribe::from), so that the member still has the changes that follow it. Its index is 0 while the handler
+  /// waits for a view. Any thread may call it.
+  FeedPosition heard() const;
 
   explicit Subscription(std::shared_ptr<detail::Subscriber> subscriber);  // made by DB::subscribe()
 

@@ -315,6 +315,8 @@ class ReadTxn {
   std::vector<std::string> tables() const;
   /// Returns the index of the newest log entry whose effects are visible.
   Index index() const;
+  /// Returns a hash of what all commands up to index() did. Members have the same one unless their data has diverged.
+  std::uint64_t digest() const;
   /// Returns the first error (io_error, damaged) that a read in this transaction encountered, if any. All reads after
   /// that error find nothing.
   const std::optional<Error>& error() const;

@@ -100,7 +100,7 @@ Result<std::vector<MemberInfo>> parse_members(std::string_view body) {
 
 std::string id_of(const FeedPosition& position) {
   return fmt::format("{:016x}{:016x}-{}-{:x}", position.cluster_id.high, position.cluster_id.low, position.index.value,
-                     position.run);
+                     position.digest);
 }
 
 std::optional<FeedPosition> parse_id(std::string_view id) {
@@ -116,7 +116,7 @@ std::optional<FeedPosition> parse_id(std::string_view id) {
   if (number(begin + 16, begin + 32, position.cluster_id.low, 16) != begin + 32) return std::nullopt;
   const char* const index_end = number(begin + 33, end, position.index.value, 10);
   if (index_end == nullptr || index_end == end || *index_end != '-') return std::nullopt;
-  if (number(index_end + 1, end, position.run, 16) != end) return std::nullopt;
+  if (number(index_end + 1, end, position.digest, 16) != end) return std::nullopt;
   return position;
 }
 

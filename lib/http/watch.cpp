@@ -66,19 +66,17 @@ class News : public std::enable_shared_from_this<News> {
     if (news.view != nullptr || largest_entry_bytes(news) > limit / 2) {
       content_ = listings_.hold(db.read()).value_or(nullptr);  // the view ends with this call
       lost_ = !content_;
-      if (content_) shown_ = content_->index();
+      if (content_) shown_ = {position_.cluster_id, content_->index(), content_->digest()};
       texts_.clear();
       bytes_ = 0;
     }
-    position_.index = std::max(position_.index, shown_);
+    if (shown_.index >= position_.index) position_ = shown_;
     for (std::size_t i = 0; !lost_ && i < news.events.size(); ++i) {
       const Event& event = news.events[i];
-      if (event.index <= shown_) continue;  // the content has it already
+      if (event.index <= shown_.index) continue;  // the content has it already
       // A client that was cut off within an entry hears all of the entry again.
       const bool last = i + 1 == news.events.size() || news.events[i + 1].index != event.index;
-      FeedPosition reached = news.position;
-      reached.index = event.index;
-      texts_.push_back(text_of(event, last ? id_of(reached) : std::string()));
+      texts_.push_back(text_of(event, last ? id_of(news.after(event)) : std::string()));
       bytes_ += texts_.back().size();
       memory_.set(bytes_);
       if ((last && bytes_ > waiting_max) || memory_.is_expelled()) break;
@@ -122,10 +120,10 @@ class News : public std::enable_shared_from_this<News> {
   }
   /// Returns the position of a client that was sent everything, or nullopt if something waits to be sent. `heard`: see
   /// Subscription::heard(), read before.
-  std::optional<FeedPosition> move_to(Index heard) {
+  std::optional<FeedPosition> move_to(const FeedPosition& heard) {
     const std::lock_guard lock(mutex_);
-    if (!position_.cluster_id || !heard || content_ || !texts_.empty() || lost_) return std::nullopt;
-    position_.index = std::max(position_.index, heard);
+    if (!position_.cluster_id || !heard.index || content_ || !texts_.empty() || lost_) return std::nullopt;
+    if (heard.index > position_.index) position_ = heard;
     return position_;
   }
   /// The client has gone.
@@ -147,7 +145,7 @@ class News : public std::enable_shared_from_this<News> {
   detail::HeldMemory memory_;  ///< of texts_
   FeedPosition position_;
   std::shared_ptr<const ReadTxn> content_;
-  Index shown_;  ///< of the last content
+  FeedPosition shown_;  ///< of the last content
   std::deque<std::string> texts_;
   std::size_t bytes_ = 0;
   bool lost_ = false;
@@ -203,14 +201,12 @@ asio::awaitable<void> watch(Exchange& exchange) {
   while (!news->lost()) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {
-      FeedPosition position = news->position();
-      position.index = content->index();
-      const std::string id = id_of(position);
+      const std::string id = id_of({news->position().cluster_id, content->index(), content->digest()});
       co_await send_content(exchange, *content, wanted.prefix, id);
       if (content->error()) co_return exchange.client.close();
       continue;
     }
-    const Index heard = subscription->heard();
+    const FeedPosition heard = subscription->heard();
     std::string text = news->take_texts();
     if (text.empty()) {
       // The client can continue from here, even if it hears of no change until this member has forgotten the old ones.

@@ -1,5 +1,7 @@
 #include "flotilla/redis.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "redis/call.hpp"
@@ -146,6 +148,30 @@ Result<Bytes> plain_result(std::string_view replies) {
 
 }  // namespace
 
+bool only_removes(const Command& command) {
+  static constexpr std::string_view names[] = {"del",
+                                               "unlink",
+                                               "getdel",
+                                               "flushdb",
+                                               "flushall",
+                                               "hdel",
+                                               "srem",
+                                               "spop",
+                                               "lpop",
+                                               "rpop",
+                                               "lrem",
+                                               "ltrim",
+                                               "zrem",
+                                               "zpopmin",
+                                               "zpopmax",
+                                               "zremrangebyscore",
+                                               "zremrangebyrank",
+                                               "zremrangebylex",
+                                               "xdel",
+                                               "xtrim"};
+  return command.entry == common_entry && std::ranges::find(names, command.name) != std::end(names);
+}
+
 flotilla::Commands Commands::for_database() const {
   flotilla::Commands commands;
   const auto entries_of = [](std::shared_ptr<const CommandTable> table) {
@@ -166,6 +192,11 @@ flotilla::Commands Commands::for_database() const {
   if (common.all().size() < with_scripts->all().size())
     commands.add(std::string(scripts_entry), entries_of(with_scripts));
   commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
+  const auto removing = std::make_shared<CommandTable>();
+  for (const auto& [name, command] : common.all()) {
+    if (only_removes(command)) removing->add(command);
+  }
+  commands.add_removing(std::string(removing_entry), entries_of(removing));
   for (const std::shared_ptr<const Own>& own : own_) {
     const Command& command = own->command;
     CommandTable table = common;

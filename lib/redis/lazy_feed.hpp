@@ -30,7 +30,7 @@ class LazyFeed {
   /// Whether events up to this log entry may still be on their way.
   bool is_behind(Index index) const {
     const std::lock_guard lock(mutex_);
-    return subscription_ && subscription_->heard() < index;
+    return subscription_ && subscription_->heard().index < index;
   }
 
  private:

@@ -451,7 +451,7 @@ asio::awaitable<bool> Session::run_writes() {
     std::string_view rest = std::string_view(*replies).substr(1);
     for (std::size_t i = 0; i < group_.writes(); ++i)
       finish(group_.command(i), group_.words(i), each, replies->front(), take_replies(rest, 1));
-  } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || lacks_space(replies.error())) {
+  } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || replies.error() == Errc::disk_full) {
     for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(replies.error()));
   } else {  // Nothing took effect. One of the commands may be the reason, perhaps one of another client.
     for (std::size_t i = 0; i < group_.writes(); ++i) co_await run_alone(group_.command(i), group_.words(i));
@@ -463,7 +463,9 @@ asio::awaitable<void> Session::run_alone(const Command& command, std::span<const
   Entry entry(database_);
   entry.add(words);
   const Clock::time_point begin = Clock::now();
-  const Result<Bytes> replies = co_await run_entry(entry, command.entry);
+  Result<Bytes> replies = co_await run_entry(entry, command.entry);
+  const bool makes_room = !replies && replies.error() == Errc::map_full && only_removes(command);
+  if (makes_room) replies = co_await run_entry(entry, removing_entry);
   if (!replies) co_return refuse(text_of(replies.error()));
   finish(command, words, Clock::now() - begin, replies->front(), std::string_view(*replies).substr(1));
 }

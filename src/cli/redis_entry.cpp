@@ -44,7 +44,8 @@ bool RedisEntry::Command::is(std::string_view other) const {
 }
 
 std::optional<RedisEntry> decode_redis_entry(std::string_view name, std::span<const std::string_view> args) {
-  const bool is_redis = name == "redis" || name == "redis_scripts" || name.starts_with("redis:");
+  const bool is_redis =
+      name == "redis" || name == "redis_scripts" || name == "redis_remove" || name.starts_with("redis:");
   if (!is_redis || args.size() < 2 || args[1].empty()) return std::nullopt;
   RedisEntry entry{args[0].substr(0, args[0].find_first_not_of("0123456789")), {}};
   for (std::string_view in = args[1]; !in.empty();) {

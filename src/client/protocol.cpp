@@ -6,7 +6,7 @@ namespace flotilla::client {
 namespace {
 
 void encode(const FeedPosition& position, Encoder& out) {
-  out.u64(position.cluster_id.high).u64(position.cluster_id.low).u64(position.index.value).u64(position.run);
+  out.u64(position.cluster_id.high).u64(position.cluster_id.low).u64(position.index.value).u64(position.digest);
 }
 
 FeedPosition decode_position(Decoder& in) {
@@ -14,7 +14,7 @@ FeedPosition decode_position(Decoder& in) {
   position.cluster_id.high = in.u64();
   position.cluster_id.low = in.u64();
   position.index.value = in.u64();
-  position.run = in.u64();
+  position.digest = in.u64();
   return position;
 }
 

@@ -44,8 +44,7 @@ std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max,
     const bool last = i + 1 == news.events.size();
     if (last || frame.bytes() < std::min(frame_bytes, bytes_max) || news.events[i + 1].index == news.events[i].index)
       continue;
-    FeedPosition reached = news.position;
-    reached.index = news.events[i].index;
+    const FeedPosition reached = news.after(news.events[i]);
     bytes += frames.emplace_back(frame.finish(reached, false)).size();
     if (bytes < bytes_max) continue;
     position = reached;
@@ -60,9 +59,8 @@ std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max,
 /// The content of the tables that a client wants to hear about, as of one moment.
 class ClientFeed::Content {
  public:
-  Content(ReadTxn txn, const Subscribe& wanted, FeedPosition position)
-      : txn_(std::move(txn)), prefix_(wanted.prefix), position_(position) {
-    position_.index = txn_.index();
+  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id)
+      : txn_(std::move(txn)), prefix_(wanted.prefix), position_{cluster_id, txn_.index(), txn_.digest()} {
     if (!wanted.table.empty()) {
       tables_ = {wanted.table};
     } else if (wanted.topic.empty()) {
@@ -172,7 +170,7 @@ void ClientFeed::wait() {
       found->frames.clear();
       auto txn = self->db_.read_local();
       if (!txn) return self->frames_->close();  // the client tries again
-      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position);
+      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id);
     } else {
       found->memory.set(bytes);
       if (found->memory.is_expelled()) return;

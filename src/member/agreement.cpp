@@ -105,6 +105,12 @@ bool Agreement::differs(NodeId member) const {
   return at != differences_.end() && at->second.differs && core_.configuration().contains(member);
 }
 
+void Agreement::set_fenced(NodeId member, bool fenced) {
+  FLOTILLA_ASSERT_ON(loop_);
+  std::erase_if(fenced_, [&](NodeId id) { return id == member || !core_.configuration().contains(id); });
+  if (fenced) fenced_.insert(member);
+}
+
 void Agreement::replaced(const DigestAt& begin) {
   FLOTILLA_ASSERT_ON(loop_);
   // Later digests are those of the new database, because it includes everything that the old one did.

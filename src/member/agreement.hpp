@@ -3,6 +3,7 @@
 
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <vector>
@@ -40,6 +41,9 @@ class Agreement {
   std::optional<Error> differences() const;
   /// Whether the data of this member differs from that of a majority.
   bool differs(NodeId member) const;
+  /// Records whether a member says that it waits for a copy of the database. Others may not know that from its digests.
+  void set_fenced(NodeId member, bool fenced);
+  bool needs_repair(NodeId member) const { return differs(member) || fenced_.contains(member); }
   /// The database of this member was replaced by one that includes the entries up to `begin`. The digests that this
   /// member has reported up to there no longer count.
   void replaced(const DigestAt& begin);
@@ -58,6 +62,7 @@ class Agreement {
   const LogSink log_sink_;
   std::map<Index, Digests> digests_;          ///< at the newest entries that any member has named
   std::map<NodeId, Difference> differences_;  ///< from a majority; `differs` is 0 if the member agrees
+  std::set<NodeId> fenced_;
   // Used while members differ and no majority agrees:
   Difference contested_;  ///< `differs` is 0 if there are none
   Digests contestants_;   ///< at the newest entry where they were compared

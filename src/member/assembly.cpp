@@ -185,6 +185,7 @@ void Assembly::open_services() {
           .mark = [this](NodeId member, const DigestAt& mark) { agreement_.heard(member, mark); },
           .copy_wanted = [this](NodeId member, Index at_least) { snapshots_.heal(member, at_least); },
           .shortage = [this](NodeId member, std::optional<Errc> why) { space_watch_.heard(member, why); },
+          .fenced = [this](NodeId member, bool fenced) { agreement_.set_fenced(member, fenced); },
           .unreachable =
               [this](NodeId member, bool ended) {
                 driver_.core().unreachable(member, ended);
@@ -369,7 +370,7 @@ void Assembly::tick() {
   log_upkeep_.tick();
   slow_command_.tick(platform_.loop.now(), store.running());
   space_watch_.tick();
-  if (consensus_) consensus_->tell_shortage(space_.refusal());
+  if (consensus_) consensus_->tell_condition(space_.refusal(), healing_.reason().has_value());
   snapshots_.tick();
   if (!healing_.needs_log()) retention_.tick();
   publish();

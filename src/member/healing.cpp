@@ -37,6 +37,7 @@ void Healing::begin(const Error& why, Index at_least, bool outvoted) {
   pause_ = again ? std::clamp(2 * pause_, ask_interval, longest) : Duration(0);
   ask_at_ = now + pause_;
   parts_.driver.core().set_reluctant(true);
+  parts_.agreement.set_fenced(parts_.driver.core().id(), true);
   parts_.compaction.abort(*reason_);  // before fence(), because abort() may let apply go on
   parts_.applier.fence(code, parts_.snapshots.installed(), outvoted);
   // Data that is only old may be sent. The only voter that could take over may need it.
@@ -110,6 +111,7 @@ void Healing::end(const DigestAt& copy) {
   reason_.reset();
   healed_at_ = parts_.loop.now();
   parts_.driver.core().set_reluctant(false);
+  parts_.agreement.set_fenced(parts_.driver.core().id(), false);
   log_line(options_.log_sink, LogLevel::warning,
            "the database was replaced by a copy from another member that ends at entry {}, and this member serves "
            "again{}",

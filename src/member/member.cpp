@@ -52,7 +52,7 @@ Result<void> Member::start(const Platform& platform) {
   Address address = is_chosen ? std::string(net::host_of(wanted)) + bound.substr(bound.rfind(':')) : wanted;
   subscriptions_ = std::make_unique<Subscriptions>(
       platform.loop, platform.apply, platform.feed, *started_.store, [this] { return assembly_->cluster_id(); },
-      options_.durability == Durability::every_commit ? 0 : started_.identity.sessions.front(), options_.log_sink);
+      options_.durability != Durability::every_commit, options_.log_sink);
   assembly_ = std::make_unique<Assembly>(options_, platform, Assembly::Storage{surroundings_.files, started_, calls_},
                                          std::move(address));
   assembly_->start();

@@ -291,7 +291,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   if (auto reason = refuse(change, now.members, view.store)) return refused(std::move(*reason));
   std::vector<MemberInfo> goal = goal_of(change, now.members);
   const auto has_right_data = [&](const MemberInfo& one) {
-    return one.voter && (view.agreement == nullptr || !view.agreement->differs(one.id));
+    return one.voter && (view.agreement == nullptr || !view.agreement->needs_repair(one.id));
   };
   if (std::ranges::none_of(goal, has_right_data)) return later("all wanted voters wait for a repair of their data");
   Preparation preparation = prepare(goal, view, *view.store.nodes());

@@ -56,8 +56,8 @@ Subscription::~Subscription() {
   if (subscriber_) subscriber_->end();
 }
 
-Index Subscription::heard() const {
-  return subscriber_ ? subscriber_->heard() : Index();
+FeedPosition Subscription::heard() const {
+  return subscriber_ ? subscriber_->heard() : FeedPosition();
 }
 
 }  // namespace flotilla

@@ -14,11 +14,27 @@
 
 namespace flotilla::detail {
 
+/// All subscribers have heard of the changes up to here, except those that need a view. Thread: any.
+class Dispatched {
+ public:
+  FeedPosition get() const {
+    const std::lock_guard lock(mutex_);
+    return position_;
+  }
+  void set(const FeedPosition& position) {
+    const std::lock_guard lock(mutex_);
+    position_ = position;
+  }
+
+ private:
+  mutable std::mutex mutex_;
+  FeedPosition position_;
+};
+
 /// Thread: feed, unless a function says otherwise.
 class Subscriber {
  public:
-  /// `dispatched`: all subscribers have heard of the changes up to this entry, except those that need a view.
-  Subscriber(Subscribe what, FeedHandler handler, std::shared_ptr<const std::atomic<Index>> dispatched)
+  Subscriber(Subscribe what, FeedHandler handler, std::shared_ptr<const Dispatched> dispatched)
       : wanted(std::move(what)), handler_(std::move(handler)), dispatched_(std::move(dispatched)) {}
 
   /// Calls the handler, unless the subscription has ended. Returns false if it threw.
@@ -27,9 +43,10 @@ class Subscriber {
   void end();
   bool ended() const noexcept { return ended_; }
   /// See Subscription::heard(). Thread: any.
-  Index heard() const {
-    const Index heard = *dispatched_;  // first: what is missing up to here was noted before
-    return needs_view ? Index() : heard;
+  FeedPosition heard() const {
+    if (forked_since(fork_generation_)) return {};  // as in end()
+    const FeedPosition heard = dispatched_->get();  // first: what is missing up to here was noted before
+    return needs_view ? FeedPosition() : heard;
   }
 
   const Subscribe wanted;
@@ -43,7 +60,7 @@ class Subscriber {
   const std::uint64_t fork_generation_ = fork_generation();
   std::mutex running_;  ///< held while the handler runs
   FeedHandler handler_;
-  const std::shared_ptr<const std::atomic<Index>> dispatched_;
+  const std::shared_ptr<const Dispatched> dispatched_;
   std::atomic<bool> ended_ = false;
   std::atomic<std::thread::id> caller_;  ///< the thread that runs the handler, if any does
 };

@@ -52,13 +52,6 @@ void collect(const detail::Subscriber& subscriber, const state::Feed::Slice& sli
   }
 }
 
-/// A database with wrong data may be replaced by one with the same index. The position of a view at this index therefore
-/// says which database it showed, in the highest bits of FeedPosition::run.
-constexpr std::uint64_t mark_unit = std::uint64_t{1} << 48;
-std::uint64_t marked(std::uint64_t run, const state::Feed::Slice& feed) {
-  return run ^ (feed.databases * mark_unit);
-}
-
 /// A subscriber on its way to the feed thread. It ends if it does not arrive there before the threads end.
 struct Added {
   explicit Added(std::shared_ptr<detail::Subscriber> one) : subscriber(std::move(one)) {}
@@ -73,13 +66,13 @@ struct Added {
 }  // namespace
 
 Subscriptions::Subscriptions(Loop& loop, Executor& apply, Executor& feed, state::Store& store,
-                             std::function<ClusterId()> cluster_id, std::uint64_t run, const LogSink& log_sink)
+                             std::function<ClusterId()> cluster_id, bool may_forget, const LogSink& log_sink)
     : loop_(loop),
       apply_(apply),
       feed_(feed),
       store_(store),
       cluster_id_(std::move(cluster_id)),
-      run_(run),
+      may_forget_(may_forget),
       log_sink_(log_sink) {
   store_.feed().set_listener([this] { schedule(); });
 }
@@ -93,7 +86,7 @@ std::shared_ptr<detail::Subscriber> Subscriptions::add(Subscribe wanted, FeedHan
   const auto added = std::make_shared<Added>(subscriber);
   // The feed must record before the subscriber reads the database, so that it knows all changes after that.
   apply_.post([this, added] {
-    store_.feed().begin(store_.applied().index);
+    store_.feed().begin({store_.applied().index, store_.applied().digest});
     feed_.post([this, added] { admit(std::exchange(added->subscriber, nullptr)); });
   });
   return subscriber;
@@ -124,6 +117,7 @@ void Subscriptions::dispatch() {
     for (const auto& subscriber : all_) subscriber->needs_view = true;
     views_due_ = true;
   }
+  check_ahead(news);
   // Copies are faster than a search for each subscriber, but their memory must not grow with the number of subscribers.
   copies_max_ = 2 * copies_wanted;
   for (const auto& block : news.blocks) copies_max_ += 2 * block.events.size();
@@ -151,7 +145,7 @@ void Subscriptions::dispatch() {
 /// Tells the subscribers what sort() has found for them, up to the entry `through`.
 void Subscriptions::tell_changed(const state::Feed::Slice& news, Index through) {
   const bool too_many = copies_.size() > copies_max_;
-  const FeedPosition now = position_at(through);
+  const News now = news_at(news, through);
   for (Subscriber* const subscriber : changed_) {
     const std::uint32_t first = std::exchange(subscriber->first_copy, 0);
     events_.clear();  // an exception may have left some
@@ -165,7 +159,8 @@ void Subscriptions::tell_changed(const state::Feed::Slice& news, Index through) 
   if (changed_.size() >= crowd_min) feed_.pause(crowd_pause);
   recycle(changed_);
   recycle(copies_);
-  *dispatched_ = position_ = through;
+  position_ = through;
+  dispatched_->set(now.position);
 }
 
 void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
@@ -182,31 +177,43 @@ void Subscriptions::admit(std::shared_ptr<Subscriber> subscriber) {
   Subscriber& added = *subscriber;
   all_.push_back(std::move(subscriber));
   index_.add(added);
-  if (added.wanted.from) return catch_up(added);
+  if (added.wanted.from) return catch_up(all_.back());
   show(added);
 }
 
 /// Tells the subscriber what dispatch() has already passed on to others.
-void Subscriptions::catch_up(Subscriber& subscriber) {
+void Subscriptions::catch_up(const std::shared_ptr<Subscriber>& shared) {
+  Subscriber& subscriber = *shared;
   const FeedPosition& from = *subscriber.wanted.from;
-  if (from.cluster_id != cluster_id_() || (from.run ^ run_) % mark_unit != 0) return show(subscriber);
+  if (from.cluster_id != cluster_id_()) return show(subscriber);
+  const state::Feed::Slice missed = store_.feed().after(from.index);
+  const bool is_ahead = from.index > missed.end;
+  if (is_ahead ? may_forget_ : !missed.has({from.index, from.digest})) return show(subscriber);
   subscriber.position = from.index;
-  const state::Feed::Slice missed = store_.feed().after(subscriber.position);
-  const bool may_be_wrong = from.index <= missed.replaced_at && from.run != marked(run_, missed);
-  if (!missed.complete || may_be_wrong) return show(subscriber);
+  if (is_ahead) ahead_.emplace(from.index, shared);
   events_.clear();
   collect(subscriber, missed, missed.end, events_);
   if (events_.empty()) {
     subscriber.needs_view = false;
   } else {
-    tell(subscriber, position_at(missed.end));
+    tell(subscriber, news_at(missed, missed.end));
   }
   subscriber.position = std::max(subscriber.position, missed.end);
   if (subscriber.needs_view) show(subscriber);  // its handler threw
 }
 
+/// Those whose position this member has now reached need a view if they have heard of other changes than it made.
+void Subscriptions::check_ahead(const state::Feed::Slice& news) {
+  for (auto at = ahead_.begin(); at != ahead_.end() && at->first <= news.end; at = ahead_.erase(at)) {
+    if (news.has({at->first, at->second->wanted.from->digest})) continue;
+    at->second->needs_view = true;
+    views_due_ = true;
+  }
+}
+
 void Subscriptions::remove_ended() {
   std::erase_if(all_, [](const auto& subscriber) { return subscriber->ended(); });
+  std::erase_if(ahead_, [](const auto& ahead) { return ahead.second->ended(); });
   swept_size_ = all_.size();
   index_ = {};
   for (const auto& subscriber : all_) index_.add(*subscriber);
@@ -226,17 +233,23 @@ void Subscriptions::sort(const Event& event) {
   });
 }
 
-/// Tells the subscriber `events_`, after which it knows everything up to `now`.
-void Subscriptions::tell(Subscriber& subscriber, const FeedPosition& now) {
-  subscriber.position = std::max(subscriber.position, now.index);
-  subscriber.needs_view = !subscriber.tell({.position = now, .view = nullptr, .events = events_}, log_sink_);
+News Subscriptions::news_at(const state::Feed::Slice& slice, Index through) const {
+  const auto digests = slice.digests_through(through);
+  FLOTILLA_ASSERT(!digests.empty());
+  return {.position = {cluster_id_(), through, digests.back()}, .view = nullptr, .events = {}, .digests = digests};
+}
+
+/// Tells the subscriber `events_`, after which it knows everything up to the position of `news`.
+void Subscriptions::tell(Subscriber& subscriber, News news) {
+  subscriber.position = std::max(subscriber.position, news.position.index);
+  news.events = events_;
+  subscriber.needs_view = !subscriber.tell(news, log_sink_);
   recycle(events_);
   if (subscriber.needs_view) views_due_ = true;
 }
 
 /// Shows the subscriber the newest state.
 void Subscriptions::show(Subscriber& subscriber) {
-  const state::Feed::Slice before = store_.feed().after(Index{std::numeric_limits<std::uint64_t>::max()});
   const auto view = store_.read();
   if (view && view->index() < subscriber.position) {
     // It comes from a member that is ahead of this one, and must not hear the same changes again.
@@ -245,8 +258,7 @@ void Subscriptions::show(Subscriber& subscriber) {
     return;
   }
   if (view) subscriber.position = view->index();
-  FeedPosition position = position_at(subscriber.position);
-  if (position.index <= before.replaced_at) position.run = marked(run_, before);
+  const FeedPosition position{cluster_id_(), subscriber.position, view ? view->digest() : 0};
   const bool told = view && subscriber.tell({.position = position, .view = &*view, .events = {}}, log_sink_);
   subscriber.needs_view = !told;
   if (told || subscriber.ended()) return;

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <memory>
 #include <vector>
 
@@ -24,10 +25,10 @@ class Subscriptions {
   using Subscriber = detail::Subscriber;
 
   /// Constructed on any thread, before `apply` applies anything. Uses the loop only to try again later.
-  /// `cluster_id` is called on the feed thread. It is 0 as long as this member belongs to no cluster. `run`: see
-  /// FeedPosition.
+  /// `cluster_id` is called on the feed thread. It is 0 as long as this member belongs to no cluster. `may_forget`: a
+  /// power loss may undo commands, which is possible only without other members.
   Subscriptions(Loop& loop, Executor& apply, Executor& feed, state::Store& store, std::function<ClusterId()> cluster_id,
-                std::uint64_t run, const LogSink& log_sink);
+                bool may_forget, const LogSink& log_sink);
 
   /// Ends all subscriptions, and destroys their handlers. Requires: the threads have ended.
   ~Subscriptions();
@@ -48,20 +49,21 @@ class Subscriptions {
   void dispatch();
   void tell_changed(const state::Feed::Slice& news, Index through);
   void admit(std::shared_ptr<Subscriber> subscriber);
-  void catch_up(Subscriber& subscriber);
+  void catch_up(const std::shared_ptr<Subscriber>& shared);
+  void check_ahead(const state::Feed::Slice& news);
   void remove_ended();
   void sort(const Event& event);
-  void tell(Subscriber& subscriber, const FeedPosition& now);
+  /// News without events, at the entry `through` of the slice.
+  News news_at(const state::Feed::Slice& slice, Index through) const;
+  void tell(Subscriber& subscriber, News news);
   void show(Subscriber& subscriber);
 
   Loop& loop_;
   Executor& apply_;
   Executor& feed_;
   state::Store& store_;
-  FeedPosition position_at(Index index) const { return {cluster_id_(), index, run_}; }
-
   const std::function<ClusterId()> cluster_id_;
-  const std::uint64_t run_;
+  const bool may_forget_;
   const LogSink& log_sink_;
   // More than ten fields, because five of them only help to sort the changes by subscriber quickly.
   std::atomic<bool> any_ = false;        ///< there are subscribers
@@ -74,11 +76,12 @@ class Subscriptions {
   std::vector<Subscriber*> changed_;  ///< those for which sort() has found a change
   std::vector<Copy> copies_;          ///< of these changes, one for each subscriber that wants it
   std::vector<Event> events_;         ///< for the next tell()
+  /// Those that continue from an entry that this member has not reached, by its index.
+  std::multimap<Index, std::shared_ptr<Subscriber>> ahead_;
   std::size_t copies_max_ = 0;
   bool views_due_ = false;  ///< some `needs_view` is set
   Index position_;          ///< dispatch() has passed on the changes up to here
-  /// As subscribers see it.
-  const std::shared_ptr<std::atomic<Index>> dispatched_ = std::make_shared<std::atomic<Index>>();
+  const std::shared_ptr<detail::Dispatched> dispatched_ = std::make_shared<detail::Dispatched>();
   std::uint64_t databases_ = 0;  ///< see state::Feed::Slice
 };
 

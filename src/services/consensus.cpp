@@ -12,12 +12,13 @@ namespace flotilla::services {
 namespace {
 
 constexpr std::ptrdiff_t unlisted_max = 16;
-// The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, and the sender's
-// lack of space. All other frames are Raft messages.
+// The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, the sender's
+// lack of space, and whether it is fenced. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;
 constexpr std::uint8_t marks_frame = 65;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
+constexpr std::uint8_t fenced_frame = 68;
 
 net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
@@ -126,6 +127,7 @@ void Consensus::connect(const MemberInfo& member, bool unlisted) {
     receiver.asked = true;
     receiver.link->send(number_to_frame(clock_frame, options_.wall_clock()));
     receiver.link->send(number_to_frame(shortage_frame, shortage_));
+    receiver.link->send(number_to_frame(fenced_frame, fenced_));
   };
   net::Link::Events events{
       .up = up,
@@ -175,19 +177,20 @@ void Consensus::send(const raft::Message& message) {
 
 void Consensus::tell_clock() {
   FLOTILLA_ASSERT_ON(context_.loop);
-  const std::uint64_t time = options_.wall_clock();
+  tell_all(clock_frame, options_.wall_clock());
+}
+
+void Consensus::tell_all(std::uint8_t type, std::uint64_t number) {
   for (const auto& [id, receiver] : receivers_) {
-    if (receiver.link->up()) receiver.link->send(number_to_frame(clock_frame, time));
+    if (receiver.link->up()) receiver.link->send(number_to_frame(type, number));
   }
 }
 
-void Consensus::tell_shortage(const std::optional<Error>& why) {
+void Consensus::tell_condition(const std::optional<Error>& shortage, bool fenced) {
   FLOTILLA_ASSERT_ON(context_.loop);
-  const auto code = static_cast<std::uint64_t>(why ? why->code().value() : 0);
-  if (code == std::exchange(shortage_, code)) return;
-  for (const auto& [id, receiver] : receivers_) {
-    if (receiver.link->up()) receiver.link->send(number_to_frame(shortage_frame, code));
-  }
+  const auto code = static_cast<std::uint64_t>(shortage ? shortage->code().value() : 0);
+  if (code != std::exchange(shortage_, code)) tell_all(shortage_frame, code);
+  if (fenced != std::exchange(fenced_, fenced)) tell_all(fenced_frame, fenced);
 }
 
 void Consensus::tell(const std::vector<DigestAt>& marks) {
@@ -254,6 +257,12 @@ bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) const
     const auto why = static_cast<Errc>(in.u64());
     if (!in.done() || (why != Errc{} && why != Errc::disk_full && why != Errc::map_full)) return false;
     events_.shortage(from, why == Errc{} ? std::nullopt : std::optional(why));
+    return true;
+  }
+  if (frame.type == fenced_frame) {
+    const std::uint64_t fenced = in.u64();
+    if (!in.done() || fenced > 1) return false;
+    events_.fenced(from, fenced == 1);
     return true;
   }
   if (frame.type != marks_frame || in.remaining() % (2 * sizeof(std::uint64_t)) != 0) return false;

@@ -44,6 +44,7 @@ class Consensus final : public Service {
     std::function<void(NodeId, Index at_least)> copy_wanted;
     /// That member would refuse new commands if it led, because of `why` (disk_full or map_full); nullopt: not any more.
     std::function<void(NodeId, std::optional<Errc> why)> shortage;
+    std::function<void(NodeId, bool fenced)> fenced;      ///< whether that member waits for a copy of the database
     std::function<void(NodeId, bool ended)> unreachable;  ///< see raft::Core::unreachable()
     std::function<bool()> has_data = {};                  ///< see net::LinkServer::Events
     /// Returns why this run of a member must not take part, or nullopt.
@@ -74,8 +75,9 @@ class Consensus final : public Service {
   void send(const raft::Message& message);
   /// Sends the time of this member's clock to all connected members.
   void tell_clock();
-  /// Tells all other members why this one would refuse new commands if it led; nullopt: it would accept them.
-  void tell_shortage(const std::optional<Error>& why);
+  /// Tells all other members why this one would refuse new commands if it led; nullopt: it would accept them. Also
+  /// tells them whether it is fenced.
+  void tell_condition(const std::optional<Error>& shortage, bool fenced);
   /// Tells all connected members what the commands of this member did.
   void tell(const std::vector<DigestAt>& marks);
   /// Asks a member for a copy of its database.
@@ -99,6 +101,7 @@ class Consensus final : public Service {
   bool may_speak();
   Result<void> admit(net::LinkServer::ConnectionId connection, const net::Hello& hello);
   void receive(net::LinkServer::ConnectionId connection, net::ReceivedFrame frame);
+  void tell_all(std::uint8_t type, std::uint64_t number);
   bool receive_news(NodeId from, const net::ReceivedFrame& frame) const;
   bool can_be_applied(const raft::Message& message);
 
@@ -111,7 +114,8 @@ class Consensus final : public Service {
   const Duration confirm_by_;
   bool confirmed_ = false;
   bool rolled_back_ = false;
-  std::uint64_t shortage_ = 0;  ///< what tell_shortage() said last
+  std::uint64_t shortage_ = 0;  ///< what tell_condition() said last
+  bool fenced_ = false;         ///< likewise
   /// The newest run of each member that has connected. The cluster also remembers it, but a moment later.
   std::map<NodeId, state::Run> newest_runs_;
   RareLine malformed_;

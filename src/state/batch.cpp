@@ -101,6 +101,7 @@ void Batch::ran(const raft::Entry& entry) {
   applied_.term = entry.term;
   applied_.time = time_of(entry);
   applied_.digest = next_digest(applied_.digest, entry.index, effect_);
+  if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
   const bool new_second = applied_.time / second != before / second;
   if (new_second || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
 }

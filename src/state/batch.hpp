@@ -89,6 +89,8 @@ class Batch {
   Applied& applied() noexcept { return applied_; }
   std::vector<Outcome>& outcomes() noexcept { return outcomes_; }
   const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
+  /// The digest after each entry, if changes are recorded.
+  const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
   std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
 
  private:
@@ -123,6 +125,7 @@ class Batch {
   bool timer_ended_ = false;
   std::vector<Outcome> outcomes_;
   std::vector<DigestAt> milestones_;
+  std::vector<std::uint64_t> digests_;
 };
 
 }  // namespace flotilla::state

@@ -1,17 +1,27 @@
 #include "state/feed.hpp"
 
 #include <algorithm>
-#include <optional>
 #include <utility>
 
 #include "base/assert.hpp"
 
 namespace flotilla::state {
 
-void Feed::begin(Index applied) {
+std::span<const std::uint64_t> Feed::Slice::digests_through(Index index) const {
+  if (index > end || end - index >= digests.size()) return {};
+  return std::span(digests).first(digests.size() - (end - index));
+}
+
+bool Feed::Slice::has(const DigestAt& wanted) const {
+  const auto known = digests_through(wanted.index);
+  return !known.empty() && known.back() == wanted.digest;
+}
+
+void Feed::begin(const DigestAt& applied) {
   if (recording_.exchange(true)) return;
   const std::lock_guard lock(mutex_);
-  begin_ = end_ = applied;
+  begin_ = end_ = applied.index;
+  digests_ = {applied.digest};
 }
 
 /// Takes the changes out of `events`.
@@ -34,36 +44,37 @@ Feed::Block Feed::keep(EventList& events, Index last) {
   return {last, copy, chunk_, sizeof(Block) + needed + wasted};
 }
 
-void Feed::committed(EventList& events, Index last) {
+void Feed::committed(EventList& events, Index last, std::span<const std::uint64_t> digests) {
   if (!recording_) return;
   constexpr std::size_t reused_bytes_max = 1u << 20;
-  std::optional<Block> block;
-  if (!events.empty()) block = keep(events, last);
+  Block block = events.empty() ? Block{last, {}, nullptr, sizeof(Block)} : keep(events, last);
+  block.bytes += digests.size_bytes();
   if (events.memory() > reused_bytes_max) events.shrink();  // a large command has failed
   {
     const std::lock_guard lock(mutex_);
-    FLOTILLA_ASSERT(last > end_);
+    FLOTILLA_ASSERT(last > end_ && last - end_ == digests.size());
+    digests_.insert(digests_.end(), digests.begin(), digests.end());
     end_ = last;
-    if (block) {
-      bytes_ += block->bytes;
-      blocks_.push_back(std::move(*block));
-    }
+    bytes_ += block.bytes;
+    blocks_.push_back(std::move(block));
     while (bytes_ > bytes_max_) {
       begin_ = blocks_.front().last;
       bytes_ -= blocks_.front().bytes;
       blocks_.pop_front();
     }
+    while (digests_.size() > end_ - begin_ + 1) digests_.pop_front();
   }
   news_ = true;
 }
 
-void Feed::replaced(Index applied) {
+void Feed::replaced(const DigestAt& applied) {
   if (!recording_) return;
   {
     const std::lock_guard lock(mutex_);
     blocks_.clear();
     bytes_ = 0;
-    begin_ = end_ = replaced_at_ = applied;
+    begin_ = end_ = applied.index;
+    digests_ = {applied.digest};
     ++databases_;
   }
   news_ = true;
@@ -78,7 +89,8 @@ Feed::Slice Feed::after(Index position) const {
   const std::lock_guard lock(mutex_);
   const auto first = std::partition_point(blocks_.begin(), blocks_.end(),
                                           [position](const auto& block) { return block.last <= position; });
-  return {position >= begin_, {first, blocks_.end()}, end_, databases_, replaced_at_};
+  const auto skipped = static_cast<std::ptrdiff_t>(std::clamp(position, begin_, end_) - begin_);
+  return {position >= begin_, {first, blocks_.end()}, end_, databases_, {digests_.begin() + skipped, digests_.end()}};
 }
 
 }  // namespace flotilla::state

@@ -11,6 +11,7 @@
 #include <span>
 #include <vector>
 
+#include "base/digest_at.hpp"
 #include "flotilla/types.hpp"
 #include "state/event_list.hpp"
 
@@ -32,7 +33,12 @@ class Feed {
     std::vector<Block> blocks;
     Index end;                    ///< the changes up to here are complete
     std::uint64_t databases = 0;  ///< how often the database was replaced
-    Index replaced_at;            ///< where the last replacement began; what was known up to there may be wrong
+    /// The digests of the last entries up to `end`. If the slice is complete, they begin at the position.
+    std::vector<std::uint64_t> digests;
+
+    /// The part of `digests` that ends with that of `index`. Empty if that is not known.
+    std::span<const std::uint64_t> digests_through(Index index) const;
+    bool has(const DigestAt& wanted) const;
   };
 
   /// `bytes_max`: how much memory the changes may take.
@@ -41,14 +47,15 @@ class Feed {
   /// announce() runs it on the apply thread, after commits that follow begin().
   void set_listener(std::function<void()> listener) { listener_ = std::move(listener); }
   /// Records what is committed after the entry `applied`. Does nothing if it records already.
-  void begin(Index applied);
+  void begin(const DigestAt& applied);
   /// Thread: any.
   bool recording() const noexcept { return recording_; }
-  void committed(EventList& events, Index last);
+  /// `digests` has one for each entry of the transaction.
+  void committed(EventList& events, Index last, std::span<const std::uint64_t> digests);
   /// Wakes the listener if there is news. Separate from committed(), so that callers get their results first.
   void announce();
   /// The database was replaced by another one, which includes the log up to `applied`. What changed is not known.
-  void replaced(Index applied);
+  void replaced(const DigestAt& applied);
 
   /// All blocks that end after `position`. Thread: any.
   Slice after(Index position) const;
@@ -70,7 +77,7 @@ class Feed {
   Index begin_;  ///< the changes after this entry are known
   Index end_;
   std::uint64_t databases_ = 0;
-  Index replaced_at_;
+  std::deque<std::uint64_t> digests_;  ///< from begin_ to end_
 };
 
 }  // namespace flotilla::state

@@ -138,7 +138,7 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   applied_ = std::move(batch.applied());
   if (nodes_changed) publish_nodes();
   publish_applied();
-  feed_.committed(changes_, applied_.index);
+  feed_.committed(changes_, applied_.index, batch.digests());
 }
 
 std::optional<std::vector<Outcome>> StateMachine::remembered(std::uint64_t session) const {

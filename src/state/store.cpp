@@ -334,7 +334,7 @@ Result<void> Store::adopt(Store& other, const std::function<Result<void>()>& pub
   parts_->databases.use(other.parts_->databases.current());
   parts_->last_checkpoint.use(parts_->databases.current()->shared_environment(), other.last_checkpoint());
   parts_->machine.adopt(other.parts_->machine);
-  if (!is_copy) parts_->feed.replaced(applied().index);
+  if (!is_copy) parts_->feed.replaced({applied().index, applied().digest});
   other.close();
   return {};
 }

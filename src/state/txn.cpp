@@ -289,7 +289,11 @@ std::vector<std::string> ReadTxn::tables() const {
 }
 
 Index ReadTxn::index() const {
-  return state().index();
+  return state().applied().index;
+}
+
+std::uint64_t ReadTxn::digest() const {
+  return state().applied().digest;
 }
 
 const std::optional<Error>& ReadTxn::error() const {

@@ -116,19 +116,19 @@ void ReadTxnState::Retire::operator()(ReadTxnState* state) const noexcept {
 void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept {
   fault_.reset();
   fault_code_ = 0;
-  index_.reset();
+  applied_.reset();
   fork_generation_ = fork_generation();
   reserved_ = reserved;
   database_ = std::move(database);
 }
 
-Index ReadTxnState::index() {
-  if (!index_) {
+DigestAt ReadTxnState::applied() {
+  if (!applied_) {
     state::AppliedRow row;
     const auto bytes = get(reserved_, state::applied_key);
-    if (bytes && state::decode_applied(*bytes, row)) index_ = row.index;
+    if (bytes && state::decode_applied(*bytes, row)) applied_ = DigestAt{row.index, row.digest};
   }
-  return index_.value_or(Index{0});
+  return applied_.value_or(DigestAt());
 }
 
 void ReadTxnState::will_search(MDB_dbi dbi, std::string_view name) noexcept {

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/digest_at.hpp"
 #include "base/fork.hpp"
 #include "base/random.hpp"
 #include "flotilla/txn.hpp"
@@ -101,7 +102,7 @@ class ReadTxnState final : public TxnState {
   std::uint64_t use() const noexcept { return use_.load(std::memory_order_relaxed); }
 
   /// The last log entry that the data includes.
-  Index index();
+  DigestAt applied();
 
   /// Lets find() search this table. `name` must stay valid until the transaction ends.
   void will_search(MDB_dbi dbi, std::string_view name) noexcept;
@@ -126,7 +127,7 @@ class ReadTxnState final : public TxnState {
   std::atomic<std::uint64_t> use_{1};
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;
-  std::optional<Index> index_;
+  std::optional<DigestAt> applied_;
   std::array<Searched, 8> searched_;  ///< by the handle's remainder; LMDB searches a table that has lost its place
   // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
   std::size_t stripe_ = 0;

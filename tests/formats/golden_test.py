@@ -46,7 +46,7 @@ def same_presence(old, new):
 # What a member must say as it did in the recording. Its other messages depend on timing.
 MEMBER_MESSAGES = {
     (CONSENSUS, HELLO): same_hello, (CONSENSUS, 4): same_append_reply, (CONSENSUS, 6): operator.eq,
-    (CONSENSUS, 11): operator.eq, (CONSENSUS, 67): operator.eq,
+    (CONSENSUS, 11): operator.eq, (CONSENSUS, 67): operator.eq, (CONSENSUS, 68): operator.eq,
     (FORWARDING, HELLO): same_hello, (FORWARDING, 2): same(0, 24),
     (SNAPSHOTS, HELLO): same_hello, (SNAPSHOTS, 3): operator.eq,
     (ADMINISTRATION, HELLO): same_hello, (ADMINISTRATION, 1): operator.eq, (ADMINISTRATION, 2): operator.eq,

@@ -190,6 +190,7 @@ Consensus::Events consensus_events() {
       .mark = [](NodeId, const DigestAt&) {},
       .copy_wanted = [](NodeId, Index) {},
       .shortage = [](NodeId, std::optional<Errc>) {},
+      .fenced = [](NodeId, bool) {},
       .unreachable = [](NodeId, bool) {},
       .refuse = [](const net::Hello&) { return std::nullopt; },
       .rolled_back = [](const Error&) {}};

@@ -98,6 +98,29 @@ TEST_CASE("a member that was outvoted stays fenced after a restart, although no 
   CHECK(members.until(60s, [&] { return members.is_healed(members.follower); }));
 }
 
+TEST_CASE("a leader that has forgotten a difference still does not leave the outvoted member as the only voter") {
+  Agreeing members;
+  const std::size_t wrong = members.follower;
+  for (int relapse = 0; relapse < 9; ++relapse) {  // each one doubles the pause before the repair
+    REQUIRE(members.until(10min, [&] { return !members[wrong].status().diverged; }));
+    members[wrong].misapply();
+    members.write(members.leader, 1);
+    REQUIRE(members.until(5s, [&] { return members.is_fenced(wrong); }));
+  }
+  for (std::size_t i = 0; i < 3; ++i) {
+    if (i == wrong) continue;
+    members.write(i, 1);
+    members[i].kill();
+    members.start(i);
+    members.scheduler.run_for(5s);
+  }
+  const MemberInfo alone{.id = members[wrong].id(), .address = members[wrong].address()};
+  members[3 - members.leader - wrong].change(services::Change::configure({alone}), 5s);
+  members.scheduler.run_for(10s);
+  REQUIRE(members.is_fenced(wrong));
+  CHECK(members.is_whole());
+}
+
 TEST_CASE("a command that depends on more than its arguments and its transaction is found (G4, P8)") {
   Agreeing members;
   const auto is_other = [follower = members.follower](std::size_t i) { return i == follower; };

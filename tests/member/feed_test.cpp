@@ -39,6 +39,15 @@ Commands commands() {
   return all;
 }
 
+Commands with_wrong_put() {
+  Commands changed = commands();
+  changed.add("put", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    txn.table(args[0]).put(args[1], "wrong");
+    return Bytes();
+  });
+  return changed;
+}
+
 constexpr std::size_t small_ring_bytes = 64u << 10;
 
 testing::ClusterOptions small_ring() {
@@ -148,37 +157,81 @@ TEST_CASE("a subscriber that continues after a power loss begins with a view if 
   FeedPosition position;
   {
     DB db = DB::open(options, commands()).value();
-    std::promise<FeedPosition> told;
-    const Subscription subscription = db.subscribe({}, [&, once = false](const News& news) mutable {
-                                          if (!std::exchange(once, true)) told.set_value(news.position);
-                                        }).value();
-    position = told.get_future().get();
     put(db, 5, "lost");
-    position.index = db.status().applied_index;
+    const ReadTxn txn = db.read().value();
+    position = {db.status().cluster_id, txn.index(), txn.digest()};
   }
   std::filesystem::remove_all(directory / "db");
   std::filesystem::rename(directory / "on disk", directory / "db");
   DB db = DB::open(options, commands()).value();
   const Subscription other = db.subscribe({}, [](const News&) {}).value();  // so that the member remembers changes
-  put(db, 20, "after");
+  SUBCASE("the log has other entries there") {
+    put(db, 20, "after");
+  }
+  SUBCASE("the log is shorter") {}
   std::promise<bool> told;
   const Subscription subscription = db.subscribe({.from = position}, [&, once = false](const News& news) mutable {
                                         if (!std::exchange(once, true)) told.set_value(news.view != nullptr);
                                       }).value();
   put(db, 1, "later");
-  CHECK(told.get_future().get());
+  auto first = told.get_future();
+  REQUIRE(first.wait_for(30s) == std::future_status::ready);
+  CHECK(first.get());
+}
+
+TEST_CASE("a subscriber that has heard wrong changes gets a view when it continues on another member") {
+  testing::Cluster cluster(commands());
+  const std::size_t leader = *cluster.leader(), wrong = (leader + 1) % 3, other = (leader + 2) % 3;
+  cluster.close(wrong);
+  cluster.set_program(wrong, with_wrong_put());
+  REQUIRE(cluster.start(wrong));
+  REQUIRE(cluster.settle().has_value());
+  Listener warm, misled, informed, after_wrong, after_right;
+  const Subscription first[] = {cluster.subscribe(other, {}, warm.handler()),
+                                cluster.subscribe(wrong, {.table = "t"}, misled.handler()),
+                                cluster.subscribe(leader, {.table = "t"}, informed.handler())};
+  cluster.run_for(1s);
+  SUBCASE("that has reached its position") {}
+  SUBCASE("that is behind") {
+    cluster.isolate(other);
+  }
+  REQUIRE(cluster.command(leader, "put", {"t", "k", "right"}));
+  REQUIRE(cluster.run_until([&] { return misled.heard == "view, k=wrong"; }));
+  const FeedPosition wrong_position = misled.position;
+  cluster.run_for(100ms);
+  const Subscription later[] = {
+      cluster.subscribe(other, {.table = "t", .from = wrong_position}, after_wrong.handler()),
+      cluster.subscribe(other, {.table = "t", .from = informed.position}, after_right.handler())};
+  cluster.run_for(100ms);
+  cluster.reconnect();
+  cluster.run_for(5s);
+  REQUIRE(cluster.command(leader, "remove", {"t", "k"}));
+  cluster.run_for(1s);
+  CHECK(after_wrong.heard == "view, -k");
+  CHECK(after_right.heard == "-k");
+}
+
+TEST_CASE("a handler that stops in the middle of its changes can continue after the last one it took") {
+  testing::Cluster cluster(commands());
+  Listener warm, rest;
+  const Subscription subscription = cluster.subscribe(0, {}, warm.handler());
+  cluster.run_for(1s);
+  const FeedPosition begin = warm.position;
+  for (const char* const key : {"a", "b", "c"}) cluster.command(0, "put", {"t", key, "1"}).value();
+  FeedPosition middle;
+  const Subscription all =
+      cluster.subscribe(0, {.from = begin}, [&](const News& news) { middle = news.after(news.events.front()); });
+  cluster.run_for(1s);
+  const Subscription continued = cluster.subscribe(0, {.from = middle}, rest.handler());
+  cluster.run_for(1s);
+  CHECK(rest.heard == "b=1, c=1");
 }
 
 TEST_CASE("a subscriber hears when the wrong database of its member was replaced, even if no command ran since") {
   testing::Cluster cluster(commands());
   const std::size_t wrong = *cluster.leader() == 2 ? 1 : 2;
-  Commands changed = commands();
-  changed.add("put", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    txn.table(args[0]).put(args[1], "wrong");
-    return Bytes();
-  });
   cluster.close(wrong);
-  cluster.set_program(wrong, changed);
+  cluster.set_program(wrong, with_wrong_put());
   REQUIRE(cluster.start(wrong));
   std::string value;
   FeedPosition position;
@@ -243,8 +296,7 @@ TEST_CASE("a subscriber that heard nothing for long can continue without a view,
   for (int i = 0; i < 50; ++i) cluster.command(0, "put", {"other", "k", std::string(1000, 'x')}).value();
   cluster.run_for(1s);
   CHECK(quiet.heard == "view");
-  FeedPosition now = quiet.position;
-  now.index = subscription.heard();
+  const FeedPosition now = subscription.heard();
   subscription = {};
   cluster.command(0, "put", {"t", "k", "1"}).value();
   const Subscription from_last_call = cluster.subscribe(0, {.table = "t", .from = quiet.position}, late.handler());
@@ -429,10 +481,10 @@ TEST_CASE("each of many subscribers hears exactly the keys with its prefix, what
     };
     subscriptions.push_back(db.subscribe({.table = "t", .prefix = prefix_of(i)}, note).value());
   }
-  test::eventually([&] { return db.command("put", {"other", "k", "v"}).get() && subscriptions.back().heard(); });
+  test::eventually([&] { return db.command("put", {"other", "k", "v"}).get() && subscriptions.back().heard().index; });
   db.command("fill", {"t", std::to_string(keys), "v"}).get().value();
   const Index filled = db.barrier().get().value();
-  test::eventually([&] { return subscriptions.back().heard() >= filled; });
+  test::eventually([&] { return subscriptions.back().heard().index >= filled; });
   for (int i = 0; i < subscribers; ++i) {
     std::vector<std::string> expected;
     for (int key = 0; key < keys; ++key) {

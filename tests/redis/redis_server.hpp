@@ -141,7 +141,8 @@ inline redis::Commands redis_test_commands() {
 
 class RedisServer {
  public:
-  explicit RedisServer(redis::Options redis = redis::Options()) : db_(open()) {
+  explicit RedisServer(redis::Options redis = redis::Options(), std::size_t map_size = 512u << 20)
+      : map_size_(map_size), db_(open()) {
     REQUIRE(redis::serve(db_, redis_test_commands(), std::move(redis)).has_value());
     REQUIRE(db_.barrier().get().has_value());  // now there is a leader
   }
@@ -171,8 +172,12 @@ class RedisServer {
     commands.add(standard_commands());
     commands.add(flotilla::Command<std::pair<std::string, int>(std::string, int)>{"both"},
                  [](WriteTxn&, const std::string& text, int number) { return std::pair(text, number + 1); });
-    return DB::open(options_in(directory_), commands).value();
+    flotilla::Options options = options_in(directory_);
+    options.map_size = map_size_;
+    return DB::open(options, commands).value();
   }
+
+  const std::size_t map_size_;
   TempDir directory_;
   DB db_;
 };

@@ -36,6 +36,25 @@ TEST_CASE("each type of value can be written and read") {
   CHECK(client.ask({"GET"}) == "-ERR wrong number of arguments for 'get' command");
 }
 
+TEST_CASE("clients can make room in a full database") {
+  const RedisServer server({}, 4u << 20);
+  RedisClient client = server.client();
+  REQUIRE(client.ask({"RPUSH", "list", "a", "b"}) == "2");
+  int keys = 0;
+  const std::string value(10'000, 'x');
+  while (keys < 10'000 && client.ask({"SET", std::to_string(keys), value}) == "OK") ++keys;
+  eventually([&] {
+    return client.ask({"APPEND", std::to_string(++keys), value.substr(9'000)}).starts_with("-OOM") &&
+           client.ask({"INCR", "small"}).starts_with("-OOM");
+  });
+  client.send(RedisClient::encode({"SET", "more", value}) + RedisClient::encode({"DEL", "0", "1"}));
+  CHECK(client.read().starts_with("-OOM"));
+  CHECK(client.read() == "2");
+  CHECK(client.ask({"LPOP", "list"}) == "a");
+  CHECK(client.ask({"FLUSHALL"}) == "OK");
+  eventually([&] { return client.ask({"SET", "more", value}) == "OK"; });
+}
+
 TEST_CASE("the keys of a command are found, also if other words look like options") {
   const RedisServer server;
   RedisClient client = server.client();
