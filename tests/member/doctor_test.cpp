@@ -13,6 +13,7 @@
 #include "log/format.hpp"
 #include "member/start.hpp"
 #include "state/checkpoint.hpp"
+#include "support/copy_killed.hpp"
 #include "support/program.hpp"
 
 using namespace flotilla;
@@ -89,11 +90,6 @@ struct Closed {
     hash = state::Store::content_hash(*txn).value();
     applied = txn->index();
   }
-  /// Copies the directory of a running member. The copy is what a killed member leaves.
-  static void copy_killed(const Path& from, const Path& to) {
-    std::filesystem::copy(from, to,
-                          std::filesystem::copy_options::recursive | std::filesystem::copy_options::copy_symlinks);
-  }
 };
 
 Ran doctor(const std::string& words) {
@@ -158,7 +154,7 @@ TEST_CASE("doctor names the entries that the next start of a killed member appli
   auto db = DB::open(options, test_commands());
   REQUIRE(db);
   for (int i = 0; i < 10; ++i) REQUIRE(db->command("put", {"k", std::to_string(i)}).get());
-  Closed::copy_killed(dir / "running", dir / "killed");
+  copy_killed(dir / "running", dir / "killed");
   const Examination found = examined(dir / "killed");
   REQUIRE(found.sound());
   CHECK(found.checkpoint->index < found.log->last_index);

@@ -16,6 +16,7 @@
 #include "member/unfinished.hpp"
 #include "state/store.hpp"
 #include "store_fixture.hpp"
+#include "support/copy_killed.hpp"
 
 using namespace flotilla;
 using namespace flotilla::test;
@@ -76,12 +77,6 @@ std::map<Path, std::string> everything(const Path& directory) {
     }
   }
   return all;
-}
-
-/// Copies the directory of a running member. The copy is what a killed member leaves.
-void copy_killed(const Path& from, const Path& to) {
-  std::filesystem::copy(from, to,
-                        std::filesystem::copy_options::recursive | std::filesystem::copy_options::copy_symlinks);
 }
 
 /// A closed database of one member, and the hash of its data after each command. Its log has the first entry.
