@@ -80,7 +80,7 @@ class Batch {
   Batch(lmdb::Txn txn, const Parts& parts, const Applied& before);
 
   /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
-  /// map_full and unknown_command is a local fault.
+  /// map_full and unknown_command is a local fault. If they write very much, only the first ones run: see applied().
   [[nodiscard]] Result<BatchStep> run_and_commit(std::span<const raft::Entry> entries);
   /// Undoes everything, including the changes of sessions in memory.
   [[nodiscard]] Result<void> abort();

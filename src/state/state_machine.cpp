@@ -89,6 +89,16 @@ Result<void> StateMachine::apply_without_exceptions(Database& database, std::spa
 
 Result<void> StateMachine::apply_range(Database& database, std::span<const raft::Entry> entries,
                                        std::vector<Outcome>& outcomes) {
+  while (applied_.index < entries.back().index) {
+    const auto rest = entries.last(entries.back().index - applied_.index);
+    if (auto done = apply_some(database, rest, outcomes); !done) return done;
+  }
+  return {};
+}
+
+/// Applies at least the first entry.
+Result<void> StateMachine::apply_some(Database& database, std::span<const raft::Entry> entries,
+                                      std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
   database.release_idle_readers();
   auto progress = BatchStep::again;
@@ -121,9 +131,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
                             "changes less, then start them again",
                             entries.front().index.value));
   }
-  const std::size_t half = entries.size() / 2;
-  if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
-  return apply_range(database, entries.subspan(half), outcomes);
+  return apply_range(database, entries.first(entries.size() / 2), outcomes);
 }
 
 void StateMachine::committed(Environment& env, Batch& batch) {
