@@ -107,7 +107,9 @@ bool Agreement::differs(NodeId member) const {
 
 void Agreement::set_fenced(NodeId member, bool fenced) {
   FLOTILLA_ASSERT_ON(loop_);
-  std::erase_if(fenced_, [&](NodeId id) { return id == member || !core_.configuration().contains(id); });
+  // A member that is joining may not know the others yet. So unknown ones are dropped only if they take too much room.
+  const bool is_full = fenced_.size() > 2 * raft::members_max;
+  std::erase_if(fenced_, [&](NodeId id) { return id == member || (is_full && !core_.configuration().contains(id)); });
   if (fenced) fenced_.insert(member);
 }
 

@@ -160,6 +160,7 @@ void Assembly::start() {
   if (!address_.empty()) open_services();
   configuration_changed();
   if (storage_.started.needs_copy) healing_.begin(*storage_.started.needs_copy, driver_.core().commit_index());
+  if (consensus_) consensus_->tell_condition(std::nullopt, healing_.reason().has_value());  // before any link is up
   requests_.register_session();
   const auto& members = driver_.core().configuration().members;
   if (members.size() == 1 && members.front().id == driver_.core().id()) driver_.core().campaign();

@@ -118,6 +118,15 @@ TEST_CASE("a leader that has forgotten a difference still does not leave the out
   members[3 - members.leader - wrong].change(services::Change::configure({alone}), 5s);
   members.scheduler.run_for(10s);
   REQUIRE(members.is_fenced(wrong));
+  REQUIRE(members.is_whole());
+  // A restart must not make it look sound, not even until its first tick.
+  members[wrong].kill();
+  members.start(wrong);
+  for (int step = 0; step < 10; ++step) {
+    members.Supervised::leader().change(services::Change::configure({alone}), 2ms);
+    members.scheduler.run_for(2ms);
+  }
+  members.scheduler.run_for(1s);
   CHECK(members.is_whole());
 }
 

@@ -144,6 +144,11 @@ TEST_CASE("a learner whose data differs becomes a voter only after its repair") 
   const ChangeAnswer alone = member::carry_out(Change::configure({promoted}), view);
   CHECK(alone.reason.message().find("wait for a repair") != std::string::npos);
   agreement.heard(joining.id, right);
+  agreement.set_fenced(joining.id, true);
+  CHECK_FALSE(member::upkeep(leader.core, *leader.store, one.address, &agreement));
+  agreement.set_fenced(NodeId{8}, true);  // not in the configuration yet
+  agreement.set_fenced(joining.id, false);
+  CHECK(agreement.needs_repair(NodeId{8}));
   CHECK(member::upkeep(leader.core, *leader.store, one.address, &agreement));
 }
 
