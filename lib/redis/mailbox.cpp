@@ -40,6 +40,7 @@ bool Mailbox::post(Letter letter) {
   letters_.push_back(std::move(letter));
   if (letters_.size() == 1) bell_();
   count_locked();
+  if (memory_.is_expelled()) expel_locked();  // now, because hundreds of other clients may get this letter too
   return true;
 }
 

@@ -25,11 +25,16 @@ constexpr NumberSetting number_settings[] = {
      [](Server& s, std::int64_t n) { detail::limit_client_memory(s.db.streams(), n); }},
 };
 
+// Unknown settings are kept only so that CONFIG GET returns them.
+constexpr std::size_t settings_max = 1000;
+constexpr std::size_t setting_bytes_max = 4096;
+
 /// Returns why a setting cannot have this value, or nothing.
 std::string_view objection_to_setting(const std::string& name, std::string_view value) {
   if ((name == "maxmemory" && value != "0") || (name == "maxmemory-policy" && value != "noeviction"))
     return "this server never removes keys to save memory";
   if (name == "requirepass" && !value.empty()) return "the password is an option of the member; see docs/redis.md";
+  if (name.size() + value.size() > setting_bytes_max) return "the name or the value is too long";
   if (name.starts_with("tls-")) return "TLS is set by the options of the member; see SECURITY.md";
   for (const char* fixed :
        {"bind", "cluster-enabled", "daemonize", "databases", "dir", "port", "replicaof", "slaveof"}) {
@@ -169,7 +174,7 @@ void Server::check_settings(std::span<const std::string_view> pairs) {
 
 void Server::set(std::string_view name, std::string_view value) {
   const std::lock_guard lock(mutex_);
-  settings_[lower(name)] = value;
+  if (settings_.size() < settings_max || settings_.contains(lower(name))) settings_[lower(name)] = value;
   for (const NumberSetting& setting : number_settings) {
     if (lower(name) == setting.name) setting.apply(*this, integer_of(value).value());
   }
