@@ -134,11 +134,18 @@ Waiters::Wake Session::alarm() {
   };
 }
 
-asio::awaitable<Bytes> Session::run_attempt(const Words& words) {
-  if (const auto why = refuse_writes()) co_return error_reply(text_of(*why));
+asio::awaitable<Result<Bytes>> Session::run_one(const Command& command, std::span<const std::string_view> words) {
   Entry entry(database_);
   entry.add(words);
-  Result<Bytes> reply = co_await run_entry(entry);
+  Result<Bytes> reply = co_await run_entry(entry, command.entry);
+  if (!reply && reply.error() == Errc::map_full && adds_nothing(command, words))
+    reply = co_await run_entry(entry, removing_entry);
+  co_return reply;
+}
+
+asio::awaitable<Bytes> Session::run_attempt(const Command& command, const Words& words) {
+  if (const auto why = refuse_writes()) co_return error_reply(text_of(*why));
+  Result<Bytes> reply = co_await run_one(command, words);
   co_return reply ? std::move(*reply) : error_reply(text_of(reply.error()));
 }
 
@@ -150,7 +157,7 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
     const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
     reply = reached ? first_look(db_, database_, command, words, wait) : error_reply(text_of(reached.error()));
   }
-  if (!reply) reply = co_await run_attempt(words);
+  if (!reply) reply = co_await run_attempt(command, words);
   if (is_nothing(*reply)) {
     send();  // the replies to earlier commands
     note_state();
@@ -197,7 +204,7 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
     }
     reply = next_look(db_, database_, command, wait, attempt);
     const Words words(attempt.begin(), attempt.end());
-    if (!reply) reply = co_await run_attempt(words);
+    if (!reply) reply = co_await run_attempt(command, words);
   }
   --server_->blocked;
   Words written;

@@ -80,7 +80,7 @@ inline bool fits(std::size_t words, int arity) {
 
 /// The database's command that runs the commands of Redis.
 inline constexpr std::string_view common_entry = "redis";
-/// Runs those that only_removes() names, and is accepted even if the database is full.
+/// Runs those that adds_nothing() names, and is accepted even if the database is full.
 inline constexpr std::string_view removing_entry = "redis_remove";
 
 struct Command {
@@ -121,8 +121,8 @@ class CommandTable {
   std::unordered_map<std::string, Command> commands_;
 };
 
-/// Whether this is a command of Redis that can only make the data smaller.
-bool only_removes(const Command& command);
+/// Whether this is a command of Redis that only reads or removes data.
+bool adds_nothing(const Command& command, std::span<const std::string_view> words);
 /// Whether the client wants to wait while there is nothing for it. `words`: with the name.
 bool waits(const Command& command, std::span<const std::string_view> words);
 /// Returns the timeout of a command of the kind `blocks`, in ms. Refuses a wrong one.

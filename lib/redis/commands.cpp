@@ -1,7 +1,5 @@
 #include "flotilla/redis.hpp"
 
-#include <algorithm>
-
 #include <fmt/format.h>
 
 #include "redis/call.hpp"
@@ -146,30 +144,40 @@ Result<Bytes> plain_result(std::string_view replies) {
   }
 }
 
+void flush_tables(Call& call, const std::string& command, std::initializer_list<std::string_view> tables) {
+  if (call.args.size() > 2 || !call.at(0, "FLUSH"))
+    refuse("ERR unknown subcommand or wrong number of arguments for 'flush'. Try " + command + " HELP.");
+  if (call.args.size() == 2 && !call.at(1, "SYNC") && !call.at(1, "ASYNC"))
+    refuse("ERR " + command + " FLUSH only supports SYNC|ASYNC option");
+  for (const std::string_view name : tables) {
+    if (WriteTable table = call.txn->table(name); !table.empty()) table.clear();  // a write would create the table
+  }
+  call.out.status("OK");
+}
+
+bool reads_or_removes(const Command& command) {
+  constexpr std::string_view removing =
+      " del unlink getdel flushdb flushall hdel srem spop lpop rpop lmpop blpop brpop blmpop lrem ltrim zrem zpopmin "
+      "zpopmax"
+      " zmpop bzpopmin bzpopmax bzmpop zremrangebyscore zremrangebyrank zremrangebylex xack xdel xtrim ";
+  if (command.entry != common_entry) return false;
+  return command.kind < Command::writes || removing.find(fmt::format(" {} ", command.name)) != std::string_view::npos;
+}
+
 }  // namespace
 
-bool only_removes(const Command& command) {
-  static constexpr std::string_view names[] = {"del",
-                                               "unlink",
-                                               "getdel",
-                                               "flushdb",
-                                               "flushall",
-                                               "hdel",
-                                               "srem",
-                                               "spop",
-                                               "lpop",
-                                               "rpop",
-                                               "lrem",
-                                               "ltrim",
-                                               "zrem",
-                                               "zpopmin",
-                                               "zpopmax",
-                                               "zremrangebyscore",
-                                               "zremrangebyrank",
-                                               "zremrangebylex",
-                                               "xdel",
-                                               "xtrim"};
-  return command.entry == common_entry && std::ranges::find(names, command.name) != std::end(names);
+void flush_scripts(Call& call) {
+  flush_tables(call, "SCRIPT", {scripts_table});
+}
+
+void flush_functions(Call& call) {
+  flush_tables(call, "FUNCTION", {libraries_table, functions_table});
+}
+
+bool adds_nothing(const Command& command, std::span<const std::string_view> words) {
+  const bool manages_scripts =
+      command.entry == scripts_entry && (command.name == "script" || command.name == "function");
+  return manages_scripts ? is(words[1], "FLUSH") : reads_or_removes(command);
 }
 
 flotilla::Commands Commands::for_database() const {
@@ -194,8 +202,9 @@ flotilla::Commands Commands::for_database() const {
   commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
   const auto removing = std::make_shared<CommandTable>();
   for (const auto& [name, command] : common.all()) {
-    if (only_removes(command)) removing->add(command);
+    if (reads_or_removes(command)) removing->add(command);
   }
+  removing->add({{"script", -2, Command::writes, flush_scripts}, {"function", -2, Command::writes, flush_functions}});
   commands.add_removing(std::string(removing_entry), entries_of(removing));
   for (const std::shared_ptr<const Own>& own : own_) {
     const Command& command = own->command;

@@ -460,12 +460,8 @@ asio::awaitable<bool> Session::run_writes() {
 }
 
 asio::awaitable<void> Session::run_alone(const Command& command, std::span<const std::string_view> words) {
-  Entry entry(database_);
-  entry.add(words);
   const Clock::time_point begin = Clock::now();
-  Result<Bytes> replies = co_await run_entry(entry, command.entry);
-  const bool makes_room = !replies && replies.error() == Errc::map_full && only_removes(command);
-  if (makes_room) replies = co_await run_entry(entry, removing_entry);
+  const Result<Bytes> replies = co_await run_one(command, words);
   if (!replies) co_return refuse(text_of(replies.error()));
   finish(command, words, Clock::now() - begin, replies->front(), std::string_view(*replies).substr(1));
 }

@@ -108,13 +108,15 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> run_reads(bool seen);
   asio::awaitable<bool> run_writes();
   asio::awaitable<void> run_alone(const Command& command, std::span<const std::string_view> words);
+  /// Runs one command in an entry of its own. One that adds no data also works in a full database.
+  asio::awaitable<Result<Bytes>> run_one(const Command& command, std::span<const std::string_view> words);
   asio::awaitable<Result<Bytes>> run_entry(const Entry& entry, std::string_view command = common_entry);
   asio::awaitable<void> call_other(const Words& words);
 
   // Commands that wait.
   asio::awaitable<void> run_blocking(const Command& command, const Words& words);
   asio::awaitable<Bytes> wait_for(const Command& command, const Words& asked, const Wait& wait);
-  asio::awaitable<Bytes> run_attempt(const Words& words);
+  asio::awaitable<Bytes> run_attempt(const Command& command, const Words& words);
   Waiters::Wake alarm();
   /// To be called for each command that took effect. If `written_` then has keys, let_waiters_go_first() must follow.
   void note_written(std::span<const std::string_view> words);

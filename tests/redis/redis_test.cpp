@@ -50,7 +50,11 @@ TEST_CASE("clients can make room in a full database") {
   client.send(RedisClient::encode({"SET", "more", value}) + RedisClient::encode({"DEL", "0", "1"}));
   CHECK(client.read().starts_with("-OOM"));
   CHECK(client.read() == "2");
-  CHECK(client.ask({"LPOP", "list"}) == "a");
+  client.send(RedisClient::encode({"LPOP", "list"}) + RedisClient::encode({"LLEN", "list"}) +
+              RedisClient::encode({"DEL", "2"}));
+  for (const char* const reply : {"a", "1", "1"}) CHECK(client.read() == reply);
+  CHECK(client.ask({"BLPOP", "list", "0"}) == "[list b]");
+  if (redis::data_types().table()->find("script") != nullptr) CHECK(client.ask({"SCRIPT", "FLUSH"}) == "OK");
   CHECK(client.ask({"FLUSHALL"}) == "OK");
   eventually([&] { return client.ask({"SET", "more", value}) == "OK"; });
 }

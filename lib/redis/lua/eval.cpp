@@ -71,7 +71,7 @@ void script_command(Call& call) {
   const std::string what = subcommand_of("script", call.args);
   if (what == "load") return load_script(call);
   if (what == "exists") return find_scripts(call);
-  if (what == "flush") return flush_tables(call, "SCRIPT", {scripts_table});
+  if (what == "flush") return flush_scripts(call);
   if (what == "help") return write_help(call.out, "script");
   refuse(what == "kill" ? not_busy
                         : "ERR this server has no debugger, because a script that waits would stop all members");

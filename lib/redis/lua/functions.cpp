@@ -10,8 +10,6 @@
 namespace flotilla::redis::lua {
 namespace {
 
-constexpr std::string_view libraries_table = "redis:libraries";
-constexpr std::string_view functions_table = "redis:functions";
 /// Stands before each library in the payload of FUNCTION DUMP.
 constexpr std::string_view library_tag = "\xf5";
 
@@ -202,7 +200,7 @@ void function_command(Call& call) {
   const std::string what = subcommand_of("function", call.args);
   if (what == "load") return load_library(call);
   if (what == "delete") return delete_library(call);
-  if (what == "flush") return flush_tables(call, "FUNCTION", {libraries_table, functions_table});
+  if (what == "flush") return flush_functions(call);
   if (what == "dump") return dump_libraries(call);
   if (what == "restore") return restore_libraries(call);
   if (what == "list") return list_libraries(call);

@@ -69,17 +69,6 @@ void refuse_writing_script() {
   refuse("ERR Can not execute a script with write flag using *_ro command.");
 }
 
-void flush_tables(Call& call, const std::string& command, std::initializer_list<std::string_view> tables) {
-  if (call.args.size() > 2)
-    refuse("ERR unknown subcommand or wrong number of arguments for 'flush'. Try " + command + " HELP.");
-  if (call.args.size() == 2 && !call.at(1, "SYNC") && !call.at(1, "ASYNC"))
-    refuse("ERR " + command + " FLUSH only supports SYNC|ASYNC option");
-  for (const std::string_view name : tables) {
-    if (WriteTable table = call.txn->table(name); !table.empty()) table.clear();  // a write would create the table
-  }
-  call.out.status("OK");
-}
-
 void execute(Call& call, const Program& program, bool read_only, const Machine::Work& work) {
   const unsigned database = call.space.selected();
   Run run{.call = &call, .read_only = read_only, .steps = call.context->steps};

@@ -30,8 +30,6 @@ bool is_script_flag(std::string_view word);
 inline Table table_of(const Call& call, std::string_view name) {
   return call.txn != nullptr ? call.txn->table(name) : call.read->table(name);
 }
-/// Answers the subcommand FLUSH of `command`.
-void flush_tables(Call& call, const std::string& command, std::initializer_list<std::string_view> tables);
 
 /// Code that a Machine can execute.
 struct Program {
