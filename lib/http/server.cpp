@@ -43,7 +43,7 @@ asio::awaitable<void> answer(Exchange& exchange, Page& page) {
     return answer_commands(exchange);
   if (path == "batch") return answer_batch(exchange);
   if (path == "members" || path == "transfer") return answer_members(exchange);
-  if (path == "backup") return answer_backup(exchange);
+  if (path == "backup" && exchange.target.second.empty()) return answer_backup(exchange);
   const bool of_page = path.empty() || (path == "status" && !exchange.target.second.empty());
   if (of_page && exchange.reads()) return answer_page(exchange, page);
   return answer_operations(exchange);

@@ -180,7 +180,8 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   if (cluster_id_ && greeting->cluster_id != cluster_id_) {
     lock.unlock();
     return lost(attempt, Error(Errc::wrong_cluster,
-                               "no longer belongs to the cluster that this client has used. After a recovery or a "
+                               "no longer belongs to the cluster that this client has used. It may have lost its disk. "
+                               "After a recovery or a "
                                "restore, open a new client"));
   }
   if (greeting->has_leader || greeting->is_formed)

@@ -536,6 +536,11 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
 
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   auto started = start_member(surroundings, options, commands);
+  if (!started && started.error() == Errc::map_full) {
+    return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
+                                            "Nothing is lost: start again with a larger map_size (--map-size)",
+                                            started.error().message()));
+  }
   if (started || started.error() != Errc::disk_full) return started;
   // A lack of file descriptors or memory has the same code.
   const auto room = check_room_to_start(options.data_dir);
