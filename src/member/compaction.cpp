@@ -152,7 +152,7 @@ void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry>
         }
         const auto outcomes = run->copy->apply(std::span(chunk).subspan(from, end - from));
         if (!outcomes) return fail(outcomes.error());
-        if (run->copy->applied_index() < chunk[end - 1].index) return fail(Errc::disk_full, "no space for the copy");
+        while (end > from && chunk[end - 1].index > run->copy->applied_index()) --end;  // it may have stopped early
         run->again = end < chunk.size();
         return {};
       },

@@ -87,7 +87,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       auto applied = store.apply(rest.first(end - before));
       if (!applied && applied.error() == Errc::diverged) return fail(diverged(log, check.differing()));
       if (!applied) return fail(applied.error());
-      // If the disk is full, apply() stops after a part of the batch. The next call then returns the error.
+      // apply() may stop after a part of the batch. If the disk is full, the next call then returns the error.
       rest = rest.subspan(store.applied().index - before);
     }
     if (count >= long_replay) {

@@ -73,7 +73,7 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
     return fail(*fault_);
   }
   fault_.reset();
-  FLOTILLA_ASSERT(!done || applied_.index == entries.back().index);
+  FLOTILLA_ASSERT(!done || applied_.index >= entries.front().index);
   if (!done && applied_.index < entries.front().index) return fail(done.error());
   return outcomes;
 }
@@ -89,16 +89,6 @@ Result<void> StateMachine::apply_without_exceptions(Database& database, std::spa
 
 Result<void> StateMachine::apply_range(Database& database, std::span<const raft::Entry> entries,
                                        std::vector<Outcome>& outcomes) {
-  while (applied_.index < entries.back().index) {
-    const auto rest = entries.last(entries.back().index - applied_.index);
-    if (auto done = apply_some(database, rest, outcomes); !done) return done;
-  }
-  return {};
-}
-
-/// Applies at least the first entry.
-Result<void> StateMachine::apply_some(Database& database, std::span<const raft::Entry> entries,
-                                      std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
   database.release_idle_readers();
   auto progress = BatchStep::again;
@@ -131,7 +121,10 @@ Result<void> StateMachine::apply_some(Database& database, std::span<const raft::
                             "changes less, then start them again",
                             entries.front().index.value));
   }
-  return apply_range(database, entries.first(entries.size() / 2), outcomes);
+  const std::size_t half = entries.size() / 2;
+  if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
+  if (applied_.index < entries[half - 1].index) return {};  // that batch has ended early
+  return apply_range(database, entries.subspan(half), outcomes);
 }
 
 void StateMachine::committed(Environment& env, Batch& batch) {

@@ -66,7 +66,6 @@ class StateMachine {
  private:
   Result<void> apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                         std::vector<Outcome>& outcomes);
-  Result<void> apply_some(Database& database, std::span<const raft::Entry> entries, std::vector<Outcome>& outcomes);
   Result<void> apply_range(Database& database, std::span<const raft::Entry> entries, std::vector<Outcome>& outcomes);
   void committed(Environment& env, Batch& batch);
   void publish_applied();

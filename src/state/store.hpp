@@ -77,7 +77,8 @@ class Store {
   /// Applies consecutive entries, the first of which must not be after applied().index + 1. Entries that are already
   /// applied are skipped. Returns the outcomes of command and session entries, in log order.
   ///
-  /// If the disk or the map is too full for all entries, only the first ones are applied, and applied() says which. If
+  /// If the entries write very much, only the first ones are applied, so that the caller can take a checkpoint in between.
+  /// applied() says which. The same holds if the disk or the map is too full for all entries. If
   /// not even one could be applied, the error is disk_full or map_full. Either way, the rest may be tried again. If this
   /// program lacks the command of the next entry, the error is unknown_command, and install() can still replace the
   /// database by one that includes the entry. Any other error is a local fault: entries that are not in applied() took no effect, and every later call returns the

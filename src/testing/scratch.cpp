@@ -167,7 +167,7 @@ Result<void> Scratch::run_again() const {
   for (std::span<const raft::Entry> rest = parts_->log; !rest.empty();) {
     const std::size_t count = std::min(rest.size(), 1 + random.below(batch_entries_max));
     if (auto applied = again.store->apply(rest.first(count)); !applied) return fail(applied.error());
-    rest = rest.subspan(count);
+    rest = rest.last(rest.back().index - again.store->applied_index());
   }
   if (const auto& difference = parts_->referee.difference()) return fail(*difference);
   return {};

@@ -110,21 +110,17 @@ TEST_CASE("a batch runs again only if a command failed after it wrote") {
   CHECK(runs == 3);
 }
 
-TEST_CASE("small commands that write very much are committed in several transactions") {
-  const Store* store = nullptr;
-  std::vector<std::uint64_t> committed;
+TEST_CASE("apply() returns after commands that wrote very much, so that a checkpoint can free their pages") {
   Commands commands = test_commands();
-  commands.add("grow", [&](WriteTxn& txn, const Args&) -> Result<Bytes> {
-    committed.push_back(store->applied_index().value);
+  commands.add("grow", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     for (int i = 0; i < 33; ++i) txn.table("t").put("k", std::string(1u << 20, static_cast<char>(i)));
     return Bytes();
   });
   Rig rig(commands);
-  store = &rig.store();
-  const auto outcomes =
-      rig.apply({command_entry(1, "grow", {}), command_entry(2, "grow", {}), command_entry(3, "grow", {})});
-  CHECK(outcomes.value().size() == 3);
-  CHECK(committed == std::vector<std::uint64_t>{0, 0, 2});
+  const std::vector entries{command_entry(1, "grow", {}), command_entry(2, "grow", {}), command_entry(3, "grow", {})};
+  CHECK(rig.store().apply(entries).value().size() == 2);
+  CHECK(rig.store().applied_index() == Index{2});
+  CHECK(rig.store().apply(entries).value().size() == 1);
 }
 
 TEST_CASE("if many commands of one batch fail, none leaves anything behind") {
