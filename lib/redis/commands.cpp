@@ -164,6 +164,19 @@ bool reads_or_removes(const Command& command) {
   return command.kind < Command::writes || removing.find(fmt::format(" {} ", command.name)) != std::string_view::npos;
 }
 
+/// A large reply is stored in the database for a moment, and a read frees no room for that.
+Command with_small_reply(Command read) {
+  constexpr std::size_t bytes_max = 32u << 10;
+  read.run = [run = std::move(read.run)](Call& call) {
+    const std::size_t begin = call.out.size();
+    run(call);
+    if (call.out.size() - begin <= bytes_max) return;
+    call.out.cut(begin);
+    call.out.error("OOM the database is full, and has no room for this reply. Repeat the command by itself");
+  };
+  return read;
+}
+
 }  // namespace
 
 void flush_scripts(Call& call) {
@@ -202,7 +215,7 @@ flotilla::Commands Commands::for_database() const {
   commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
   const auto removing = std::make_shared<CommandTable>();
   for (const auto& [name, command] : common.all()) {
-    if (reads_or_removes(command)) removing->add(command);
+    if (reads_or_removes(command)) removing->add(command.kind < Command::writes ? with_small_reply(command) : command);
   }
   removing->add({{"script", -2, Command::writes, flush_scripts}, {"function", -2, Command::writes, flush_functions}});
   commands.add_removing(std::string(removing_entry), entries_of(removing));

@@ -138,7 +138,10 @@ std::optional<Error> Server::unable() {
   if (std::abs(now - looked_at_) < interval) return unable_;
   looked_at_ = now;
   const Status status = db.status();
-  unable_ = status.role == Role::leader ? std::nullopt : status.refusing;
+  // While its map only has no room for new data, a member still applies what the leader accepts.
+  const bool only_refuses =
+      status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::nothing;
+  unable_ = status.role == Role::leader || only_refuses ? std::nullopt : status.refusing;
   return unable_;
 }
 

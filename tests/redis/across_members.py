@@ -5,6 +5,7 @@ usage: across_members.py FLOTILLA [ARGUMENT OF unittest...]
 """
 import sys
 import tempfile
+import time
 import unittest
 
 from member import Client, Cluster
@@ -158,6 +159,29 @@ class AcrossMembers(unittest.TestCase):
             address = next(b'127.0.0.1:%d' % member.port for member in cluster.members if member is not leader)
             self.assertEqual(client.ask('RAFTREMOVEPEER', address), b'+OK')
             self.assertNotIn(address, client.ask('RAFTPEERS'))
+
+
+class FullDatabase(unittest.TestCase):
+    def test_each_member_accepts_deletes(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        cluster = self.enterContext(Cluster(program, directory, 3, ['--map-size', '2MiB']))
+        first = Client(cluster.members[0].port)
+        self.addCleanup(first.close)
+        for key in range(3):
+            self.assertEqual(first.ask('SET', f'small{key}', 1), b'+OK')
+        self.assertEqual(first.ask('SETRANGE', 'large', 3 << 20, 'x'), b':3145729')
+        deadline = time.monotonic() + 20
+        for key, member in enumerate(cluster.members):
+            client = Client(member.port)
+            self.addCleanup(client.close)
+            # A member measures its database, and the Redis server asks for the result, five times a second each.
+            refused_since = None
+            while refused_since is None or time.monotonic() < refused_since + 0.5:
+                self.assertLess(time.monotonic(), deadline)
+                if client.ask('SET', 'more', 1).startswith(b'-OOM'):
+                    refused_since = refused_since or time.monotonic()
+                time.sleep(0.02)
+            self.assertEqual(client.ask('DEL', f'small{key}'), b':1')
 
 
 if __name__ == '__main__':
