@@ -89,7 +89,8 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .patience_ticks = election_ticks(options_),
                                                          .agreement = &parts_.agreement,
                                                          .asked_ticks = asked_ticks_.value_or(0),
-                                                         .transfers = &transfers_});
+                                                         .transfers = &transfers_,
+                                                         .lacks_space = parts_.lacks_space});
   const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
   if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;
   return answer;

@@ -32,6 +32,7 @@ class Leadership {
     const Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
+    std::function<bool(NodeId)> lacks_space;  ///< see LeaderView
   };
   /// `advertised`: this member's address, once it is known.
   Leadership(Parts parts, const Options& options, const Address& advertised)

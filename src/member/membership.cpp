@@ -1,6 +1,7 @@
 #include "member/membership.hpp"
 
 #include <algorithm>
+#include <tuple>
 #include <utility>
 
 #include <fmt/format.h>
@@ -234,10 +235,14 @@ bool is_still_behind(const LeaderView& view, NodeId member) {
   return last.term == view.core.term() && view.core.match_index(member) < last.index;
 }
 
-/// Chooses the voter with the most complete log, because it can take over soonest.
+/// Chooses a voter that can serve, and among those the one with the most complete log, because it can take over soonest.
 ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   raft::Core& core = view.core;
   if (change.to ? core.id() == change.to : core.id() != change.id) return {Verdict::done, {}, Error(Errc::overloaded)};
+  const auto rank = [&](NodeId id) {
+    const bool is_fenced = view.agreement != nullptr && view.agreement->needs_repair(id);
+    return std::tuple(!is_fenced, !view.lacks_space(id), core.match_index(id));
+  };
   NodeId best;
   bool others = false;
   for (const MemberInfo& line : core.configuration().members) {
@@ -245,7 +250,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
     others = true;
     if (!heard_of(core, line, view.patience_ticks) || is_still_behind(view, line.id)) continue;
     if (view.agreement != nullptr && view.agreement->differs(line.id)) continue;
-    if (!best || core.match_index(line.id) > core.match_index(best)) best = line.id;
+    if (!best || rank(line.id) > rank(best)) best = line.id;
   }
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");
   if (!best) {

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -41,6 +42,8 @@ struct LeaderView {
   /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
   unsigned asked_ticks = ~0u;
   Transfers* transfers = nullptr;
+  /// Whether a voter would refuse commands for lack of space. It gets the leadership only if no other voter can.
+  std::function<bool(NodeId)> lacks_space = [](NodeId) { return false; };
 };
 
 /// Takes the next step of `change`. On a member that does not lead, the verdict is `later`.

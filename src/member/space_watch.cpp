@@ -103,8 +103,8 @@ void SpaceWatch::tick() {
   const Duration now = parts_.loop.now();
   report_refusal(now);
   parts_.space.set_blocked(blocked_by_others(now));
-  if (!parts_.space.refusal()) transfer_pause_ = options_.election_timeout;
   if (!parts_.space.refusal() || core.role() != Role::leader) {
+    transfer_pause_ = options_.election_timeout;
     transferred_at_ = now;
     return;
   }

@@ -195,6 +195,22 @@ TEST_CASE("a leader without disk space transfers its leadership, and the cluster
   REQUIRE(cluster[leader].command("put", {"a", "2"}).get());  // as a follower, it still forwards commands
 }
 
+TEST_CASE("a transfer without a target avoids a voter that lacks disk space") {
+  for (const std::size_t full : {1, 2}) {
+    std::size_t opened = 0;
+    Cluster cluster(3, [&](Options& options) {
+      if (opened++ == full) options.disk_reserve_bytes = std::uint64_t{1} << 60;
+    });
+    eventually([&] { return cluster.leader() == 0 || cluster[0].transfer_leadership(cluster.id(0)).get(); });
+    eventually([&] {
+      const auto progress = cluster[0].status().progress;
+      return std::ranges::any_of(progress, [](const MemberProgress& one) { return one.short_of.has_value(); });
+    });
+    REQUIRE(cluster[0].transfer_leadership().get());
+    CHECK(cluster[0].leader().value().id == cluster.id(3 - full));
+  }
+}
+
 TEST_CASE("a removed leader transfers its leadership, so commands need not wait for an election timeout") {
   Cluster cluster(3, slow_elections);
   const std::size_t leader = cluster.leader();
