@@ -98,7 +98,7 @@ struct Subscribe {
   std::string topic = {};   ///< messages on this topic
   /// The position to continue from, which is News::position of an earlier subscription on this or another member. If
   /// this member does not know the changes since then, or if it had other data there, the handler first gets a
-  /// view. Default: begin with a view.
+  /// view. A member that has restarted knows only the changes since its first subscription. Default: begin with a view.
   std::optional<FeedPosition> from = {};
 };
 

@@ -16,8 +16,8 @@
 
 namespace flotilla {
 
-/// One change that a command made. Writes that change nothing are left out, such as the removal of a key that
-/// does not exist.
+/// One change that a command made. The removal of something that does not exist is left out, but a put of
+/// the same value is not.
 struct Write {
   enum class Operation : std::uint8_t {
     put = 1,      ///< sets the value of the key; with sorted duplicates, adds the value

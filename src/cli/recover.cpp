@@ -41,7 +41,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
   Lines lines;
   for (const member::Examination& found : survivors) {
     lines.add("directory", "{}", found.directory.string());
-    if (found.last) {
+    if (found.last && found.last->index) {
       lines.add("", "last entry {} (term {}) of {}", found.last->index.value, found.last->term.value,
                 time_text(found.last->time));
     }
@@ -127,7 +127,8 @@ std::string consequences(const member::Examination& found) {
   return fmt::format(
       "\nThe member of {} becomes the only voter of a new cluster, with all of its entries.\n"
       "Commands after entry {} that only the lost members had stored are lost, even if they were\n"
-      "reported successful. Do not start the lost members again.\n",
+      "reported successful. Do not start the lost members again. Be sure that they are gone: if they\n"
+      "still run behind a broken network, there will be two clusters.\n",
       found.directory.string(), certain.value);
 }
 
