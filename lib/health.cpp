@@ -21,6 +21,8 @@ constexpr seconds silence_max{2};
 constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
+/// A disk that needs longer for one write does not help to commit.
+constexpr seconds write_max{3};
 constexpr seconds time_ahead_max{1};
 constexpr seconds timer_delay_max{10};
 /// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
@@ -39,6 +41,10 @@ bool leads(const Status& status) {
 bool has_full_disk(const Status& status) {
   if (!status.refusing || *status.refusing != Errc::disk_full) return false;
   return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
+}
+
+bool has_hanging_disk(const Status& status) {
+  return status.log_waiting >= write_max && status.unwritten != Unwritten::log;
 }
 
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
@@ -166,7 +172,8 @@ class Assessment {
     if (answer != nullptr && answer->status && answer->status->node_id == info.id &&
         !is_in_another_cluster(*answer->status)) {
       member.status = *answer->status;
-      member.works = !member.status->fault && !has_full_disk(*member.status) && cut_off(*member.status).empty();
+      member.works = !member.status->fault && !has_full_disk(*member.status) && !has_hanging_disk(*member.status) &&
+                     cut_off(*member.status).empty();
       const Index applied = member.status->applied_index;
       member.behind = best_.commit_index - std::min(applied, best_.commit_index);
     } else {
@@ -176,7 +183,7 @@ class Assessment {
     if (info.voter) {
       ++health_.voters;
       health_.working += member.works ? 1 : 0;
-      heard_ += leader_hears(info) ? 1 : 0;
+      heard_ += leader_hears(info) && !(member.status && has_hanging_disk(*member.status)) ? 1 : 0;
       lost_ += member.lost ? 1 : 0;
     }
     health_.members.push_back(std::move(member));
@@ -191,6 +198,8 @@ class Assessment {
       return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
              "members the same secret. Replace any certificate that has expired. Do not recover the cluster.";
     }
+    const auto hangs = [](const MemberHealth& one) { return one.status && has_hanging_disk(*one.status); };
+    if (std::ranges::any_of(health_.members, hangs)) return "Check the disks that are named below. Nothing is lost.";
     if (std::ranges::any_of(health_.members, &MemberHealth::foreign)) {
       return "Other members now belong to another cluster, which may have replaced this one. Read about them below "
              "before you start or recover anything.";
@@ -203,8 +212,10 @@ class Assessment {
           "The others have lost their data, or their disks are not mounted: check that first. If the data is gone, {}",
           recovery);
     const std::size_t missing = health_.needed - health_.working;
-    return fmt::format("Start the others again: {} more {} enough. If they are gone for good, {}", missing,
-                       missing == 1 ? "is" : "are", recovery);
+    return fmt::format(
+        "Start the others again: {} more {} enough. If they run, check the network, because they may have a majority "
+        "without these members. Only if they are gone for good, {}",
+        missing, missing == 1 ? "is" : "are", recovery);
   }
 
   std::ptrdiff_t count_voters(bool fenced) const {
@@ -282,6 +293,11 @@ class Assessment {
       return report(fmt::format("{} has stopped: {}", name, sentence(*status.fault)),
                     keeps_directory ? "Repair the cause, then start it again."
                                     : "Move its data directory away, and start it again with an empty one.");
+    }
+    if (has_hanging_disk(status)) {
+      return report(fmt::format("The disk of {} has not finished a write for {} s.", name,
+                                std::chrono::duration_cast<seconds>(status.log_waiting).count()),
+                    "Check the disk or its storage system. The member continues by itself when the write ends.");
     }
     if (!member.snapshot_failure.empty() && !status.refusing) {
       return report(
@@ -494,6 +510,7 @@ std::string_view role_of(const MemberHealth& member) noexcept {
   if (!member.status) return "no answer";
   if (member.status->fault) return "stopped";
   if (!member.works && has_full_disk(*member.status)) return "disk full";
+  if (has_hanging_disk(*member.status)) return "disk hangs";
   if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
   if (member.info.joining) return "joining";
   if (!member.info.voter) return "learner";

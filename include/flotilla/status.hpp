@@ -149,6 +149,8 @@ struct Status {
   /// * On the leader: for how long the oldest timer has been due, counted at most from the election. Timers wait while
   /// some voter lacks their command or cannot decode their arguments.
   std::chrono::milliseconds timers_overdue{0};
+  /// * For how long the oldest unfinished write to the log has been waiting for the disk.
+  std::chrono::milliseconds log_waiting{0};
 
   std::uint64_t snapshots_installed = 0;    ///< snapshots that this member received and installed since its start
   std::uint64_t snapshots_sent = 0;         ///< snapshots that other members received from this one since its start

@@ -86,6 +86,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("time_ahead", status.time_ahead);
   visit("clock_ahead", status.clock_ahead);
   visit("timers_overdue", status.timers_overdue);
+  visit("log_waiting", status.log_waiting);
   visit("snapshots_installed", status.snapshots_installed);
   visit("snapshots_sent", status.snapshots_sent);
   visit("snapshots", status.snapshots);

@@ -404,6 +404,7 @@ void Assembly::publish_slowly() {
     status.checkpoint_index = checkpoints_.index();
     status.compacting = compaction_.running();
     status.timers_overdue = std::min(timers_.overdue(), status.leader_known_for);
+    status.log_waiting = std::chrono::duration_cast<std::chrono::milliseconds>(driver_.write_waiting());
     space_.report(status);
     snapshots_.report(status);
     status.diverged = diverged;

@@ -70,7 +70,8 @@ void Driver::write(raft::Ready& ready) {
                         .term = {},
                         .index = {},
                         .commit_index = ready.commit_index,
-                        .messages_after_sync = std::move(ready.messages_after_sync)};
+                        .messages_after_sync = std::move(ready.messages_after_sync),
+                        .begun = loop_.now()};
   if (!ready.entries.empty()) {
     unfinished.term = ready.entries.back().term;
     unfinished.index = ready.entries.back().index;

@@ -64,6 +64,8 @@ class Driver {
   /// Allows the log to delete the entries before `first`, except for the `trailing` ones.
   void trim_log(Index first, log::Trailing trailing);
   void report(Metrics& metrics) const;
+  /// See Status::log_waiting.
+  Duration write_waiting() const { return unfinished_.empty() ? Duration() : loop_.now() - unfinished_.front().begun; }
 
  private:
   struct Unfinished {  ///< a Ready that is not durable yet
@@ -73,6 +75,7 @@ class Driver {
     Index index;
     Index commit_index;
     std::vector<raft::Message> messages_after_sync;
+    Duration begun{};
   };
   void process(raft::Ready ready);
   void write(raft::Ready& ready);

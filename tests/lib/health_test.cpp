@@ -139,7 +139,8 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     CHECK(health.problems.size() == 3);
     CHECK(summary(health) == "UNAVAILABLE, 1 of 3 voters works, 2 are needed");
     says(health,
-         "1 more is enough. If they are gone for good, stop the members that are left, and run `flotilla recover");
+         "1 more is enough. If they run, check the network, because they may have a majority without these members. "
+         "Only if they are gone for good, stop the members that are left, and run `flotilla recover");
     CHECK(health.problems[1].next.empty());
   }
 }
@@ -253,6 +254,18 @@ TEST_CASE("if the disks of a majority are full, the cluster is unavailable, alth
   CHECK(health.condition == Condition::unavailable);
   says(health, "2 cannot store them, because their disks are full. Make room on these disks.");
   CHECK(role_of(health.members[1]) == "disk full");
+}
+
+TEST_CASE("a disk that hangs is named, and its member does not count") {
+  Cluster cluster;
+  cluster[1].log_waiting = 5s;
+  Health health = assess(cluster.answers);
+  CHECK(summary(health) == "degraded, 2 of 3 voters work, none may fail");
+  says(health, "The disk of b has not finished a write for 5 s.");
+  cluster[2].log_waiting = 5s;
+  health = assess(cluster.answers);
+  CHECK(health.condition == Condition::unavailable);
+  says(health, "Check the disks that are named below.");
 }
 
 TEST_CASE("followers that are only below their reserve still make a majority") {

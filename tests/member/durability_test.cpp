@@ -38,6 +38,8 @@ TEST_CASE("a leader reports for how long a follower has stored none of its entri
   CHECK(longest() == 0s);
   leader->append("list", false, 30s);
   members.scheduler.run_for(10500ms);
+  CHECK(members.follower()->status().log_waiting > 10s);
+  CHECK(leader->status().log_waiting == 0s);
   CHECK(longest() >= 10s);
   members.scheduler.run_for(2s);
   CHECK(longest() == 0s);
