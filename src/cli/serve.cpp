@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/connection.hpp"
+#include "cli/error_output.hpp"
 #include "cli/report.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
@@ -77,8 +78,9 @@ void log_to_stderr(LogLevel level, std::string_view line) {
   constexpr std::string_view names[] = {"debug", "info", "warning", "error"};
   if (level == LogLevel::debug) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  print(stderr, fmt::format("{}  {}: {}\n", time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
-                            names[static_cast<std::size_t>(level)], line));
+  print_without_blocking(fmt::format("{}  {}: {}\n",
+                                     time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
+                                     names[static_cast<std::size_t>(level)], line));
 }
 
 Options options_of(const ServeWords& words) {
@@ -240,9 +242,11 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   while (::sigtimedwait(&end, nullptr, &second) < 0 && !db->status().fault) {
   }
   const auto fault = db->status().fault;  // the log has it already
-  print(stderr, fault ? "The member has stopped, so this program ends.\n" : "The member is closing.\n");
+  print_without_blocking(fault ? "The member has stopped, so this program ends.\n" : "The member is closing.\n");
   ::pthread_sigmask(SIG_UNBLOCK, &end, nullptr);  // a second signal ends the process at once
-  if (auto closed = db->close(); !closed) return refuse(closed.error());
+  const auto closed = db->close();
+  finish_printing();
+  if (!closed) return refuse(closed.error());
   return fault ? Exit::refused : Exit::done;
 }
 

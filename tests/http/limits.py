@@ -6,8 +6,10 @@ usage: limits.py FLOTILLA [TEST...]
 import base64
 import contextlib
 import fcntl
+import fcntl
 import http.client
 import json
+import os
 import os
 import pathlib
 import re
@@ -128,6 +130,23 @@ class Strangers(WithMember):
         self.assertEqual(self.status_of(request('GET /healthz', b'body', token='')), 413)
 
 
+class ErrorOutput(WithMember):
+    def test_a_member_works_and_ends_while_nobody_reads_its_log(self):
+        reading, writing = os.pipe()
+        self.addCleanup(os.close, reading)
+        self.addCleanup(os.close, writing)
+        os.write(writing, bytes(fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ)))
+        directory, address = self.enterContext(tempfile.TemporaryDirectory()), f'127.0.0.1:{free_ports(1)[0]}'
+        member = subprocess.Popen([PROGRAM, 'serve', directory + '/data', '--listen', address], stdout=subprocess.DEVNULL,
+                                  stderr=writing)
+        self.addCleanup(member.wait)
+        self.addCleanup(member.kill)
+        for verb in ['status', '--wait'], ['put', 't', 'k', 'v'], ['compact']:
+            subprocess.run([PROGRAM, *verb, '-c', address], check=True, capture_output=True, timeout=60)
+        member.terminate()
+        self.assertEqual(member.wait(60), 0)
+
+
 class Watchers(WithMember):
     def test_a_member_without_the_data_does_not_call_an_empty_table_complete(self):
         self.start('--join', f'127.0.0.1:{free_ports(1)[0]}', '--set', 'command_timeout_ms=200')
@@ -197,7 +216,7 @@ class Memory(WithMember):
     def test_a_message_is_not_copied_for_subscribers_that_are_expelled(self):
         for _ in range(60):
             self.sign_in().ask('SUBSCRIBE', 'news')
-        self.redis.ask('PUBLISH', 'news', self.VALUE)
+        self.sign_in().send(['PUBLISH', 'news', self.VALUE])  # it holds the message too, so it may be expelled
         self.check_most_are_expelled()
 
     def test_unknown_settings_take_little_memory(self):
