@@ -172,7 +172,7 @@ Command with_small_reply(Command read) {
     run(call);
     if (call.out.size() - begin <= bytes_max) return;
     call.out.cut(begin);
-    call.out.error("OOM the database is full, and has no room for this reply. Repeat the command by itself");
+    call.out.error("OOM the database is full, and has no room for this reply. Repeat the command");
   };
   return read;
 }

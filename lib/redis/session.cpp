@@ -377,21 +377,20 @@ asio::awaitable<void> Session::run_group() {
   if (group_.empty()) co_return;
   const bool wrote = group_.writes() > 0 && co_await run_writes();
   // This member has everything that was acknowledged before the client sent its own writes.
-  if (group_.writes() < group_.size()) co_await run_reads(wrote);
+  if (group_.writes() < group_.size()) co_await run_reads(group_.writes(), group_.size(), wrote);
   group_.clear();
 }
 
-/// Runs the commands after the last write. `seen`: the database is new enough.
-asio::awaitable<void> Session::run_reads(bool seen) {
-  const std::size_t first = group_.writes();
+/// Runs the commands of the group from `first` to before `last`. `seen`: the database is new enough.
+asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bool seen) {
   if (!seen && group_.reads() && server_->options.reads == Consistency::linearizable) {
     const Result<void> reached = co_await async_reach(*shared_, client_.get_executor());
     if (!reached) {
-      for (std::size_t i = first; i < group_.size(); ++i) refuse(text_of(reached.error()));
+      for (std::size_t i = first; i < last; ++i) refuse(text_of(reached.error()));
       co_return;
     }
   }
-  for (std::size_t next = first; next < group_.size() && !broken_;) {
+  for (std::size_t next = first; next < last && !broken_;) {
     const bool waited = next > first;
     bool met_due = false;
     bool yields = false;
@@ -401,8 +400,8 @@ asio::awaitable<void> Session::run_reads(bool seen) {
     } else {
       Space space(*txn, database_);
       Writer out;
-      for (Clock::time_point begin = Clock::now();
-           next < group_.size() && !met_due && !yields && out_.size() <= out_bytes_max; ++next) {
+      for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && out_.size() <= out_bytes_max;
+           ++next) {
         // The user's rights may have changed while the group waited.
         if (const auto objection = waited && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
           refuse("NOPERM " + *objection);
@@ -428,7 +427,7 @@ asio::awaitable<void> Session::run_reads(bool seen) {
       }
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
-    if (next < group_.size() && !refresh_user()) co_return;
+    if (next < last && !refresh_user()) co_return;
     if (yields) co_await sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
@@ -454,7 +453,10 @@ asio::awaitable<bool> Session::run_writes() {
   } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || replies.error() == Errc::disk_full) {
     for (std::size_t i = 0; i < group_.writes(); ++i) refuse(text_of(replies.error()));
   } else {  // Nothing took effect. One of the commands may be the reason, perhaps one of another client.
-    for (std::size_t i = 0; i < group_.writes(); ++i) co_await run_alone(group_.command(i), group_.words(i));
+    for (std::size_t i = 0; i < group_.writes(); ++i) {
+      if (group_.command(i).kind < Command::writes) co_await run_reads(i, i + 1, false);
+      if (group_.command(i).kind >= Command::writes) co_await run_alone(group_.command(i), group_.words(i));
+    }
   }
   co_return replies.has_value();
 }

@@ -105,7 +105,7 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> see_all_writes();
   asio::awaitable<Bytes> run_or_refuse(std::string_view command, const Words& arguments);
   asio::awaitable<void> run_group();
-  asio::awaitable<void> run_reads(bool seen);
+  asio::awaitable<void> run_reads(std::size_t first, std::size_t last, bool seen);
   asio::awaitable<bool> run_writes();
   asio::awaitable<void> run_alone(const Command& command, std::span<const std::string_view> words);
   /// Runs one command in an entry of its own. One that adds no data also works in a full database.

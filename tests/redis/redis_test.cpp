@@ -55,7 +55,7 @@ TEST_CASE("clients can make room in a full database") {
   for (const char* const reply : {"a", "1", "1"}) CHECK(client.read() == reply);
   client.send(RedisClient::encode({"DEL", "3"}) + RedisClient::encode({"ECHO", std::string(40'000, 'x')}) +
               RedisClient::encode({"DEL", "4"}));
-  for (const char* const reply : {"1", "-OOM", "1"}) CHECK(client.read().starts_with(reply));
+  for (const std::size_t size : {1, 40'000, 1}) CHECK(client.read().size() == size);
   CHECK(client.ask({"BLPOP", "list", "0"}) == "[list b]");
   if (redis::data_types().table()->find("script") != nullptr) CHECK(client.ask({"SCRIPT", "FLUSH"}) == "OK");
   CHECK(client.ask({"FLUSHALL"}) == "OK");
