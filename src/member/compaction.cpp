@@ -153,6 +153,11 @@ void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry>
         const auto outcomes = run->copy->apply(std::span(chunk).subspan(from, end - from));
         if (!outcomes) return fail(outcomes.error());
         while (end > from && chunk[end - 1].index > run->copy->applied_index()) --end;  // it may have stopped early
+        // Since its checkpoint, the copy cannot reuse pages. Commands need the reserve more than it does.
+        const bool grows = run->copy->grown_bytes() > options.disk_reserve_bytes / 4;
+        if (grows && run->copy->free_disk_bytes() < options.disk_reserve_bytes) {
+          return fail(Errc::disk_full, "no space for the copy, because commands changed too much meanwhile");
+        }
         run->again = end < chunk.size();
         return {};
       },
