@@ -1,6 +1,9 @@
 #include "member/doctor.hpp"
 
+#include <unistd.h>
+
 #include <algorithm>
+#include <cerrno>
 #include <memory>
 #include <utility>
 
@@ -115,6 +118,8 @@ class Examiner {
     look_at_checksums();
     if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
+    if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
+      then("fails while {} is on a read-only file system", dir().string());
     if (!found_.sound()) found_.start.clear();
   }
 

@@ -260,6 +260,16 @@ TEST_CASE("a start that fails on a full disk says how much space it needs, and s
   CHECK(get(*db, "k") == "v");
 }
 
+TEST_CASE("doctor says that a member cannot start on a read-only file system") {
+  const TempDir dir;
+  const Mount disk("-t tmpfs -o size=128m none", dir / "disk");
+  REQUIRE(disk.mounted());
+  const Options options = test_options(dir / "disk" / "data");
+  REQUIRE(DB::open(options, test_commands()));
+  REQUIRE(std::system(("mount -o remount,ro " + std::filesystem::path(dir / "disk").string()).c_str()) == 0);
+  CHECK(member::examine(options.data_dir, {}).start.back().find("read-only file system") != std::string::npos);
+}
+
 TEST_CASE("doctor tells a disk without free inodes from one without free space") {
   const TempDir dir;
   const Mount disk("-t tmpfs -o size=64m,nr_inodes=64 none", dir / "disk");
