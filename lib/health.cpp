@@ -198,8 +198,6 @@ class Assessment {
       return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
              "members the same secret. Replace any certificate that has expired. Do not recover the cluster.";
     }
-    const auto hangs = [](const MemberHealth& one) { return one.status && has_hanging_disk(*one.status); };
-    if (std::ranges::any_of(health_.members, hangs)) return "Check the disks that are named below. Nothing is lost.";
     if (std::ranges::any_of(health_.members, &MemberHealth::foreign)) {
       return "Other members now belong to another cluster, which may have replaced this one. Read about them below "
              "before you start or recover anything.";
@@ -212,6 +210,12 @@ class Assessment {
           "The others have lost their data, or their disks are not mounted: check that first. If the data is gone, {}",
           recovery);
     const std::size_t missing = health_.needed - health_.working;
+    const auto hangs = [](const MemberHealth& one) {
+      return one.info.voter && one.status && has_hanging_disk(*one.status);
+    };
+    if (static_cast<std::size_t>(std::ranges::count_if(health_.members, hangs)) >= missing) {
+      return "Check the disks that are named below. If a voter does not answer, starting it also helps.";
+    }
     return fmt::format(
         "Start the others again: {} more {} enough. If they run, check the network, because they may have a majority "
         "without these members. Only if they are gone for good, {}",

@@ -16,6 +16,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} leads, and refuses new commands."
           description: Its disk or its database is full. Make room. Reads still work.
+      - alert: FlotillaDiskHangs
+        expr: flotilla_log_waiting_seconds > 10
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} has not finished a write for {{ $value | humanizeDuration }}.
+          description: This member does not help to commit. `flotilla status` says whether the others still can.
       - alert: FlotillaMemberSilent
         expr: up{job="flotilla"} == 0
         for: 1m

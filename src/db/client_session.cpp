@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/detached.hpp"
+#include "base/hanging_write.hpp"
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
@@ -218,6 +219,7 @@ void ClientSession::greet(const Request& request) {
                             .is_formed = !status.members.empty(),
                             .request_bytes_max = request_bytes_max(db_)};
   if (status.cannot_forward) greeting.obstacle = status.cannot_forward->message();
+  if (status.log_waiting >= hanging_write) greeting.obstacle = "its disk does not finish a write";
   if (status.unwritten != Unwritten::nothing) greeting.obstacle = status.refusing->message();
   if (status.fenced) greeting.obstacle = status.diverged->message();
   if (!greeting.obstacle.empty()) greeting.has_leader = false;  // its calls would time out, so clients prefer others

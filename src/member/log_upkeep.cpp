@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/hanging_write.hpp"
+
 namespace flotilla::member {
 namespace {
 
@@ -20,7 +22,7 @@ std::optional<Duration> sync_interval_of(const Options& options) {
 }  // namespace
 
 LogUpkeep::LogUpkeep(const Loop& loop, Driver& driver, const Options& options)
-    : loop_(loop), driver_(driver), sync_interval_(sync_interval_of(options)) {}
+    : loop_(loop), driver_(driver), sync_interval_(sync_interval_of(options)), log_sink_(options.log_sink) {}
 
 bool LogUpkeep::owes_sync() const {
   return sync_interval_ && *sync_interval_ != Duration::max() && synced_sequence_ != driver_.durable_sequence();
@@ -29,6 +31,11 @@ bool LogUpkeep::owes_sync() const {
 void LogUpkeep::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const std::uint64_t sequence = driver_.durable_sequence();
+  if (const Duration waiting = driver_.write_waiting(); waiting >= hanging_write) {
+    hanging_.write(loop_.now(), log_sink_, LogLevel::warning,
+                   "a write to the log has not finished for {} s. The disk hangs or is full",
+                   waiting / std::chrono::seconds(1));
+  }
   if (owes_sync() && loop_.now() - synced_at_ >= *sync_interval_) {
     synced_sequence_ = sequence;
     synced_at_ = loop_.now();

@@ -7,6 +7,7 @@
 #include <optional>
 
 #include "base/executor.hpp"
+#include "base/rare_line.hpp"
 #include "flotilla/options.hpp"
 #include "member/driver.hpp"
 
@@ -32,6 +33,8 @@ class LogUpkeep {
   std::uint64_t synced_sequence_ = 0;  ///< Driver::durable_sequence() at the last sync
   std::uint64_t seen_sequence_ = 0;    ///< Driver::durable_sequence() at the last tick
   unsigned ticks_since_write_ = 0;
+  const LogSink& log_sink_;
+  RareLine hanging_;
 };
 
 }  // namespace flotilla::member

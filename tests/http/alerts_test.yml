@@ -55,3 +55,15 @@ tests:
             exp_annotations:
               summary: The disk of a will be full within half a day.
               description: A member whose disk is full refuses commands. Find out what fills it, or make room.
+  - name: a disk that hangs
+    interval: 30s
+    input_series:
+      - {series: 'flotilla_log_waiting_seconds{job="flotilla", instance="b"}', values: 0+30x4}
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: FlotillaDiskHangs
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: b}
+            exp_annotations:
+              summary: The disk of b has not finished a write for 1m 0s.
+              description: This member does not help to commit. `flotilla status` says whether the others still can.

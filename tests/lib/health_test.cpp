@@ -266,6 +266,10 @@ TEST_CASE("a disk that hangs is named, and its member does not count") {
   health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
   says(health, "Check the disks that are named below.");
+  cluster.wipe(0);
+  cluster.wipe(2);
+  cluster.lose_leader();
+  says(assess(cluster.answers), "The others have lost their data");
 }
 
 TEST_CASE("followers that are only below their reserve still make a majority") {
