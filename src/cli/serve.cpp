@@ -11,7 +11,7 @@
 #include <fmt/format.h>
 
 #include "cli/connection.hpp"
-#include "cli/error_output.hpp"
+#include "cli/member_output.hpp"
 #include "cli/report.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
@@ -78,9 +78,9 @@ void log_to_stderr(LogLevel level, std::string_view line) {
   constexpr std::string_view names[] = {"debug", "info", "warning", "error"};
   if (level == LogLevel::debug) return;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  print_without_blocking(fmt::format("{}  {}: {}\n",
-                                     time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
-                                     names[static_cast<std::size_t>(level)], line));
+  print_without_blocking(
+      stderr, fmt::format("{}  {}: {}\n", time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
+                          names[static_cast<std::size_t>(level)], line));
 }
 
 Options options_of(const ServeWords& words) {
@@ -229,20 +229,20 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   if (options.cluster.size() == 1) wait_for_own_cluster(*db);
   const Status status = db->status();
-  print(stdout, greeting(words, status, commands));
-  std::clearerr(stdout);  // a member needs no output
+  print_without_blocking(stdout, greeting(words, status, commands));
   warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
-    print(stderr,
-          fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
-                      "them, it cannot find its cluster if it loses its disk.\n",
-                      status.members.size()));
+    print_without_blocking(
+        stderr, fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
+                            "them, it cannot find its cluster if it loses its disk.\n",
+                            status.members.size()));
   }
   constexpr timespec second{.tv_sec = 1, .tv_nsec = 0};
   while (::sigtimedwait(&end, nullptr, &second) < 0 && !db->status().fault) {
   }
   const auto fault = db->status().fault;  // the log has it already
-  print_without_blocking(fault ? "The member has stopped, so this program ends.\n" : "The member is closing.\n");
+  print_without_blocking(stderr,
+                         fault ? "The member has stopped, so this program ends.\n" : "The member is closing.\n");
   ::pthread_sigmask(SIG_UNBLOCK, &end, nullptr);  // a second signal ends the process at once
   const auto closed = db->close();
   finish_printing();

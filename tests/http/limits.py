@@ -6,10 +6,8 @@ usage: limits.py FLOTILLA [TEST...]
 import base64
 import contextlib
 import fcntl
-import fcntl
 import http.client
 import json
-import os
 import os
 import pathlib
 import re
@@ -130,21 +128,28 @@ class Strangers(WithMember):
         self.assertEqual(self.status_of(request('GET /healthz', b'body', token='')), 413)
 
 
-class ErrorOutput(WithMember):
-    def test_a_member_works_and_ends_while_nobody_reads_its_log(self):
-        reading, writing = os.pipe()
-        self.addCleanup(os.close, reading)
-        self.addCleanup(os.close, writing)
-        os.write(writing, bytes(fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ)))
+class Output(unittest.TestCase):
+    def check_member_works_and_ends(self, output):
         directory, address = self.enterContext(tempfile.TemporaryDirectory()), f'127.0.0.1:{free_ports(1)[0]}'
-        member = subprocess.Popen([PROGRAM, 'serve', directory + '/data', '--listen', address], stdout=subprocess.DEVNULL,
-                                  stderr=writing)
+        member = subprocess.Popen([PROGRAM, 'serve', directory + '/data', '--listen', address], stdout=output, stderr=output)
         self.addCleanup(member.wait)
         self.addCleanup(member.kill)
+        os.close(output)
         for verb in ['status', '--wait'], ['put', 't', 'k', 'v'], ['compact']:
             subprocess.run([PROGRAM, *verb, '-c', address], check=True, capture_output=True, timeout=60)
         member.terminate()
         self.assertEqual(member.wait(60), 0)
+
+    def test_a_member_goes_on_while_nobody_reads_its_output(self):
+        reading, writing = os.pipe()
+        self.addCleanup(os.close, reading)
+        os.write(writing, bytes(fcntl.fcntl(writing, fcntl.F_GETPIPE_SZ)))
+        self.check_member_works_and_ends(writing)
+
+    def test_a_member_goes_on_after_the_reader_of_its_output_has_ended(self):
+        reading, writing = os.pipe()
+        os.close(reading)
+        self.check_member_works_and_ends(writing)
 
 
 class Watchers(WithMember):

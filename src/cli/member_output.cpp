@@ -1,5 +1,6 @@
-#include "cli/error_output.hpp"
+#include "cli/member_output.hpp"
 
+#include <signal.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -20,12 +21,12 @@ constexpr std::size_t waiting_bytes_max = 1u << 20;
 constexpr std::chrono::milliseconds line_patience{50};
 constexpr std::chrono::seconds final_patience{3};
 
-class ErrorOutput {
+class Output {
  public:
   /// Is never destroyed, because its thread may still be blocked when the program ends.
-  static ErrorOutput& get() {
-    static ErrorOutput& output = *new ErrorOutput();
-    return output;
+  static Output& of(std::FILE* file) {
+    static Output* const outputs[] = {new Output(STDOUT_FILENO), new Output(STDERR_FILENO)};
+    return *outputs[file == stdout ? 0 : 1];
   }
   void print(std::string_view text) {
     std::unique_lock lock(mutex_);
@@ -40,15 +41,18 @@ class ErrorOutput {
   }
 
  private:
-  ErrorOutput() {
+  explicit Output(int descriptor) : descriptor_(descriptor) {
     run_detached([this] { run(); });
   }
   [[noreturn]] void run() {
+    sigset_t all;
+    sigfillset(&all);
+    ::pthread_sigmask(SIG_BLOCK, &all, nullptr);  // SIGPIPE must not end the member if its reader has gone
     for (std::unique_lock lock(mutex_);;) {
       changed_.wait(lock, [this] { return busy_; });
       std::string text = std::exchange(waiting_, {});
       if (const std::size_t dropped = std::exchange(dropped_, 0)) {
-        text += fmt::format("Lines that were dropped, because standard error was blocked: {}\n", dropped);
+        text += fmt::format("Lines that were dropped, because this output was blocked: {}\n", dropped);
       }
       lock.unlock();
       write_all(text);
@@ -57,14 +61,15 @@ class ErrorOutput {
       changed_.notify_all();
     }
   }
-  static void write_all(std::string_view text) {
+  void write_all(std::string_view text) const {
     while (!text.empty()) {
-      const ssize_t written = ::write(STDERR_FILENO, text.data(), text.size());
+      const ssize_t written = ::write(descriptor_, text.data(), text.size());
       if (written < 0 && errno != EINTR) return;
       if (written > 0) text.remove_prefix(static_cast<std::size_t>(written));
     }
   }
 
+  const int descriptor_;
   std::mutex mutex_;
   std::condition_variable changed_;
   std::string waiting_;
@@ -75,12 +80,12 @@ class ErrorOutput {
 
 }  // namespace
 
-void print_without_blocking(std::string_view text) {
-  ErrorOutput::get().print(text);
+void print_without_blocking(std::FILE* to, std::string_view text) {
+  Output::of(to).print(text);
 }
 
 void finish_printing() {
-  ErrorOutput::get().finish();
+  for (std::FILE* const file : {stdout, stderr}) Output::of(file).finish();
 }
 
 }  // namespace flotilla::cli
