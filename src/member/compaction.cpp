@@ -36,6 +36,7 @@ struct Compaction::Run {
   std::size_t chunk_bytes = chunk_bytes_min;                      ///< size of one read from the log
   std::uint64_t chunk_entries = 0;                                ///< number of entries in the last read
   // Used on the apply executor, or on another executor while apply has no task for this run:
+  bool uses_reserve = false;  ///< the disk was already short of space when the copy began
   std::optional<state::Directory::Staged> staged;
   std::unique_ptr<state::Store> copy;
   std::shared_ptr<state::NewCheckpoint> checkpoint;
@@ -89,10 +90,11 @@ void Compaction::begin(Done done) {
   run_->made = parts_.directory.compacted(++runs_);
   on(
       parts_.bulk, run_,
-      [&store = parts_.store, made = run_->made, reserve = options_.disk_reserve_bytes] {
+      [&store = parts_.store, run = run_, reserve = options_.disk_reserve_bytes] {
         // If this frees more than it needs meanwhile, it may use the reserve. On a full disk, it may be the only help.
         const bool frees_more = store.file_bytes() > 2 * store.contents_bytes();
-        return store.compact_to(made, frees_more ? 0 : reserve);
+        run->uses_reserve = frees_more && store.free_disk_bytes() < store.contents_bytes() + reserve;
+        return store.compact_to(run->made, frees_more ? 0 : reserve);
       },
       [this, run = run_] { open(run); });
 }
@@ -155,7 +157,7 @@ void Compaction::apply(const std::shared_ptr<Run>& run, std::vector<raft::Entry>
         while (end > from && chunk[end - 1].index > run->copy->applied_index()) --end;  // it may have stopped early
         // Since its checkpoint, the copy cannot reuse pages. Commands need the reserve more than it does.
         const bool grows = run->copy->grown_bytes() > options.disk_reserve_bytes / 4;
-        if (grows && run->copy->free_disk_bytes() < options.disk_reserve_bytes) {
+        if (grows && !run->uses_reserve && run->copy->free_disk_bytes() < options.disk_reserve_bytes) {
           return fail(Errc::disk_full, "no space for the copy, because commands changed too much meanwhile");
         }
         run->again = end < chunk.size();
