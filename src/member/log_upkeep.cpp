@@ -31,11 +31,12 @@ bool LogUpkeep::owes_sync() const {
 void LogUpkeep::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const std::uint64_t sequence = driver_.durable_sequence();
-  if (const Duration waiting = driver_.write_waiting(); waiting >= hanging_write) {
+  const bool hangs = driver_.write_waiting() >= hanging_write;
+  if (hangs && !hangs_) {
     hanging_.write(loop_.now(), log_sink_, LogLevel::warning,
-                   "a write to the log has not finished for {} s. The disk hangs or is full",
-                   waiting / std::chrono::seconds(1));
+                   "a write to the log has not finished for {} s. The disk hangs or is full", hanging_write.count());
   }
+  hangs_ = hangs;
   if (owes_sync() && loop_.now() - synced_at_ >= *sync_interval_) {
     synced_sequence_ = sequence;
     synced_at_ = loop_.now();

@@ -35,6 +35,7 @@ class LogUpkeep {
   unsigned ticks_since_write_ = 0;
   const LogSink& log_sink_;
   RareLine hanging_;
+  bool hangs_ = false;  ///< at the last tick
 };
 
 }  // namespace flotilla::member
