@@ -78,6 +78,9 @@ Result<void> History::read_identity() {
     if (auto finished = check_finished(files_, directory, verb); !finished) return finished;
   }
   auto identity = member::read_identity(files_, identity_path(directory));
+  // A replay makes a new cluster, so the log is enough.
+  const bool is_lost = !identity && (identity.error() == Errc::not_found || identity.error() == Errc::damaged);
+  if (is_lost && files_.exists(log_path(directory)).value_or(false)) return {};
   const bool none = identity ? !identity->cluster_id : identity.error() == Errc::not_found;
   if (none) {
     return fail(Errc::invalid_argument,
@@ -171,7 +174,7 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   if (!file.empty()) {
     const auto backup = state::read_backup(files_, file);
     if (!backup) return fail(backup.error());
-    if (backup->cluster_id != identity_.cluster_id) {
+    if (identity_.cluster_id && backup->cluster_id != identity_.cluster_id) {
       return fail(Errc::invalid_argument,
                   fmt::format("the backup {} belongs to another cluster than {}. A restore or a recovery begins a new "
                               "cluster, so use a backup that was made after it",

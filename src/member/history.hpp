@@ -63,7 +63,7 @@ class History {
   const ReplayOptions options_;
   ReadOnlyFiles files_;
   std::optional<DirectoryLock> lock_;
-  Identity identity_;
+  Identity identity_;  ///< empty if its file is lost
   std::unique_ptr<log::Log> log_;
   std::optional<raft::Configuration> configuration_;  ///< the newest one in the log
   Index wanted_;                                      ///< the last entry that the options allow

@@ -127,7 +127,8 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
 Result<void> Directory::check_removable(const std::filesystem::path& data_dir, files::FileSystem& files) {
   const auto refuse = [](const std::filesystem::path& path, std::string_view what) {
     return fail(Errc::damaged,
-                fmt::format("{} {}, so nothing was changed. Choose an empty directory, or move this away",
+                fmt::format("{} {}, so nothing was changed. Choose an empty directory, or move this away. If this is "
+                            "the data of a member whose file `node` is lost, `flotilla replay` can save it",
                             path.string(), what));
   };
   const auto exists = files.exists(data_dir / link_name);

@@ -151,6 +151,19 @@ TEST_CASE("a replay to an entry gives the data that the database had there, and 
   CHECK(everything(past.options.data_dir) == before);
 }
 
+TEST_CASE("a replay saves the data of a member whose identity file is lost or damaged") {
+  const Past past;
+  SUBCASE("lost") {
+    std::filesystem::remove(past.options.data_dir / "node");
+  }
+  SUBCASE("damaged") {
+    std::filesystem::resize_file(past.options.data_dir / "node", 30);
+  }
+  ReplayOptions all = past.to(std::nullopt);
+  all.include_uncertain = true;
+  CHECK(past.hash_at(all) == past.hashes.rbegin()->second);
+}
+
 TEST_CASE("a replay to a time includes the commands up to that time") {
   const TempDir dir;
   LogTime at;
