@@ -110,23 +110,27 @@ TEST_CASE("a leader that has forgotten a difference still does not leave the out
   for (std::size_t i = 0; i < 3; ++i) {
     if (i == wrong) continue;
     members.write(i, 1);
-    members[i].kill();
+    members.close(i);  // after a kill, its replay would compute the digests again
     members.start(i);
     members.scheduler.run_for(5s);
   }
-  const MemberInfo alone{.id = members[wrong].id(), .address = members[wrong].address()};
+  const MemberInfo alone{.id = members[wrong].id(), .address = members[wrong].address(), .voter = true};
   members[3 - members.leader - wrong].change(services::Change::configure({alone}), 5s);
   members.scheduler.run_for(10s);
   REQUIRE(members.is_fenced(wrong));
   REQUIRE(members.is_whole());
   // A restart must not make it look sound, not even until its first tick.
-  members[wrong].kill();
-  members.start(wrong);
-  for (int step = 0; step < 10; ++step) {
+  members.Supervised::leader().pause_copies(members.scheduler.now() + 1min);  // it would heal at once
+  for (int step = 1; step <= 2000; ++step) {
+    if (step % 200 == 0) {
+      members[wrong].kill();
+      members.start(wrong);
+    }
     members.Supervised::leader().change(services::Change::configure({alone}), 2ms);
     members.scheduler.run_for(2ms);
   }
   members.scheduler.run_for(1s);
+  REQUIRE(members.is_fenced(wrong));
   CHECK(members.is_whole());
 }
 
