@@ -174,7 +174,12 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   if (!file.empty()) {
     const auto backup = state::read_backup(files_, file);
     if (!backup) return fail(backup.error());
-    if (identity_.cluster_id && backup->cluster_id != identity_.cluster_id) {
+    if (!identity_.cluster_id) {
+      return fail(Errc::invalid_argument, fmt::format("without the file `node`, it is unknown whether the backup "
+                                                      "belongs to {}. Replay without a backup, or use another member",
+                                                      options_.member_dir.string()));
+    }
+    if (backup->cluster_id != identity_.cluster_id) {
       return fail(Errc::invalid_argument,
                   fmt::format("the backup {} belongs to another cluster than {}. A restore or a recovery begins a new "
                               "cluster, so use a backup that was made after it",

@@ -82,7 +82,8 @@ tl::unexpected<Error> without_identity(const std::filesystem::path& data_dir, st
   return fail(
       Errc::damaged,
       fmt::format("{} has {}, but the file `node` with the member's identity is missing. Nothing was changed. Restore "
-                  "the file, or move the directory away and join the cluster again",
+                  "the file, or move the directory away and join the cluster again. If no other member has the data, "
+                  "`flotilla replay` can save it",
                   data_dir.string(), part));
 }
 

@@ -162,6 +162,9 @@ TEST_CASE("a replay saves the data of a member whose identity file is lost or da
   ReplayOptions all = past.to(std::nullopt);
   all.include_uncertain = true;
   CHECK(past.hash_at(all) == past.hashes.rbegin()->second);
+  ReplayOptions with_backup = past.to(std::nullopt, "other");
+  with_backup.backup = past.dir / "backup";
+  CHECK(mentions(replay(with_backup, test_commands()).error(), "unknown whether the backup belongs"));
 }
 
 TEST_CASE("a replay to a time includes the commands up to that time") {
