@@ -138,7 +138,7 @@ std::optional<Error> Agreement::differences() const {
   if (texts.empty()) return std::nullopt;
   return Error(Errc::diverged,
                fmt::format("{}. A command depends on more than its arguments and its transaction, or the "
-                           "members run different versions of it",
+                           "members run programs in which it was edited without a new version",
                            fmt::join(texts, "; ")));
 }
 
