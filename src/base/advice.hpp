@@ -9,7 +9,10 @@ namespace flotilla {
 inline constexpr std::string_view replace_directory =
     "move the data directory away. If a majority of the voters still works, start this one again with an empty "
     "directory. "
-    "Otherwise, keep the directory for `flotilla recover`, or restore a backup with `flotilla restore FILE DIR`";
+    "Otherwise, keep the directory. If its log is intact, `flotilla replay DIR NEW --include-uncertain` rebuilds all "
+    "data, with "
+    "`--backup FILE` if the log was trimmed. If not, try `flotilla recover`. As a last resort, restore a backup with "
+    "`flotilla restore FILE DIR`";
 
 /// Where to read about a database with a wrong checksum.
 inline constexpr std::string_view damage_page = "\"After a value has changed on the disk\" in docs/recovery.md";

@@ -176,7 +176,8 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
     if (!backup) return fail(backup.error());
     if (!identity_.cluster_id) {
       return fail(Errc::invalid_argument, fmt::format("without the file `node`, it is unknown whether the backup "
-                                                      "belongs to {}. Replay without a backup, or use another member",
+                                                      "belongs to {}. Replay without a backup, or use another member. "
+                                                      "If neither is possible, only `flotilla restore` is left",
                                                       options_.member_dir.string()));
     }
     if (backup->cluster_id != identity_.cluster_id) {

@@ -43,7 +43,7 @@ Result<void> check_survivor(const Examination& found, bool has_others) {
   if (!found.sound() && !is_interrupted(found)) {
     const Error& error = found.problems.front().error;
     std::string text = fmt::format("{} cannot be used. {}", directory, error.message());
-    if (has_others) text += ". To recover without it, leave it out";
+    if (has_others) text += ". To recover without it, leave it out. That loses the commands that only it has";
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);
     }

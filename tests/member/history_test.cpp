@@ -167,6 +167,13 @@ TEST_CASE("a replay saves the data of a member whose identity file is lost or da
   CHECK(mentions(replay(with_backup, test_commands()).error(), "unknown whether the backup belongs"));
 }
 
+TEST_CASE("the refusal of a truncated database names the replay that saves all its data") {
+  const Past past;
+  std::filesystem::resize_file(past.options.data_dir / "state/data.mdb", 4096);
+  CHECK(mentions(DB::open(past.options, test_commands()).error(), "`flotilla replay DIR NEW --include-uncertain`"));
+  CHECK(past.hash_at(past.to(std::nullopt)) == past.hashes.rbegin()->second);
+}
+
 TEST_CASE("a replay to a time includes the commands up to that time") {
   const TempDir dir;
   LogTime at;

@@ -63,6 +63,7 @@ TEST_CASE("a refused recovery gives advice that can be followed") {
   CHECK(says({survivor(1, 4, 1), survivor(2, 4, 1), survivor(3, 4, 1), odd}, "Move 4 away"));
   odd.problems.push_back({"directory", Error(Errc::rolled_back)});
   CHECK(says({survivor(1, 4, 1), odd}, "leave it out"));
+  CHECK(says({survivor(1, 4, 1), odd}, "That loses the commands that only it has"));
   CHECK_FALSE(says({odd}, "leave it out"));
   CHECK(says({odd}, "remove 4/rolled_back"));
 }
