@@ -138,9 +138,10 @@ std::optional<Error> Server::unable() {
   if (std::abs(now - looked_at_) < interval) return unable_;
   looked_at_ = now;
   const Status status = db.status();
-  // A member that would only refuse new commands if it led still applies those that the leader accepts.
-  const bool can_apply = status.role == Role::leader || status.unwritten == Unwritten::nothing;
-  unable_ = can_apply ? std::nullopt : status.refusing;
+  // While its map only has no room for new data, a member still applies what the leader accepts.
+  const bool only_refuses =
+      status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::nothing;
+  unable_ = status.role == Role::leader || only_refuses ? std::nullopt : status.refusing;
   return unable_;
 }
 

@@ -161,21 +161,8 @@ class AcrossMembers(unittest.TestCase):
             self.assertNotIn(address, client.ask('RAFTPEERS'))
 
 
-class ShortOfSpace(unittest.TestCase):
-    def test_a_member_below_its_disk_reserve_forwards_writes(self):
-        directory = self.enterContext(tempfile.TemporaryDirectory())
-        cluster = self.enterContext(Cluster(program, directory, 3))
-        short = cluster.members[0]
-        short.kill()
-        cluster.wait_for(cluster.members[1])
-        short.command += ['--set', f'disk_reserve_bytes={1 << 60}']
-        short.start()
-        cluster.wait_for(short)
-        client = Client(short.port)
-        self.addCleanup(client.close)
-        self.assertEqual(client.ask('SET', 'k', 1), b'+OK')
-
-    def test_each_member_of_a_full_database_accepts_deletes(self):
+class FullDatabase(unittest.TestCase):
+    def test_each_member_accepts_deletes(self):
         directory = self.enterContext(tempfile.TemporaryDirectory())
         cluster = self.enterContext(Cluster(program, directory, 3, ['--map-size', '2MiB']))
         first = Client(cluster.members[0].port)
