@@ -16,8 +16,8 @@
 
 namespace flotilla {
 
-/// One change that a command made. The removal of something that does not exist is left out, but a put of
-/// the same value is not.
+/// One change that a command made. Removing something that does not exist is not a change. Every put is
+/// one, even if the value stays the same.
 struct Write {
   enum class Operation : std::uint8_t {
     put = 1,      ///< sets the value of the key; with sorted duplicates, adds the value
