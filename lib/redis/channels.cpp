@@ -22,14 +22,14 @@ Letter letter_of(std::initializer_list<std::string_view> words) {
   Writer out;
   out.array(words.size());
   for (const std::string_view word : words) out.bulk(word);
-  return {.reply = out.take()};
+  return {Letter::message, out.take()};
 }
 
 Letter letter_of(Channels::Kind kind, std::string_view channel, std::string_view message) {
   if (kind != Channels::monitor) return letter_of({kind == Channels::shard ? "smessage" : "message", channel, message});
   Writer out;
   out.status(message);
-  return {.reply = out.take()};
+  return {Letter::message, out.take()};
 }
 
 }  // namespace

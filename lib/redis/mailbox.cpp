@@ -36,7 +36,7 @@ bool Mailbox::post(Letter letter) {
   const std::lock_guard lock(mutex_);
   if (part(Held::letters) > bytes_max || memory_.is_expelled()) expel_locked();
   if (!bell_ || sealed_) return false;
-  part(Held::letters) += sizeof(letter) + letter.reply.size();
+  part(Held::letters) += sizeof(letter) + letter.reply->size();
   letters_.push_back(std::move(letter));
   if (letters_.size() == 1) bell_();
   count_locked();
@@ -46,6 +46,7 @@ bool Mailbox::post(Letter letter) {
 
 std::vector<Letter> Mailbox::take() {
   const std::lock_guard lock(mutex_);
+  if (memory_.is_expelled()) expel_locked();
   part(Held::letters) = 0;
   count_locked();
   return std::exchange(letters_, {});

@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
+#include <memory>
 #include <mutex>
 #include <set>
 #include <string>
@@ -21,8 +22,11 @@ struct Letter {
     invalidation,  ///< `reply` has only the keys, because the rest depends on the version of the protocol
     notice,        ///< only for version 3
   };
-  Kind kind = message;
-  std::string reply;  ///< as Writer::take() returns it
+  Letter(Kind of_kind, std::string text) : kind(of_kind), reply(std::make_shared<const std::string>(std::move(text))) {}
+
+  Kind kind;
+  /// As Writer::take() returns it. All receivers share it, so one that is expelled before its turn costs no memory.
+  std::shared_ptr<const std::string> reply;
 };
 
 /// Why a member holds memory for a client.

@@ -41,13 +41,13 @@ void Session::take_mail() {
   if (letters.empty() || !refresh_user()) return;
   for (const Letter& letter : letters) {
     if (letter.kind != Letter::invalidation) {
-      if (letter.kind == Letter::message || protocol_ == 3) push(letter.reply);
+      if (letter.kind == Letter::message || protocol_ == 3) push(*letter.reply);
     } else if (protocol_ == 3 || is_subscribed()) {
       Writer out;
       out.array(protocol_ == 3 ? 2 : 3);
       if (protocol_ == 2) out.bulk("message");
       out.bulk(protocol_ == 3 ? "invalidate" : "__redis__:invalidate");
-      out.append(letter.reply);
+      out.append(*letter.reply);
       push(out.take());
     }
   }

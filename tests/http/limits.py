@@ -218,6 +218,12 @@ class Memory(WithMember):
             self.sign_in().send(['BLPOP', *(f'{client}:{key}' for key in range(4000)), 0])
         self.check_most_are_expelled()
 
+    def test_a_message_is_not_copied_for_subscribers_that_are_expelled(self):
+        for _ in range(60):
+            self.sign_in().ask('SUBSCRIBE', 'news')
+        self.sign_in().send(['PUBLISH', 'news', self.VALUE])  # it holds the message too, so it may be expelled
+        self.check_most_are_expelled()
+
     def test_unknown_settings_take_little_memory(self):
         self.assertIn(b'too long', self.redis.ask('CONFIG', 'SET', 'unknown', 'x' * 5000))
 
