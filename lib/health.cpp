@@ -367,8 +367,11 @@ class Assessment {
              "Restart voters with programs that share a version.");
     }
     if (status.diverged) {
-      const std::string_view kind = *status.diverged == Errc::damaged ? "damaged" : "different";
-      report(fmt::format("{} reports {} data: {}", name, kind, sentence(*status.diverged)));
+      const std::string_view what = *status.diverged == Errc::damaged           ? "reports damaged data"
+                                    : *status.diverged == Errc::unknown_command ? "has fallen behind"
+                                    : status.fenced                             ? "reports different data"
+                                                    : "has compared the members, and reports different data";
+      report(fmt::format("{} {}: {}", name, what, sentence(*status.diverged)));
     }
     if (member.info.joining && !member.lacks.empty()) {
       report(fmt::format("{} cannot become a voter: {}.", name, member.lacks),
@@ -451,10 +454,12 @@ class Assessment {
     if (answer != nullptr && refuses_the_secret(*answer)) {
       return report(std::move(what), "It runs, so do not replace it. Correct its files or those of this program.");
     }
+    const std::string if_gone =
+        info.voter ? fmt::format("replace {} NEW_ADDRESS", info.address) : fmt::format("remove {}", info.address);
     report(std::move(what), fmt::format("Start it again. If it runs, check the network. If its disk is lost, "
                                         "start it with an empty directory. If the machine is gone for good: "
-                                        "flotilla replace {} NEW_ADDRESS",
-                                        info.address));
+                                        "flotilla {}",
+                                        if_gone));
   }
 
   const std::vector<MemberAnswer>& answers_;

@@ -252,7 +252,7 @@ int run_remove(const MemberWords& words) {
   }
   if (!confirmed("Remove it?", words.yes)) return not_confirmed();
   return finish(words.connection, info.address, Direction::leaves,
-                "It is removed, and stops. To join again, it needs an empty directory.",
+                "It is removed. If it runs, it stops. To join again, it needs an empty directory.",
                 [&](Client& client, const CallOptions& call) { return client.remove(info.id, call); });
 }
 

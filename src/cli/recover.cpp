@@ -149,7 +149,8 @@ int run_recover(const RecoverWords& words) {
         fmt::format(
             "something answers at {}, the address of a member that you did not name. Nothing was "
             "changed. If that member still has its data, nothing is lost: start the others, too. If it "
-            "was started with an empty directory, it may have received data: stop it, and name its directory too. "
+            "was started with an empty directory, it may have received data: stop it, and name its directory too, "
+            "unless that is still empty. "
             "If it belongs to another cluster, first find out whether that has replaced this one. If something else "
             "uses that address, repeat this with --ignore-answers",
             *answers)));

@@ -121,7 +121,7 @@ std::string Link::reasons() const {
     const bool present = frames_ && address == addresses_[next_];
     text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
                         present && state_ == State::up && !has_leader_ ? "is connected, but " + obstacle_
-                        : present                                      ? "is connected, but has not answered yet"
+                        : present                                      ? "it has accepted the connection, but is silent"
                         : found == reasons_.end()                      ? "not tried yet"
                                                                        : found->second);
   }

@@ -195,6 +195,7 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   waiting_.erase(which);
   if (!service) {
     ++stats.unknown_tag;
+    if (first < application_tags_begin) return;  // another member calls while this one starts or stops
     unknown_tags_.write(loop.now(), options.log_sink, LogLevel::info,
                         "port: closed a connection from {}, because no service has claimed its first byte 0x{:02x}",
                         connection->remote(), first);

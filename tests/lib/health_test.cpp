@@ -127,6 +127,25 @@ TEST_CASE("with one of three members down, the cluster is available, and no othe
   says(health, "flotilla replace c NEW_ADDRESS");
 }
 
+TEST_CASE("a learner that is gone can simply be removed") {
+  Cluster cluster;
+  cluster[0].members[2].voter = false;
+  cluster.stop(2);
+  says(assess(cluster.answers), "gone for good: flotilla remove c");
+}
+
+TEST_CASE("only a member whose own data differs is reported as such") {
+  Cluster cluster;
+  cluster[0].diverged = Error(Errc::diverged, "the data of b differs");
+  cluster[1].diverged = Error(Errc::diverged, "outvoted");
+  cluster[2].diverged = Error(Errc::unknown_command, "it lacks 'pay'");
+  cluster[1].fenced = cluster[2].fenced = true;
+  const Health health = assess(cluster.answers);
+  says(health, "a has compared the members, and reports different data");
+  says(health, "b reports different data");
+  says(health, "c has fallen behind: it lacks 'pay'");
+}
+
 TEST_CASE("without a majority, the first problem says how many members are missing, and names the way out") {
   Cluster cluster;
   cluster.stop(1);

@@ -88,7 +88,7 @@ class DB(_c.Uncopyable):
         return future
 
     def _call(self, name, args, request_id, timeout):
-        return self._handle, _c.text(name), *_c.views(args), _c.text(request_id), _c.milliseconds(timeout)
+        return self._handle, _c.text(name), *_c.views(args), _c.text(request_id or ""), _c.milliseconds(timeout)
 
     def read(self, *, linearizable=False, timeout=None):
         """Opens a ReadTxn. It sees what this member has applied or, if `linearizable`, what has succeeded on any member."""
