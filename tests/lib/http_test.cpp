@@ -461,6 +461,13 @@ TEST_CASE("a list for a command without types may contain bytes that are no text
   CHECK(json_arguments(R"([[{"base64":"/w=="}]])", false).value().at(0) == R"([{"base64":"/w=="}])");
 }
 
+TEST_CASE("the keys of a typed result become text") {
+  const std::vector<std::map<int, std::string>> seats{{{-1, "al"}, {2, "bob"}}};
+  CHECK(json_result(encode_value(seats), true) == R"([{"-1":"al","2":"bob"}])");
+  CHECK(json_result(encode_value(std::map<std::pair<int, bool>, double>{{{1, true}, 0.5}}), true) ==
+        R"({"[1,true]":0.5})");
+}
+
 TEST_CASE("a typed result with a million levels does not overflow the stack") {
   CHECK(json_result("\x91\x91\x01", true) == "[[1]]");
   CHECK(json_result(std::string(1'000'000, '\x91') + '\1', true).starts_with(R"({"base64":)"));
