@@ -13,7 +13,8 @@ namespace {
 constexpr std::string_view transaction = " exec";
 constexpr std::string_view replies_table = "redis:replies";
 constexpr std::size_t result_bytes_max = std::size_t{60} << 10;  // larger ones are not remembered for a repeated call
-constexpr std::size_t part_bytes = std::size_t{32} << 20;
+/// A part fits into one page. A larger one would need adjacent free pages, which the pops in a full database do not leave.
+constexpr std::size_t part_bytes = 4080;
 constexpr std::chrono::minutes replies_kept{1};
 constexpr char in_table = 'T';
 /// All members need memory for the replies at the same time. If one had too little, it would stop, and again after a

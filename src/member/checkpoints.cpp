@@ -74,7 +74,8 @@ bool Checkpoints::due() const {
   // The data of a fenced store may be wrong. Without a new checkpoint of it, the previous program can still return to
   // the last checkpoint and apply the log correctly.
   if (store_.fenced()) return false;
-  if (running_ || loop_.now() < not_before_ || store_.applied_index() <= index()) return false;
+  if (running_ || loop_.now() < not_before_) return false;
+  if (store_.applied_index() <= index()) return hastened_;
   // The log of a small database stays small, too.
   return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
          loop_.now() - last_at_ >= options_.checkpoint_interval || store_.grown_bytes() >= growth_bytes_;
@@ -101,13 +102,15 @@ void Checkpoints::answer(std::size_t count, const Result<void>& result) {
 }
 
 void Checkpoints::begin() {
-  hastened_ = false;
+  const bool needs_pages = std::exchange(hastened_, false);
   running_ = std::make_shared<Running>();
+  running_->is_hastened = needs_pages;
   running_->log_bytes = log_bytes_;
   running_->served = waiting_.size();
-  apply_.post([this, running = running_, ending = ending_] {
+  apply_.post([this, running = running_, ending = ending_, needs_pages] {
     if (*ending) return;
-    auto begun = store_.begin_checkpoint();
+    const Result<void> released = needs_pages ? store_.release_pages() : Result<void>();
+    auto begun = released.and_then([this] { return store_.begin_checkpoint(); });
     if (begun) running->checkpoint = std::move(*begun);
     loop_.post([this, running, ending, result = std::move(begun).map([](auto&&) {})] {
       if (*ending) return;
@@ -149,6 +152,7 @@ void Checkpoints::finished(const std::shared_ptr<Running>& running, const Result
     failures_.write(loop_.now(), options_.log_sink, LogLevel::warning,
                     "no checkpoint could be taken, so the log is not trimmed: {}", result.error().message());
     not_before_ = loop_.now() + patience;
+    hastened_ = hastened_ || running->is_hastened;
     return;
   }
   events_.failed(result.error());

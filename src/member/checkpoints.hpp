@@ -64,7 +64,8 @@ class Checkpoints {
     std::shared_ptr<state::NewCheckpoint> checkpoint;
     // Used on the loop only:
     std::uint64_t log_bytes = 0;  ///< value of log_bytes_ at the start
-    std::size_t served = 0;       ///< the first of `waiting_`, which called take() before this checkpoint began
+    bool is_hastened = false;
+    std::size_t served = 0;  ///< the first of `waiting_`, which called take() before this checkpoint began
   };
   bool due() const;
   void begin();

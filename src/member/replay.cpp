@@ -1,6 +1,7 @@
 #include "member/replay.hpp"
 
 #include <algorithm>
+#include <optional>
 #include <set>
 #include <span>
 #include <string>
@@ -70,6 +71,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   state::ReplayCheck& check = store.replay_check();
   if (!options.accept_changed_replay) check = state::ReplayCheck(log.recovered().marks);
   std::uint64_t growth = Checkpoints::growth_allowed(store, options);
+  std::optional<Index> released_at;
   for (Index next = first; next <= last;) {
     const auto entries = read(log, next, last);
     if (!entries) return fail(entries.error());
@@ -86,6 +88,14 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       const Index end = check.last_mark(before, rest[std::min(rest.size(), options.batch_entries_max) - 1].index);
       auto applied = store.apply(rest.first(end - before));
       if (!applied && applied.error() == Errc::diverged) return fail(diverged(log, check.differing()));
+      // A running member would get the pages that the last entries have freed, so this must get them too.
+      const bool may_checkpoint = check.confirms(before) || before == store.last_checkpoint().index;
+      if (!applied && applied.error() == Errc::map_full && may_checkpoint && released_at != before) {
+        released_at = before;
+        const auto done = log.sync().and_then([&] { return store.release_pages(); });
+        if (auto saved = done.and_then([&] { return store.checkpoint(); }); !saved) return saved;
+        continue;
+      }
       if (!applied) return fail(applied.error());
       // apply() may stop after a part of the batch. If the disk is full, the next call then returns the error.
       rest = rest.subspan(store.applied().index - before);

@@ -40,7 +40,8 @@ void SpaceWatch::refuses(const Error& why, std::string text) {
 
 /// The log gets the end of each refusal whose beginning it has.
 void SpaceWatch::tell(MemberEvent event) {
-  left_out_ ? parts_.announcer.tell(LogLevel::error, std::move(event)) : parts_.announcer.pass_on(std::move(event));
+  const LogLevel level = event.kind == MemberEvent::Kind::accepting ? LogLevel::warning : LogLevel::error;
+  left_out_ ? parts_.announcer.tell(level, std::move(event)) : parts_.announcer.pass_on(std::move(event));
 }
 
 /// Tells the operator as well, because an application may not show what its calls return.

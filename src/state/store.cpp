@@ -215,6 +215,21 @@ bool inside_command() noexcept {
 
 // --- Checkpoints
 
+Result<void> Store::release_pages() {
+  if (auto usable = check_usable(); !usable) return usable;
+  parts_->databases.current()->release_idle_readers();
+  const Environment& env = parts_->databases.current()->environment();
+  auto txn = lmdb::Txn::begin_write(env.handle());
+  if (!txn) return fail(txn.error());
+  // LMDB ignores a transaction without writes, so this stores what is already there.
+  const Applied& now = applied();
+  const AppliedRow row{now.index, now.term, now.time, now.configuration_index, now.digest};
+  const int code = Rows(txn->get(), env.reserved()).put(applied_key, encode(row));
+  const Result<void> done = code == 0 ? txn->commit() : fail(lmdb::error_of(code, "release pages"));
+  if (done || lacks_space(cause_of_write_error(done.error(), env.directory(), env.files()))) return {};
+  return done;
+}
+
 Result<std::shared_ptr<NewCheckpoint>> Store::begin_checkpoint() {
   if (auto usable = check_usable(); !usable) return fail(usable.error());
   return parts_->last_checkpoint.begin(parts_->databases.current()->shared_environment(), parts_->machine.applied());

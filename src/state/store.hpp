@@ -58,7 +58,7 @@ struct StoreOptions {
   files::FileSystem* files = &files::posix_file_system();
 };
 
-/// Thread: apply(), install(), adopt(), remembered() and begin_checkpoint() on the apply thread only; all other
+/// Thread: apply(), install(), adopt(), remembered(), release_pages() and begin_checkpoint() on the apply thread only; all other
 /// functions on any thread, unless they say otherwise.
 class Store {
  public:
@@ -104,6 +104,9 @@ class Store {
 
   // ---- checkpoints
 
+  /// LMDB reuses the pages that a transaction has freed only after a later one. This commits one that changes no data, so
+  /// the next checkpoint makes all freed pages available. It does nothing if space is missing even for that.
+  [[nodiscard]] Result<void> release_pages();
   /// Begins a checkpoint of what is applied now. Commands go on while it is finished.
   [[nodiscard]] Result<std::shared_ptr<NewCheckpoint>> begin_checkpoint();
   /// Makes the checkpoint durable, then lets LMDB reuse the pages of the previous one. Takes as long as writing all

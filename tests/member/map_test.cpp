@@ -4,6 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
+#include "flotilla/replay.hpp"
 #include "state/store.hpp"
 
 using namespace flotilla;
@@ -153,6 +154,31 @@ TEST_CASE("a follower whose map is full waits and reports it, and catches up whe
   cluster.start(2);
   eventually([&] { return get(cluster[2], "after") == "1" && !known_to_leader(); });
   check_holds(cluster[2], keys);
+}
+
+TEST_CASE("a command gets the pages that the one before it has freed") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.map_size = 48u << 20;
+  options.command_timeout = 60s;
+  Commands commands;
+  // With its reserve, the map has room for two copies of these values, but not for three.
+  commands.add_removing("rewrite", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    const std::string value(4000, args[0].at(0));
+    for (int key = 0; key < 10'000; ++key) txn.table("t").put(std::to_string(key), value);
+    return Bytes();
+  });
+  DB db = DB::open(options, commands).value();
+  for (const std::string_view letter : {"a", "b", "c"}) {
+    const auto done = db.command("rewrite", {letter}).get();
+    if (!done) FAIL(done.error().message());
+  }
+  // A start runs the entries of the log in the same way as a replay.
+  REQUIRE(db.close());
+  ReplayOptions again{.member_dir = options.data_dir, .new_dir = dir / "again", .map_size = options.map_size};
+  std::filesystem::remove(options.data_dir / "state");
+  const auto replayed = replay(again, commands);
+  if (!replayed) FAIL(replayed.error().message());
 }
 
 TEST_SUITE_END();
