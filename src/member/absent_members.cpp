@@ -56,8 +56,12 @@ void AbsentMembers::tick(const raft::Configuration& configuration) {
   if (calls_.empty()) return;
   calls_.erase(context_.address);
   for (const MemberInfo& member : configuration.members) calls_.erase(member.address);
-  if (context_.platform.loop.now() >= until_) calls_.clear();
+  const Duration now = context_.platform.loop.now();
+  if (now >= until_) calls_.clear();
+  const bool hurries = has_file_ && now - hurried_at_ >= former_member_pause;
+  if (hurries) hurried_at_ = now;
   for (auto& [address, call] : calls_) {
+    if (call.link && hurries && !call.is_answered) call.link->dial_soon();  // one answered call is enough
     if (call.link) continue;
     // The hello is the whole message.
     call.link = services::dial(context_.services(), services::consensus_tag, address, {},
@@ -72,8 +76,9 @@ void AbsentMembers::tick(const raft::Configuration& configuration) {
 
 void AbsentMembers::refused(const Address& address, const Error& why) {
   Call& call = calls_.at(address);
+  call.is_answered = why == Errc::wrong_cluster;
   // A member without a cluster refuses with the same code.
-  call.is_foreign = why == Errc::wrong_cluster && why.message().find("another cluster") != std::string::npos;
+  call.is_foreign = call.is_answered && why.message().find("another cluster") != std::string::npos;
   if (!call.is_foreign || std::exchange(call.is_logged, true)) return;
   log_line(
       context_.options.log_sink, LogLevel::warning,

@@ -5,6 +5,7 @@
 // data/former_members has the latter, one per line.
 #pragma once
 
+#include <chrono>
 #include <filesystem>
 #include <map>
 #include <memory>
@@ -15,6 +16,9 @@
 #include "raft/configuration.hpp"
 
 namespace flotilla::member {
+
+/// A recovered cluster calls this often, because empty members listen only briefly before they form their own.
+inline constexpr Duration former_member_pause = std::chrono::milliseconds(200);
 
 /// Records the addresses of all members of `configuration` except `self`.
 Result<void> write_former_members(files::FileSystem& files, const std::filesystem::path& data_dir,
@@ -37,6 +41,7 @@ class AbsentMembers {
  private:
   struct Call {
     std::unique_ptr<net::Link> link;
+    bool is_answered = false;
     bool is_foreign = false;
     bool is_logged = false;
   };
@@ -44,6 +49,7 @@ class AbsentMembers {
 
   const Context& context_;
   const Duration until_;
+  Duration hurried_at_{};
   std::map<Address, Call> calls_;
   const bool has_file_;
 };

@@ -6,6 +6,7 @@
 
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
+#include "member/absent_members.hpp"
 #include "member/core_options.hpp"
 
 namespace flotilla::member {
@@ -18,10 +19,17 @@ std::string expected_path(const std::filesystem::path& data_dir) {
   return data_dir / "expected";
 }
 
+/// With several members, this only suffices for a recovered cluster, which calls more often than others.
+Duration listening_time(const Context& context) {
+  if (!listens_first(context.options)) return {};
+  const bool is_alone = context.options.cluster.size() == 1;
+  return call_time + (is_alone ? net::redial_pause_max(context.address) : former_member_pause);
+}
+
 }  // namespace
 
 bool listens_first(const Options& options) {
-  return options.cluster.size() == 1 && !options.listen.ends_with(":0");
+  return !options.cluster.empty() && !options.listen.ends_with(":0");
 }
 
 Result<Address> read_expected(files::FileSystem& files, const std::filesystem::path& data_dir) {
@@ -31,9 +39,7 @@ Result<Address> read_expected(files::FileSystem& files, const std::filesystem::p
 }
 
 FormationGuard::FormationGuard(const Context& context, Address expected_by)
-    : context_(context),
-      expected_by_(std::move(expected_by)),
-      left_(listens_first(context.options) ? net::redial_pause_max(context.address) + call_time : Duration{}) {}
+    : context_(context), expected_by_(std::move(expected_by)), left_(listening_time(context)) {}
 
 void FormationGuard::tick(const Address& caller, bool holds_entries) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);

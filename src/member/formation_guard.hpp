@@ -12,7 +12,7 @@
 
 namespace flotilla::member {
 
-/// Whether a new member with these options listens for calls before it bootstraps. One that lists only itself does,
+/// Whether a new member with these options listens for calls before it helps to form a cluster. Each one with a list does,
 /// except at a port that the system has only just chosen.
 bool listens_first(const Options& options);
 /// Returns the address in data/expected, or an empty one if the file does not exist.

@@ -135,6 +135,14 @@ TEST_CASE("members with the same list form one cluster, whatever the order and t
   } while (std::next_permutation(order.begin(), order.end()));
 }
 
+TEST_CASE("new members listen for the call of a recovered cluster before they form their own") {
+  Supervised members;
+  for (std::size_t i = 0; i < 3; ++i) members.start(i);
+  const Duration started = members.scheduler.now();
+  members.write(2, 1);
+  CHECK(members.scheduler.now() - started > 400ms);
+}
+
 TEST_CASE("a new cluster accepts commands within a second of its last member's start, without any warning") {
   for (const Duration pause : {Duration(0), Duration(700ms), Duration(5s)}) {
     CAPTURE(pause.count());
