@@ -23,8 +23,8 @@ constexpr std::size_t chunk_bytes = 1u << 20;
 std::string advice() {
   return fmt::format(
       "This log may lack entries that the member acknowledged, so nothing was changed. If this is a copy, copy the "
-      "directory again while no member runs in it. Otherwise, {}. {}",
-      replace_directory, last_resort);
+      "directory again while no member runs in it. Otherwise, {}",
+      replace_directory);
 }
 
 /// Segments begin as zeros, so a sector that an interrupted write has not reached holds only zeros.
@@ -50,17 +50,20 @@ class Walker {
     return std::move(chain_);
   }
 
-  /// Follows the chain from segment `first` up to the first damage. The result has no segments if no block is good.
-  Result<Chain> run_until_damage(std::uint64_t first) {
+  /// Follows the chain from `offset` in segment `first` up to the first damage. The result has no segments if no block
+  /// is good.
+  Result<Chain> run_until_damage(std::uint64_t first, std::uint64_t offset) {
     const auto failed = [](const Result<void>& done) { return !done && done.error() != Errc::damaged; };
     if (auto done = find_segments(first); failed(done)) return fail(done.error());
     if (auto done = read_first_headers(); failed(done)) return fail(done.error());
     if (auto done = read_synced(SyncedFile::optional); !done) return fail(done.error());
+    if (offset > 0 && !segments_.empty() && !begin_within(offset)) return Chain{};
     const bool is_foreign = synced_.stream != 0 && synced_.stream != chain_.stream;
     if (segments_.empty() || is_foreign || !begin()) return Chain{};
     if (auto done = walk_segments(); failed(done)) return fail(done.error());
     if (walked_ == 0) return Chain{};
     for (std::size_t which = 0; which <= end_segment_; ++which) chain_.segments.push_back(segments_[which].segment);
+    chain_.end_offset = end_offset_;
     return std::move(chain_);
   }
 
@@ -148,10 +151,22 @@ class Walker {
                     options_.directory, segment_name(in.segment.id), offset));
   }
 
+  // Treats the block at `offset` as the first one of the oldest segment, unless an earlier recovery has cut it off.
+  bool begin_within(std::uint64_t offset) {
+    const auto file = open(segments_.front().segment.id);
+    const auto bytes = file ? (*file)->read_at(offset, block_header_bytes) : fail(file.error());
+    BlockHeader header;
+    if (!bytes || parse_block_header(*bytes, header) != HeaderState::valid || header.number == 0) return false;
+    if (chain_.stream == 0) chain_.stream = header.stream;
+    segments_.front().first = header;
+    begin_offset_ = offset;
+    return header.number <= limit_of(0).value_or(header.number);
+  }
+
   // The chain starts with block 1 in segment 1. After a trim, it starts with the first block of the oldest segment.
   Result<void> begin() {
     const Found& oldest = segments_.front();
-    if (oldest.segment.id == 1) return {};
+    if (oldest.segment.id == 1 && begin_offset_ == 0) return {};
     if (!oldest.first) return damage(oldest, 0, "the oldest segment does not begin with a block");
     chain_.number = oldest.first->number - 1;
     chain_.crc = oldest.first->previous_crc;
@@ -179,7 +194,7 @@ class Walker {
       const std::optional<std::uint64_t> limit = limit_of(which);
       if (limit && chain_.number >= *limit) continue;  // an earlier recovery cut off all of it
       end_segment_ = which;
-      end_offset_ = 0;
+      end_offset_ = which == 0 ? begin_offset_ : 0;
       const auto file = open(segments_[which].segment.id);
       if (!file) return fail(file.error());
       ReadBuffer buffer(**file, chunk_bytes);
@@ -419,11 +434,30 @@ class Walker {
   Chain chain_;
   std::uint64_t walked_ = 0;
   std::size_t end_segment_ = 0;
+  std::uint64_t begin_offset_ = 0;  ///< in the first segment
   std::uint64_t end_offset_ = 0;
   std::string_view broken_;
   bool written_whole_ = false;       ///< no missing sector explains why the block is broken
   std::vector<RecordPlace> places_;  ///< of the block that is being checked
 };
+
+/// Returns the offset of the first block header behind `offset` that names its own place; nullopt if there is none.
+Result<std::optional<std::uint64_t>> next_header(files::FileSystem& files, const std::string& directory,
+                                                 const SegmentFile& segment, std::uint64_t offset) {
+  const auto file = files.open(directory + "/" + segment_name(segment.id), files::FileSystem::Mode::read);
+  if (!file) return fail(file.error());
+  ReadBuffer buffer(**file, chunk_bytes);
+  for (offset += sector_bytes; offset < segment.bytes; offset += sector_bytes) {
+    const Result<std::string_view> head = buffer.view(offset, block_header_bytes);
+    if (!head) return fail(head.error());
+    BlockHeader header;
+    if (parse_block_header(*head, header) == HeaderState::valid && header.segment == segment.id &&
+        header.offset == offset) {
+      return offset;
+    }
+  }
+  return std::nullopt;
+}
 
 }  // namespace
 
@@ -458,10 +492,23 @@ Result<std::vector<Chain>> readable_parts(files::FileSystem& files, const LogOpt
   if (!segments && segments.error() == Errc::not_found) return parts;
   if (!segments) return fail(segments.error());
   for (const SegmentStart& start : *segments) {
-    if (!parts.empty() && start.segment.id <= parts.back().segments.back().id) continue;
-    auto part = Walker(files, options).run_until_damage(start.segment.id);
-    if (!part) return fail(part.error());
-    if (!part->segments.empty()) parts.push_back(std::move(*part));
+    for (std::optional<std::uint64_t> offset = 0; offset;) {
+      if (!parts.empty() && start.segment.id < parts.back().segments.back().id) break;
+      const bool has_read = !parts.empty() && start.segment.id == parts.back().segments.back().id;
+      if (has_read && *offset <= parts.back().end_offset) {
+        offset = parts.back().end_offset;
+      } else {
+        auto part = Walker(files, options).run_until_damage(start.segment.id, *offset);
+        if (!part) return fail(part.error());
+        if (!part->segments.empty()) {
+          parts.push_back(std::move(*part));
+          continue;
+        }
+      }
+      const auto next = next_header(files, options.directory, start.segment, *offset);
+      if (!next) return fail(next.error());
+      offset = *next;
+    }
   }
   return parts;
 }

@@ -220,10 +220,12 @@ TEST_CASE("with a garbled file `synced`, a last block that lacks any of its sect
   }
 }
 
-TEST_CASE("the parts of a log before and after a damaged segment can be read, unless they belong to another log") {
+TEST_CASE("the parts of a log before and after a damaged block can be read, unless they belong to another log") {
   recovery_test::Written written(14);
+  std::uint64_t next_intact = 5;
   SUBCASE("missing") {
     written.files.erase(segment_path(2));
+    next_intact = 8;
   }
   SUBCASE("a wrong header") {
     written.flip(segment_path(2), 20);
@@ -234,7 +236,7 @@ TEST_CASE("the parts of a log before and after a damaged segment can be read, un
   const auto parts = readable_parts(written.files, written.options).value();
   REQUIRE(parts.size() == 2);
   CHECK(read_all(*Log::read_only(written.files, written.options, parts[0])) == entries(1, 3, 1, 600));
-  CHECK(read_all(*Log::read_only(written.files, written.options, parts[1])) == entries(8, 14, 1, 600));
+  CHECK(read_all(*Log::read_only(written.files, written.options, parts[1])) == entries(next_intact, 14, 1, 600));
   set_synced(written.files, 3, 77);
   CHECK(readable_parts(written.files, written.options).value().empty());
 }
