@@ -281,7 +281,7 @@ class Assessment {
              count_voters(true) > 0
                  ? "The best candidate may be waiting for a repair of its data. That delays the election, "
                    "so wait for a minute."
-                 : "If this lasts, check the network between the members.");
+                 : "If this lasts, check the network between the members, and the addresses that they advertise.");
       return false;
     }
     return true;
@@ -313,8 +313,10 @@ class Assessment {
         return report(fmt::format("{} runs, but {}. It reports: {}", name, why, sentence(*cause)));
       }
       return report(
-          fmt::format("{} runs, but {}.", name, why),
-          "Check the network between it and the leader, in both directions. Then check its disk and its log.");
+          fmt::format("{} runs, but {}.{}", name, why,
+                      status.no_leader ? " It reports: " + sentence(*status.no_leader) : ""),
+          "Check the network between it and the leader, in both directions. Check that this is its right address "
+          "(--advertise), and that the others trust its certificate. Then check its disk and its log.");
     }
     if (status.cannot_forward) {
       report(fmt::format("Calls through {} time out: {}", name, sentence(*status.cannot_forward)));
@@ -345,8 +347,9 @@ class Assessment {
       if (!is_link_broken(member, other) || (is_link_broken(other, member) && other.info.id < member.info.id)) continue;
       report(fmt::format("{} cannot connect to {}, so they may be unable to replace the leader.", name,
                          other.info.address),
-             "Check the network between them. Until then, do not restart or remove the leader, or transfer its "
-             "leadership.");
+             "Check the network between them, their certificates, and the addresses that they advertise. Until then, "
+             "do not "
+             "restart or remove the leader, or transfer its leadership.");
     }
     if (status.bad_credentials) {
       report(fmt::format("{} still uses its previous credentials: {}", name, sentence(*status.bad_credentials)),
@@ -435,7 +438,8 @@ class Assessment {
     if (!other.no_leader)
       return report(std::move(what), "It takes its old place and receives the data. Wait until it is a voter.");
     report(fmt::format("{} It has not joined yet: {}", what, sentence(*other.no_leader)),
-           fmt::format("If this lasts, restart it with --join {} (Options::join).", health_.leader->address));
+           fmt::format("If this lasts, restart it with --join {} (Options::join), and without --cluster.",
+                       health_.leader->address));
   }
 
   void judge_silent(const MemberInfo& info, bool available) {

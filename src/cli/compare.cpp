@@ -142,6 +142,9 @@ int run_compare(const CompareWords& words) {
     }
     print(stdout, fmt::format("{} of {} members were compared. They have the same data as of entry {}.\n",
                               contents.size(), health.members.size(), at.value));
+    for (const MemberHealth& member : health.members) {
+      if (!member.works) print(stdout, fmt::format("{} was left out ({}).\n", member.info.address, role_of(member)));
+    }
     return contents.size() == health.members.size() ? Exit::done : Exit::refused;
   }
 }

@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <csignal>
+#include <fstream>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -204,6 +205,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   for (const std::string& setting : words.settings) {
     if (const auto set = apply_setting(options, setting); !set) return refuse(set.error());
   }
+  // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
+  if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
   // All threads of the member inherit this, so only sigwait() receives the signals.
   sigset_t end;
   sigemptyset(&end);

@@ -295,7 +295,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       result = fail(Errc::outcome_unknown,
                     fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
                                 "Repeat the call {}to learn its outcome",
-                                is_command ? "command" : "change", answered ? "a second attempt failed: " : "",
+                                is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "",
                                 result.error().message(), is_command ? "under the same CallOptions::request_id " : ""));
     }
     call.done(std::move(result));

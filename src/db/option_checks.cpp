@@ -114,7 +114,9 @@ Result<void> check_cluster(const Options& options) {
   }
   if (options.cluster.empty()) return {};
   if (options.bootstrap || !options.join.empty()) {
-    return fail(Errc::invalid_argument, "Options::cluster is set, so leave Options::bootstrap and Options::join unset");
+    return fail(Errc::invalid_argument,
+                "Options::cluster is set, so leave Options::bootstrap and Options::join unset. To use one of these, "
+                "leave out Options::cluster");
   }
   std::vector<Address> sorted = options.cluster;
   std::sort(sorted.begin(), sorted.end());

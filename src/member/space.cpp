@@ -96,7 +96,8 @@ std::optional<Error> Space::find_gone(files::FileSystem& files, const std::files
   if (exists.value_or(true)) return std::nullopt;
   return Error(Errc::io_error,
                fmt::format("{} was removed, renamed or emptied while this member was running, so a restart would not "
-                           "find what it writes. If the directory still exists, move it back and start the member "
+                           "find what it writes. If only its file `node` is gone, the member writes that again. If the "
+                           "directory still exists, move it back and start the member "
                            "again. Otherwise, start it with an empty directory: in a cluster, it receives all data "
                            "from the other members",
                            data_dir.string()));
