@@ -41,15 +41,22 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
   Lines lines;
   for (const member::Examination& found : survivors) {
     lines.add("directory", "{}", found.directory.string());
-    if (found.last && found.last->index) {
+    if (const auto& log = found.log_after_gap; log && found.last) {
+      lines.add("", "last entry {} (term {})", log->last_index.value, log->last_term.value);
+    } else if (found.last && found.last->index) {
       lines.add("", "last entry {} (term {}) of {}", found.last->index.value, found.last->term.value,
                 time_text(found.last->time));
     }
+    if (!found.last && member::lacks_database(found))
+      lines.add("", "last entry {} (term {})", found.log->last_index.value, found.log->last_term.value);
     if (found.log && found.checkpoint) {
       lines.add("", "at least the entries up to {} are committed",
                 std::max(found.log->commit_index, found.checkpoint->index).value);
     }
-    if (found.needs_salvage) {
+    if (found.needs_salvage && found.log_after_gap) {
+      lines.add("WARNING", "the log begins at entry {}, but the database ends at entry {}",
+                found.log_after_gap->first_index.value, found.checkpointed().index.value);
+    } else if (found.needs_salvage) {
       lines.add("WARNING", "the log is damaged or missing, so later entries may be lost. `flotilla doctor` says more");
     } else if (const auto doubt = found.log ? member::doubt_about(*found.log, found.directory) : std::nullopt) {
       lines.add("WARNING", "{}", *doubt);
@@ -57,6 +64,9 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     if (found.has_damaged_tables())
       lines.add("WARNING", "{}", state::check_checksums(found.content->damaged_tables).error().message());
     if (found.diverged) lines.add("WARNING", "the data differed from that of a majority, and was not repaired");
+    if (found.lacks_identity)
+      lines.add("WARNING",
+                "the file `node` is lost or damaged, so make sure that this directory is of the right cluster");
     if (found.lacks_synced) {
       lines.add("WARNING",
                 "log/synced is missing, so this may be an incomplete copy that lacks later entries. If the "
@@ -81,6 +91,16 @@ std::optional<Address> answering(const std::vector<member::Examination>& survivo
     if (!survives && dialler->dial(one.address, unused, patience)) return one.address;
   }
   return std::nullopt;
+}
+
+Error offer_replay(const member::Examination& found, const member::Examination& chosen) {
+  return {
+      Errc::damaged,
+      fmt::format("the database of {0} ends before its log begins. Nothing was changed. With a backup that reaches "
+                  "entry {1}, `flotilla replay {0} NEW --include-uncertain --backup FILE` saves the data up to entry "
+                  "{2}. Without one, repeat this with --salvage, which saves only the data up to entry {3}",
+                  found.directory.string(), found.log_after_gap->first_index.previous().value,
+                  found.log_after_gap->last_index.value, chosen.last->index.value)};
 }
 
 Error offer_salvage(const member::Examination& found) {
@@ -118,7 +138,7 @@ std::string consequences(const member::Examination& found) {
     return fmt::format(
         "\nThe member of {} becomes the only voter of a new cluster, with the data up to entry {}.\n"
         "Any later commands are lost, even if they were reported successful.\n"
-        "What is left of the old log moves to {}.\n",
+        "If anything is left of the old log, it moves to {}.\n",
         found.directory.string(), found.last->index.value, member::damaged_log_path(found));
   }
   // The later entries of this log may be those of a leader that the others had replaced.
@@ -155,9 +175,15 @@ int run_recover(const RecoverWords& words) {
             "uses that address, repeat this with --ignore-answers",
             *answers)));
   }
+  const member::Examination* const better = member::better_for_replay(survivors, found);
+  if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
   for (const member::Examination& other : survivors) {
+    if (&other != &found && other.needs_salvage) {
+      print(stdout, fmt::format("Commands that only the log of {} has, but that a recovery cannot use, are lost too.\n",
+                                other.directory.string()));
+    }
     if (!member::may_have_more(other, found)) continue;
     print(stdout,
           fmt::format("The log of {0} ends in an earlier term, and may have entries that the chosen one lacks.\n"

@@ -70,6 +70,13 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
                       "cluster, repeat this with --include-uncertain, on the member with the newest log.\n",
                       replayed->uncertain_entries));
   }
+  if (std::error_code code; !std::filesystem::exists(options.member_dir / "log" / "synced", code))
+    print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
+  if (!words.index && words.time.empty()) {
+    print(stdout,
+          "Another member of the old cluster may have newer data. Before you empty its directory, compare\n"
+          "the last entries that `flotilla recover` shows for all of them, and answer no.\n");
+  }
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "{}\n"
                             "Start this member first.\n{}",

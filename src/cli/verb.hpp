@@ -77,7 +77,8 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind);
 
 /// How a new cluster of one member gets its other members.
 inline constexpr std::string_view others_join =
-    "Then start the others with empty directories, and with a --cluster list or --join that names it.\n";
+    "Then start the others with empty directories, and with a --cluster list or --join that names it.\n"
+    "With a list that does not name it, they can form a second, empty cluster.\n";
 
 /// Asks a question, unless the answer was given by --yes.
 bool confirmed(std::string_view question, bool yes);

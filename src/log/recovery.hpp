@@ -18,10 +18,6 @@
 
 namespace flotilla::log {
 
-/// The last sentence of an error about a damaged log.
-inline constexpr std::string_view last_resort =
-    "If no better copy of the data is left, `flotilla recover DIR` shows what can be saved";
-
 struct SegmentFile {
   std::uint64_t id = 0;
   std::uint64_t bytes = 0;
@@ -70,7 +66,7 @@ enum class SyncedFile : std::uint8_t { required, optional };
 /// Errors: `damaged` with the file, the offset and what was found there; version_unsupported; io_error.
 Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced = SyncedFile::required);
 
-/// Returns the undamaged parts of a log, oldest first. Each begins with a segment, and is only good for Log::read_only().
+/// Returns the undamaged parts of a log, oldest first. Each is only good for Log::read_only().
 /// Errors: version_unsupported, io_error.
 Result<std::vector<Chain>> readable_parts(files::FileSystem& files, const LogOptions& options);
 

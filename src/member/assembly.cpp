@@ -536,7 +536,7 @@ void Assembly::check_runs() {
 
 void Assembly::log_failed(const Error& error) {
   if (stopped_) return;
-  storage_.started.lost_log = error == Errc::not_found && !space_.directory_gone();
+  storage_.started.lost_log = error == Errc::not_found;
   fail_stop(space_.directory_gone().value_or(log_fault(error)));
 }
 

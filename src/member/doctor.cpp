@@ -58,8 +58,15 @@ class Examiner {
     }
     auto identity = member::read_identity(files_, identity_path(dir()));
     if (identity) found_.identity = *identity;
-    const bool none = !identity && identity.error() == Errc::not_found;
-    if (!identity && !none) problem("identity", identity.error());
+    bool none = !identity && identity.error() == Errc::not_found;
+    if (!identity && options_.for_recovery && !found_.live &&
+        (none ? !check_unfinished(files_, dir()) : identity.error() == Errc::damaged)) {
+      found_.identity.emplace();
+      found_.lacks_identity = true;
+      none = false;
+    } else if (!identity && !none) {
+      problem("identity", identity.error());
+    }
     list_segments();
     if (found_.live) {
       look_at_live();
@@ -252,7 +259,9 @@ class Examiner {
       }
     }
     if (auto checked = check_against_log(applied, *found_.log, term_at); !checked) {
-      return problem("log", checked.error());
+      const bool has_gap = applied.index.next() < found_.log->first_index;
+      if (has_gap) found_.log_after_gap = found_.log;
+      return problem(has_gap && !applied.index ? "database" : "log", checked.error());
     }
     replay(applied);
   }

@@ -47,8 +47,11 @@ struct Examination {
   std::optional<member::Identity> identity;
   std::vector<log::SegmentStart> segments;
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
+  /// Such a log, if it begins after the end of the database. A salvage cannot use it, but a replay with a backup can.
+  std::optional<log::Log::Recovered> log_after_gap;
   std::optional<TornTail> torn_tail;
   bool lacks_synced = false;    ///< log/synced is missing, and ExamineOptions::for_recovery allows that
+  bool lacks_identity = false;  ///< the same for a lost or damaged file `node`; `identity` then has no ids
   bool needs_salvage = false;   ///< the same for a damaged log; `log` and `last` describe what can be saved
   bool repairs_itself = false;  ///< a table is damaged, but the member would start and ask another voter for the data
   bool diverged = false;        ///< the member had found that its data differs from a majority's, and was not repaired

@@ -93,7 +93,8 @@ Result<void> History::read_identity() {
 
 Result<void> History::read_log() {
   const log::LogOptions options{.directory = log_path(options_.member_dir)};
-  const auto chain = log::walk(files_, options);
+  const auto chain =
+      log::walk(files_, options, options_.include_uncertain ? log::SyncedFile::optional : log::SyncedFile::required);
   if (!chain) return fail(chain.error());
   log_ = log::Log::read_only(files_, options, *chain);
   if (auto read = log_->read_newest_mark(); !read && read.error() != Errc::not_found) return read;
@@ -168,19 +169,36 @@ Result<void> History::check_continues(Index index, Term term, std::string_view b
                           index.value, term.value, base, known->value, directory));
 }
 
+/// A replay of everything must not silently end before the database that the member still has.
+Result<void> History::check_log_is_complete() {
+  if (options_.last_index || (options_.last_time && wanted_ < last_index())) return {};
+  const auto checkpoint = state::read_checkpoint(state_path(options_.member_dir), files_);
+  if (!checkpoint || checkpoint->index <= last_index()) return {};
+  return fail(
+      Errc::damaged,
+      fmt::format("the database of {0} includes the entries up to {1}, but its log ends at entry {2}, so a replay "
+                  "would lose commands. `flotilla recover {0}` shows what can be saved. To go back to entry {2} "
+                  "anyway, add --index {2}",
+                  options_.member_dir.string(), checkpoint->index.value, last_index().value));
+}
+
 /// Creates the database to begin with. Without one, Store::open() creates an empty one.
 Result<void> History::make_base(const std::filesystem::path& directory) {
   const std::filesystem::path& file = options_.backup;
   if (!file.empty()) {
     const auto backup = state::read_backup(files_, file);
     if (!backup) return fail(backup.error());
-    if (!identity_.cluster_id) {
+    // A digest covers all entries since the first one, so a later one shows whether the backup has the right history.
+    const auto confirms = [&](const DigestAt& mark) { return mark.index > backup->index && mark.index <= wanted_; };
+    if (!identity_.cluster_id &&
+        (options_.accept_changed_replay || std::ranges::none_of(log_->recovered().marks, confirms))) {
       return fail(Errc::invalid_argument, fmt::format("without the file `node`, it is unknown whether the backup "
-                                                      "belongs to {}. Replay without a backup, or use another member. "
-                                                      "If neither is possible, only `flotilla restore` is left",
+                                                      "belongs to {}. Only a replay of later entries without "
+                                                      "accept_changed_replay can show that. If you are sure, "
+                                                      "`flotilla restore` saves the data of the backup alone",
                                                       options_.member_dir.string()));
     }
-    if (backup->cluster_id != identity_.cluster_id) {
+    if (identity_.cluster_id && backup->cluster_id != identity_.cluster_id) {
       return fail(Errc::invalid_argument,
                   fmt::format("the backup {} belongs to another cluster than {}. A restore or a recovery begins a new "
                               "cluster, so use a backup that was made after it",
@@ -192,7 +210,9 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   }
   const bool from_the_first = log_->first_index() == Index{1};
   const auto found = state::Directory::look(options_.member_dir, files_);
-  if (!found) return from_the_first ? Result<void>() : fail(found.error());
+  if (!found && from_the_first) return {};
+  if (!found)
+    return fail(Error(found.error().code(), found.error().message() + ". Without that database, add --backup FILE"));
   const std::filesystem::path database = options_.member_dir / fmt::format("state.{}", found->number);
   const auto outvoted = files_.exists(state::divergence_marker(database));
   if (!outvoted) return fail(outvoted.error());
@@ -238,6 +258,11 @@ Result<Index> History::last_wanted(const state::Applied& base) {
   // The whole log of an only voter is committed, and so is all that a database includes.
   committed_ = alone || options_.include_uncertain ? recovered.last_index : recovered.known_committed();
   committed_ = std::max(committed_, base.index);
+  if (options_.last_index && *options_.last_index > std::max(committed_, recovered.last_index)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the log of {} ends at entry {}, so it has no entry {}", options_.member_dir.string(),
+                            recovered.last_index.value, options_.last_index->value));
+  }
   if (options_.last_index && *options_.last_index > committed_) {
     return fail(
         Errc::invalid_argument,
@@ -259,6 +284,7 @@ Result<Index> History::last_wanted(const state::Applied& base) {
 
 Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::path& directory, const Commands& commands,
                                                       bool sync) {
+  if (auto complete = check_log_is_complete(); !complete) return fail(complete.error());
   if (auto made = make_base(directory); !made) return fail(made.error());
   auto store = state::Store::open({.directory = directory,
                                    .map_size = options_.map_size,
@@ -280,6 +306,11 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
 
 Result<void> History::apply(state::Store& store, Index last) {
   auto applied = member::replay(start_options(options_), store, *log_, last);
+  if (!applied && applied.error() == Errc::diverged && !identity_.cluster_id && !options_.backup.empty()) {
+    return fail(Errc::diverged, fmt::format("the log does not continue the backup {}. That probably belongs to another "
+                                            "cluster. Otherwise, this program has changed a command",
+                                            options_.backup.string()));
+  }
   if (!applied) return fail(with_command_advice(applied.error()));
   return {};
 }

@@ -53,6 +53,7 @@ class History {
   Result<void> lock();
   Result<void> read_identity();
   Result<void> read_log();
+  Result<void> check_log_is_complete();
   Result<void> make_base(const std::filesystem::path& directory);
   Result<void> copy_checkpoint(const std::filesystem::path& from, const state::Checkpoint& checkpoint,
                                const std::filesystem::path& to);

@@ -37,7 +37,8 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
   const std::uint32_t crc = in.u32();
   // The checksum is verified before the version, because a flipped bit in the version is damage, not a newer format.
   const std::string_view head = std::string_view(*bytes).substr(0, 12);
-  if (!in.ok() || crc32c(in.rest(), crc32c(head)) != crc) return fail(Errc::damaged, path + ": its checksum is wrong");
+  if (!in.ok() || crc32c(in.rest(), crc32c(head)) != crc)
+    return fail(Errc::damaged, fmt::format("{}: its checksum is wrong. To continue, {}", path, replace_directory));
   if (found_version != version) {
     return fail(Errc::version_unsupported, fmt::format("{} has format version {}, but this program supports only {}",
                                                        path, found_version, version));

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "log/recovery.hpp"
 #include "state/checkpoint.hpp"
 #include "state/loaded.hpp"
 
@@ -136,7 +137,10 @@ void save_lost_files(files::FileSystem& files, Started& started, const Options& 
   }
   if (find_lost_database(files, *started.store, options).value_or(std::nullopt))
     write_database_again(files, started, options);
-  if (started.lost_log) checkpoint_without_log(*started.store, options);
+  // Another loss may have stopped the member before it noticed this one.
+  const auto segments = log::list_segments(files, log_path(options.data_dir));
+  const bool has_no_log = segments ? segments->empty() : segments.error() == Errc::not_found;
+  if (started.lost_log || has_no_log) checkpoint_without_log(*started.store, options);
 }
 
 void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started,

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "log/synced_position.hpp"
 #include "member/absent_members.hpp"
 #include "member/salvage.hpp"
@@ -30,30 +31,74 @@ bool is_interrupted(const Examination& found) {
 
 /// Whether the member can start and vote, which damaged tables do not prevent. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
-  return found.sound() && !found.lacks_synced && !found.needs_salvage;
+  return found.sound() && !found.lacks_synced && !found.lacks_identity && !found.needs_salvage;
 }
 
-Result<void> check_survivor(const Examination& found, bool has_others) {
+bool is_usable(const Examination& found) {
+  return found.sound() || is_interrupted(found);
+}
+
+/// Returns the term and the index of the last entry that a recovery or a replay can save.
+std::pair<Term, Index> end_of(const Examination& found) {
+  if (found.log_after_gap) return {found.log_after_gap->last_term, found.log_after_gap->last_index};
+  if (is_usable(found) && found.last) return {found.last->term, found.last->index};
+  if (!lacks_database(found)) return {};
+  return {found.log->last_term, found.log->last_index};
+}
+
+/// Says what to do with a member that has only its log. A replay of it must not replace newer data of another one.
+std::string advice_without_database(const Examination& found, const std::vector<Examination>& survivors) {
+  const auto newest = std::ranges::max_element(
+      survivors, {}, [](const Examination& one) { return std::pair(end_of(one), is_usable(one)); });
+  if (&*newest != &found) {
+    return fmt::format("The log of {} is at least as new, so leave this directory out", newest->directory.string());
+  }
+  const bool is_complete = found.log->first_index == Index{1};
+  return fmt::format(
+      "Its log is intact{}. `flotilla replay {} NEW --include-uncertain{}` rebuilds the data from it{}. {}",
+      survivors.size() > 1 ? ", and is the newest one" : "", found.directory.string(),
+      is_complete ? "" : " --backup FILE",
+      is_complete ? "" : fmt::format(", with a backup that reaches entry {}", found.log->first_index.previous().value),
+      survivors.size() > 1 ? "If that is impossible, leave it out. That loses the commands that only it has"
+                           : "If another member is left, name it too, because it may have newer data");
+}
+
+Result<void> check_survivor(const Examination& found, const std::vector<Examination>& survivors) {
+  const bool has_others = survivors.size() > 1;
   const std::string directory = found.directory.string();
   if (found.live) {
     return fail(Errc::in_use,
                 fmt::format("process {} runs the member of {}; nothing was changed. Stop all members first",
                             found.holder, directory));
   }
-  if (!found.sound() && !is_interrupted(found)) {
+  if (!is_usable(found)) {
     const Error& error = found.problems.front().error;
-    std::string text = fmt::format("{} cannot be used. {}", directory, error.message());
-    if (has_others) text += ". To recover without it, leave it out. That loses the commands that only it has";
+    std::string text = fmt::format("{} cannot be used", directory);
+    for (const auto& one : found.problems) text += fmt::format(". {}", without_advice(one.error.message()));
+    if (lacks_database(found)) {
+      text += ". " + advice_without_database(found, survivors);
+    } else if (has_others) {
+      text += ". To recover without it, leave it out. That loses the commands that only it has";
+    } else if (error == Errc::damaged) {
+      text += ". Use another member, or a backup with `flotilla restore FILE DIR`";
+    }
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);
     }
     return fail(Error(error.code(), std::move(text)));
   }
-  if (found.identity && found.identity->cluster_id && found.last && found.last->index) return {};
+  if (found.identity && (found.identity->cluster_id || found.lacks_identity) && found.last && found.last->index)
+    return {};
   return fail(Errc::invalid_argument,
               fmt::format("{} holds no data of a cluster; nothing was changed. {}", directory,
                           has_others ? "Leave it out"
                                      : "Name the directory of another member, or use `flotilla restore FILE DIR`"));
+}
+
+/// Without a cluster id, only the ids of the members can tell.
+bool are_of_one_cluster(const Examination& left, const Examination& right) {
+  if (!left.lacks_identity && !right.lacks_identity) return left.identity->cluster_id == right.identity->cluster_id;
+  return std::ranges::any_of(left.configuration.ids(), [&](NodeId id) { return right.configuration.contains(id); });
 }
 
 /// Whether the cluster can go on with these members.
@@ -63,7 +108,14 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
       return one.identity->node_id == id && can_start(one);
     }));
   };
-  return raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
+  // A real majority has all committed entries. An old copy of a member whose `node` is lost does not.
+  Index committed;
+  Index stored;
+  for (const Examination& one : survivors) {
+    committed = std::max({committed, one.checkpointed().index, one.log ? one.log->known_committed() : Index{}});
+    if (can_start(one)) stored = std::max(stored, one.last->index);
+  }
+  return stored >= committed && raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
 bool needs_repair(const Examination& found) {
@@ -85,7 +137,7 @@ bool can_repair(const std::vector<Examination>& survivors, const Examination& lo
 
 auto rank_of(const Examination& found) {
   return std::tuple(found.last->term, found.last->index, !found.diverged, !found.has_damaged_tables(),
-                    !found.needs_salvage);
+                    !found.needs_salvage, !found.lacks_identity);
 }
 
 /// Says how a cluster that has not lost its majority continues.
@@ -120,7 +172,7 @@ Result<void> mark_superseded(files::FileSystem& files, const Examination& other,
 /// Returns in_use if a member has run in the directory since it was examined.
 Result<void> check_unchanged(files::FileSystem& files, const Examination& found) {
   const auto identity = read_identity(files, identity_path(found.directory));
-  if (!identity) return fail(identity.error());
+  if (!identity) return found.lacks_identity ? Result<void>() : fail(identity.error());
   if (*identity == *found.identity) return {};
   return fail(Errc::in_use, fmt::format("a member has run in {} since it was examined; nothing was changed. Stop all "
                                         "members, then repeat this",
@@ -130,19 +182,28 @@ Result<void> check_unchanged(files::FileSystem& files, const Examination& found)
 }  // namespace
 
 Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
+  // Logs can only be compared when all of them were read.
+  for (const bool only_log : {false, true}) {
+    for (const Examination& found : survivors) {
+      if (lacks_database(found) != only_log) continue;
+      if (auto checked = check_survivor(found, survivors); !checked) return fail(checked.error());
+    }
+  }
   std::map<NodeId, std::filesystem::path> named;
   for (const Examination& found : survivors) {
-    if (auto checked = check_survivor(found, survivors.size() > 1); !checked) return fail(checked.error());
-    if (const auto [before, first] = named.emplace(found.identity->node_id, found.directory); !first) {
+    if (const auto [before, first] = named.emplace(found.identity->node_id, found.directory);
+        !first && !found.lacks_identity) {
       return fail(Errc::invalid_argument,
                   fmt::format("{} and {} are the same member; nothing was changed. Name each member once",
                               before->second.string(), found.directory.string()));
     }
-    if (found.identity->cluster_id == survivors.front().identity->cluster_id) continue;
+    const auto is_foreign = [&](const Examination& other) { return !are_of_one_cluster(found, other); };
+    const Examination* const foreign = std::find_if(survivors.data(), &found, is_foreign);
+    if (foreign == &found) continue;
     return fail(Errc::invalid_argument,
                 fmt::format("{} belongs to another cluster than {}; nothing was changed. Name the directories of one "
                             "cluster",
-                            found.directory.string(), survivors.front().directory.string()));
+                            found.directory.string(), foreign->directory.string()));
   }
   const auto is_behind = [](const Examination& left, const Examination& right) {
     return rank_of(left) < rank_of(right);
@@ -152,6 +213,18 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
     return fail(Errc::invalid_argument, how_to_continue(survivors));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());
+}
+
+bool lacks_database(const Examination& found) {
+  const auto is_of_database = [](const Examination::Problem& one) {
+    return one.part != "log" && (one.error == Errc::damaged || one.error == Errc::not_found);
+  };
+  return !is_usable(found) && found.log && std::ranges::all_of(found.problems, is_of_database);
+}
+
+const Examination* better_for_replay(const std::vector<Examination>& survivors, const Examination& chosen) {
+  const Examination& newest = *std::ranges::max_element(survivors, {}, end_of);
+  return end_of(newest) > std::pair(chosen.last->term, chosen.last->index) ? &newest : nullptr;
 }
 
 bool may_have_more(const Examination& other, const Examination& chosen) {
@@ -195,7 +268,7 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   }
   Identity identity = *found.identity;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.
-  if (!found.configuration.contains(identity.node_id)) {
+  if (!found.lacks_identity && !found.configuration.contains(identity.node_id)) {
     identity.node_id = NodeId{surroundings.random | 1};
     if (auto renamed = write_identity(files, identity_path(found.directory), identity); !renamed) return renamed;
   }

@@ -17,6 +17,13 @@ namespace flotilla::member {
 /// if the directories do not belong to one cluster, or if they hold a majority of its voters, so that nothing is lost.
 [[nodiscard]] Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors);
 
+/// Whether the database cannot be used, but the log is intact. Only a replay can then save the data.
+bool lacks_database(const Examination& found);
+
+/// Returns the survivor with the newest log, if a replay of its `log_after_gap` saves more than a recovery of `chosen`.
+/// Otherwise nullptr. Requires: choose_survivor() has returned `chosen`.
+const Examination* better_for_replay(const std::vector<Examination>& survivors, const Examination& chosen);
+
 /// Whether `other` may have entries that `chosen` lacks. The lost members may have committed those in an even later
 /// term (thesis figure 3.7), and no minority can tell.
 bool may_have_more(const Examination& other, const Examination& chosen);

@@ -39,7 +39,8 @@ Result<void> write_salvaged_log(files::FileSystem& files, const Examination& fou
 }  // namespace
 
 std::string damaged_log_path(const Examination& found) {
-  return fmt::format("{}.damaged.{:016x}", log_path(found.directory), found.identity->cluster_id.high);
+  return fmt::format("{}.damaged.{:016x}", log_path(found.directory),
+                     found.lacks_identity ? found.checkpointed().index.value : found.identity->cluster_id.high);
 }
 
 Result<std::unique_ptr<log::Log>> usable_log(files::FileSystem& files, const Examination& found) {

@@ -79,12 +79,10 @@ Result<void> remove_files(files::FileSystem& files, const std::string& directory
 }
 
 tl::unexpected<Error> without_identity(const std::filesystem::path& data_dir, std::string_view part) {
-  return fail(
-      Errc::damaged,
-      fmt::format("{} has {}, but the file `node` with the member's identity is missing. Nothing was changed. Restore "
-                  "the file, or move the directory away and join the cluster again. If no other member has the data, "
-                  "`flotilla replay` can save it",
-                  data_dir.string(), part));
+  return fail(Errc::damaged,
+              fmt::format("{} has {}, but the file `node` with the member's identity is missing. Nothing was changed. "
+                          "Put the file back if you can. Otherwise, {}",
+                          data_dir.string(), part, replace_directory));
 }
 
 /// Removes what an interrupted first start has left in a directory without data/node: at most the first configuration
@@ -297,8 +295,7 @@ Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& 
     if (*exists) continue;
     return fail(Errc::damaged,
                 fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}",
-                            part, replace_directory,
-                            part == log_path(data_dir) ? fmt::format(". {}", log::last_resort) : std::string(relink)));
+                            part, replace_directory, part == log_path(data_dir) ? std::string_view() : relink));
   }
   return {};
 }
@@ -306,8 +303,8 @@ Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& 
 Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
   if (recovered.blocks > 0) return {};
   return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
-                                         "could vote twice. To continue, {}. {}",
-                                         log_path(data_dir), replace_directory, log::last_resort));
+                                         "could vote twice. To continue, {}",
+                                         log_path(data_dir), replace_directory));
 }
 
 std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
@@ -340,9 +337,8 @@ Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recov
 Result<void> check_against_log(const state::Applied& applied, const log::Log::Recovered& recovered,
                                const TermAt& term_at) {
   const auto damaged = [&](const std::string& what) {
-    return fail(Errc::damaged,
-                fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}. {}",
-                            applied.index.value, applied.term.value, what, replace_directory, log::last_resort));
+    return fail(Errc::damaged, fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}",
+                                           applied.index.value, applied.term.value, what, replace_directory));
   };
   if (applied.term > recovered.hard_state.term) {
     return damaged(fmt::format("knows only term {}", recovered.hard_state.term.value));

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "state/loaded.hpp"
 
 namespace flotilla::state {
@@ -91,7 +92,13 @@ Result<Directory::Found> Directory::look(const std::filesystem::path& data_dir, 
   const std::filesystem::path link = data_dir / link_name;
   const auto target = files.read_link(link);
   if (!target && target.error() == Errc::not_found) {
-    return fail(Errc::not_found, fmt::format("{} is missing", link.string()));
+    const auto names = others(files, data_dir, {}).value_or(std::vector<std::string>());
+    const auto is_database = [](const std::string& name) { return number_of(name).has_value(); };
+    if (std::ranges::count_if(names, is_database) != 1)
+      return fail(Errc::not_found, fmt::format("{} is missing", link.string()));
+    return fail(Errc::not_found,
+                fmt::format("only the link {0} is missing. Repair it with `ln -s {1} {0}`, and repeat this",
+                            link.string(), *std::ranges::find_if(names, is_database)));
   }
   const auto number = target ? number_of(*target) : std::nullopt;
   if (!number) {
@@ -128,8 +135,8 @@ Result<void> Directory::check_removable(const std::filesystem::path& data_dir, f
   const auto refuse = [](const std::filesystem::path& path, std::string_view what) {
     return fail(Errc::damaged,
                 fmt::format("{} {}, so nothing was changed. Choose an empty directory, or move this away. If this is "
-                            "the data of a member whose file `node` is lost, `flotilla replay` can save it",
-                            path.string(), what));
+                            "the data of a member whose file `node` is lost, {}",
+                            path.string(), what, replace_directory));
   };
   const auto exists = files.exists(data_dir / link_name);
   if (!exists) return fail(exists.error());

@@ -172,9 +172,7 @@ Result<std::optional<Checkpoint>> checkpoint_of(const std::filesystem::path& dir
   const auto bytes = size_of(files, data);
   if (!bytes && bytes.error() != Errc::not_found) return fail(bytes.error());
   if (checkpoint && !bytes) {
-    return fail(Errc::damaged, fmt::format("{} is missing, although its checkpoint is there. `flotilla replay` can "
-                                           "rebuild it from the log, together with a backup if the log was trimmed",
-                                           data.string()));
+    return fail(Errc::damaged, fmt::format("{} is missing, although its checkpoint is there", data.string()));
   }
   if (checkpoint) return std::optional(std::move(*checkpoint));
   if (bytes && *bytes > 0) {

@@ -370,7 +370,8 @@ class Repairs(unittest.TestCase):
         member.run('put', 't', 'key', 'value')
         member.close()
         (member.directory / 'state/data.mdb').unlink()
-        self.assertIn('flotilla replay', ' '.join(self.program.attempt('doctor', member.directory).stdout.split()))
+        self.assertIn('flotilla recover', ' '.join(self.program.attempt('doctor', member.directory).stdout.split()))
+        self.assertIn('flotilla replay', ' '.join(self.program.attempt('recover', member.directory).stderr.split()))
         self.program.run('replay', member.directory, self.files / 'rebuilt')
         self.assertEqual(self.member('rebuilt').run('get', 't', 'key'), 'value\n')
 

@@ -164,13 +164,21 @@ TEST_CASE("a replay saves the data of a member whose identity file is lost or da
   CHECK(past.hash_at(all) == past.hashes.rbegin()->second);
   ReplayOptions with_backup = past.to(std::nullopt, "other");
   with_backup.backup = past.dir / "backup";
+  CHECK(past.hash_at(with_backup) == past.hashes.rbegin()->second);
+  DB foreign = open_db(test_options(past.dir / "foreign"));
+  call(foreign, "put", {"foreign", "1"});
+  with_backup.backup = past.dir / "foreign backup";
+  with_backup.new_dir = past.dir / "mixed";
+  REQUIRE(foreign.backup(with_backup.backup).get());
+  CHECK(mentions(replay(with_backup, test_commands()).error(), "belongs to another cluster"));
+  with_backup.accept_changed_replay = true;
   CHECK(mentions(replay(with_backup, test_commands()).error(), "unknown whether the backup belongs"));
 }
 
-TEST_CASE("the refusal of a truncated database names the replay that saves all its data") {
+TEST_CASE("a replay saves all data of a truncated database") {
   const Past past;
   std::filesystem::resize_file(past.options.data_dir / "state/data.mdb", 4096);
-  CHECK(mentions(DB::open(past.options, test_commands()).error(), "`flotilla replay DIR NEW --include-uncertain`"));
+  CHECK(mentions(DB::open(past.options, test_commands()).error(), "`flotilla recover`"));
   CHECK(past.hash_at(past.to(std::nullopt)) == past.hashes.rbegin()->second);
 }
 

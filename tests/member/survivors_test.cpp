@@ -54,6 +54,21 @@ TEST_CASE("a recovery prefers a member whose data has not diverged") {
   CHECK(member::choose_survivor({diverged, survivor(2, 4, 10)}) == std::size_t{1});
 }
 
+TEST_CASE("a log that begins after its database still counts as the newest one") {
+  const auto with_gap = [](std::uint64_t id, std::uint64_t last) {
+    Examination found = survivor(id, 4, 16);
+    found.needs_salvage = true;
+    found.log_after_gap =
+        log::Log::Recovered{.first_index = Index{90}, .last_index = Index{last}, .last_term = Term{4}};
+    return found;
+  };
+  std::vector survivors{with_gap(1, 145), with_gap(2, 235)};
+  CHECK(member::better_for_replay(survivors, survivors[0]) == &survivors[1]);
+  survivors[0].log = std::exchange(survivors[0].log_after_gap, std::nullopt);
+  survivors[0].problems.push_back({"database", Error(Errc::damaged, "it is truncated")});
+  CHECK(member::choose_survivor(survivors).error().message().ends_with("leave this directory out"));
+}
+
 TEST_CASE("a refused recovery gives advice that can be followed") {
   const auto says = [](const std::vector<Examination>& survivors, std::string_view text) {
     return member::choose_survivor(survivors).error().message().find(text) != std::string::npos;

@@ -1,0 +1,172 @@
+#!/usr/bin/env python3
+"""An operator who follows the program's advice after a disaster keeps every write that any directory still has.
+
+usage: rescue_test.py PROGRAM [-k PART_OF_A_NAME]
+"""
+import os
+import pathlib
+import shutil
+import sys
+import tempfile
+import unittest
+
+sys.dont_write_bytecode = True
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
+from program import Member, Program, wait_until
+
+
+class Rescue(unittest.TestCase):
+    def setUp(self):
+        self.program = Program(sys.argv[1])
+        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.keys = []
+
+    def member(self, name, *options):
+        member = self.enterContext(Member(self.program, self.files / name, *options))
+        member.wait()
+        return member
+
+    def write(self, member, *keys):
+        for key in keys:
+            self.assertEqual(member.http('PUT', f'/tables/t/{key}', f'value of {key}')[0], 204)
+        self.keys += keys
+
+    def check_has_all(self, name):
+        member = self.member(name)
+        self.assertEqual([member.http('GET', f'/tables/t/{key}')[0] for key in self.keys], [200] * len(self.keys))
+
+    def refusal(self, *words):
+        done = self.program.attempt(*words)
+        self.assertNotEqual(done.returncode, 0)
+        return ' '.join(done.stderr.split())
+
+    def recover(self, *words):
+        return self.program.run('recover', '--yes', '--ignore-answers', *words)
+
+    def stale_and_newer(self):
+        """Returns the directories of two members of three."""
+        lost = self.member('lost')
+        stale, newer = (self.member(name, '--join', lost.address) for name in ('stale', 'newer'))
+        wait_until('all vote', lambda: [one['voter'] for one in lost.status()['members']] == [True] * 3)
+        self.write(lost, 'a')
+        stale.close()
+        self.write(lost, 'b')
+        newer.kill()
+        lost.kill()
+        return stale.directory, newer.directory
+
+    def test_a_replay_does_not_silently_end_before_the_database(self):
+        member = self.member('one')
+        self.write(member, 'a')
+        shutil.copytree(member.directory / 'log', self.files / 'old log')
+        self.write(member, 'b')
+        member.close()
+        shutil.rmtree(member.directory / 'log')
+        (self.files / 'old log').rename(member.directory / 'log')
+        self.assertIn('would lose', self.refusal('replay', member.directory, self.files / 'new', '--include-uncertain'))
+        self.recover('--salvage', member.directory)
+        self.check_has_all('one')
+
+    def test_a_member_that_loses_its_log_and_its_identity_saves_every_command(self):
+        member = self.member('one')
+        self.write(member, 'a', 'b')
+        (member.directory / 'node').unlink()
+        (member.directory / 'log').rename(self.files / 'gone')
+        wait_until('the member stops', lambda: member.process.poll() is not None)
+        self.recover('--salvage', member.directory)
+        self.check_has_all('one')
+
+    def test_only_the_newest_log_is_recommended_for_a_replay(self):
+        stale, newer = self.stale_and_newer()
+        os.truncate(stale / 'state/data.mdb', 4096)
+        said = self.refusal('recover', stale, newer)
+        self.assertIn('at least as new, so leave this directory out', said)
+        self.assertNotIn('flotilla replay', said)
+        os.truncate(newer / 'state/data.mdb', 4096)
+        self.assertIn('at least as new', self.refusal('recover', stale, newer))
+        self.assertIn(f'flotilla replay {newer} NEW --include-uncertain`', self.refusal('recover', newer, stale))
+        (newer / 'log/synced').unlink()
+        self.program.run('replay', newer, self.files / 'new', '--include-uncertain')
+        self.check_has_all('new')
+
+    def test_a_survivor_without_its_identity_counts(self):
+        stale, newer = self.stale_and_newer()
+        (newer / 'node').unlink()
+        self.assertIn('`node` is lost', self.recover(stale, newer))
+        self.check_has_all('newer')
+
+    def test_a_directory_without_an_identity_is_not_taken_for_one_of_another_cluster(self):
+        one, other = self.member('one'), self.member('other')
+        one.close()
+        other.close()
+        (other.directory / 'node').unlink()
+        self.assertIn('another cluster', self.refusal('recover', '--yes', one.directory, other.directory))
+
+    def test_the_database_alone_is_enough(self):
+        member = self.member('one')
+        self.write(member, 'a')
+        member.close()
+        shutil.rmtree(member.directory / 'log')
+        os.truncate(member.directory / 'node', 30)
+        (member.directory / 'state').unlink()
+        self.assertIn('ln -s state.1', self.refusal('recover', member.directory))
+        (member.directory / 'state').symlink_to('state.1')
+        self.recover('--salvage', member.directory)
+        self.check_has_all('one')
+
+    def test_damage_before_the_checkpoint_loses_no_later_entry(self):
+        member = self.member('one')
+        self.write(member, 'early', 'a')
+        member.run('checkpoint')
+        self.write(member, 'b', 'c')
+        member.kill()
+        segment = min(member.directory.glob('log/*.seg'))
+        segment.write_bytes(segment.read_bytes().replace(b'value of early', b'value of ear1y'))
+        self.recover('--salvage', member.directory)
+        self.check_has_all('one')
+
+    def test_a_running_member_may_have_the_newest_log(self):
+        stale, _ = self.stale_and_newer()
+        os.truncate(stale / 'state/data.mdb', 4096)
+        self.assertIn('Stop all members first', self.refusal('recover', stale, self.member('running').directory))
+        self.assertIn('does not exist', self.refusal('recover', stale, self.files / 'mistyped'))
+
+    def test_an_old_copy_is_no_majority(self):
+        member = self.member('one')
+        member.close()
+        shutil.copytree(member.directory, self.files / 'copy', symlinks=True)
+        member.start(self.program)
+        member.wait()
+        self.write(member, 'a')
+        member.close()
+        (member.directory / 'node').unlink()
+        self.recover(member.directory, self.files / 'copy')
+        self.check_has_all('one')
+
+    def test_a_database_that_ends_before_the_log_is_rebuilt_from_a_backup(self):
+        member = self.member('one', '--set', 'segment_bytes=1048576', '--trailing-entries', '10')
+        member.close()
+        shutil.copytree(member.directory / 'state', self.files / 'old database')
+        member.start(self.program)
+        member.wait()
+
+        def trim():
+            member.http('PUT', '/tables/t/filler', 'x' * 500_000)
+            member.run('checkpoint')
+            return member.status()['first_index'] > 10
+        wait_until('the log is trimmed', trim)
+        member.run('backup', self.files / 'backup')
+        self.write(member, 'a')
+        member.close()
+        replay = f'flotilla replay {member.directory} NEW --include-uncertain --backup FILE'
+        shutil.copytree(self.files / 'old database', member.directory / 'state', dirs_exist_ok=True)
+        self.assertIn(replay, self.refusal('recover', member.directory))
+        for file in member.directory.glob('state/*'):
+            file.unlink()
+        self.assertIn(replay, self.refusal('recover', member.directory))
+        (member.directory / 'node').unlink()
+        self.program.run('replay', member.directory, self.files / 'new', '--include-uncertain', '--backup', self.files / 'backup')
+        self.check_has_all('new')
+
+
+unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
