@@ -5,6 +5,8 @@
 // containers of the standard library that keep an order. They may contain each other. Unordered containers are not
 // supported, because their order may differ between members. Only parameters may contain a std::string_view; results
 // and rows may not. Encoding throws std::length_error if containers and structures are nested more than 32 levels deep.
+// A number may have at most 64 bits. An optional cannot directly contain another one, because both would be empty in the
+// same way. Put the inner one into a structure.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
@@ -137,12 +139,13 @@ using FieldTypes = typename decltype(with_fields(std::declval<T&>(), TypesOf()))
 template <class T>
 constexpr bool is_value(unsigned depth) {
   if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || IsText<T> || IsDuration<T> || IsTime<T>) {
-    return !std::is_same_v<T, long double>;
+    return IsText<T> || sizeof(T) <= 8;
   } else if constexpr (IsUnordered<T>) {
     return false;
   } else if constexpr (IsMap<T>) {
     return depth > 4 || (is_value<typename T::key_type>(depth + 1) && is_value<typename T::mapped_type>(depth + 1));
   } else if constexpr (IsOptional<T> || IsSequence<T>) {
+    if (IsOptional<T> && IsOptional<typename T::value_type>) return false;
     return depth > 4 || is_value<typename T::value_type>(depth + 1);
   } else if constexpr (IsTuple<T>) {
     return depth > 4 || are_values(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>(), depth + 1);
@@ -179,6 +182,7 @@ void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
   if constexpr (IsMap<T> || IsSequence<T> || IsTuple<T> || IsStructure<T>) {
     if (depth++ == ValueReader::depth_max) throw std::length_error("a value is nested more than 32 levels deep");
   }
+  static_assert(!std::is_integral_v<T> || sizeof(T) <= 8, "an integer may have at most 64 bits");
   if constexpr (std::is_same_v<T, bool>) {
     out.boolean(value);
   } else if constexpr (std::is_enum_v<T>) {
@@ -196,6 +200,7 @@ void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
   } else if constexpr (IsTime<T>) {
     encode(out, value.time_since_epoch().count());
   } else if constexpr (IsOptional<T>) {
+    static_assert(!IsOptional<typename T::value_type>, "an optional cannot directly contain another one");
     value ? encode(out, *value, depth) : out.nothing();
   } else if constexpr (IsMap<T>) {
     out.map(value.size());

@@ -57,9 +57,9 @@ constexpr bool are_keys(std::type_identity<std::tuple<T...>>) {
 template <class T>
 constexpr bool is_key() {
   if constexpr (std::is_integral_v<T> || std::is_enum_v<T> || std::is_same_v<T, std::string>) {
-    return true;
+    return std::is_same_v<T, std::string> || sizeof(T) <= 8;
   } else if constexpr (IsDuration<T>) {
-    return std::is_integral_v<typename T::rep>;
+    return std::is_integral_v<typename T::rep> && sizeof(T) <= 8;
   } else if constexpr (IsTime<T>) {
     return is_key<typename T::duration>();
   } else if constexpr (IsTuple<T>) {

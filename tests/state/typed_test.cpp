@@ -405,4 +405,13 @@ TEST_CASE("a char has the same bytes on all processors") {
   CHECK(read == '\xff');
 }
 
+TEST_CASE("types that would lose information are refused") {
+  __extension__ using Wide = unsigned __int128;  // it is an integer type only with -std=gnu++20
+  enum class Uuid : Wide {};
+  CHECK_FALSE(flotilla::detail::is_key<Uuid>());
+  CHECK_FALSE(flotilla::detail::is_value<Uuid>());
+  CHECK_FALSE(flotilla::detail::is_value<std::optional<std::optional<int>>>());
+  CHECK(flotilla::detail::is_value<std::optional<std::vector<std::optional<int>>>>());
+}
+
 TEST_SUITE_END();
