@@ -43,6 +43,11 @@ bool has_full_disk(const Status& status) {
   return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
 }
 
+/// Such a member still stores commands, but applies none, so it could not lead.
+bool has_full_map(const Status& status) {
+  return status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::database;
+}
+
 bool has_hanging_disk(const Status& status) {
   return status.log_waiting >= write_max && status.unwritten != Unwritten::log;
 }
@@ -173,7 +178,7 @@ class Assessment {
         !is_in_another_cluster(*answer->status)) {
       member.status = *answer->status;
       member.works = !member.status->fault && !has_full_disk(*member.status) && !has_hanging_disk(*member.status) &&
-                     cut_off(*member.status).empty();
+                     !has_full_map(*member.status) && cut_off(*member.status).empty();
       const Index applied = member.status->applied_index;
       member.behind = best_.commit_index - std::min(applied, best_.commit_index);
     } else {
@@ -325,7 +330,8 @@ class Assessment {
       report(fmt::format("{} finds no leader, so its calls fail: {}", name, sentence(*status.no_leader)));
     }
     if (status.refusing && !leads(status)) {
-      const std::string_view effect = !has_full_disk(status) ? "would refuse new commands if it led"
+      const std::string_view effect = has_full_map(status)     ? "applies no commands"
+                                      : !has_full_disk(status) ? "would refuse new commands if it led"
                                       : still_stores(member)
                                           ? "completes no calls, and will soon be unable to store new commands"
                                           : "cannot store new commands";
@@ -523,6 +529,7 @@ std::string_view role_of(const MemberHealth& member) noexcept {
   if (!member.status) return "no answer";
   if (member.status->fault) return "stopped";
   if (!member.works && has_full_disk(*member.status)) return "disk full";
+  if (has_full_map(*member.status)) return "map full";
   if (has_hanging_disk(*member.status)) return "disk hangs";
   if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
   if (member.info.joining) return "joining";

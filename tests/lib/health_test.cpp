@@ -127,6 +127,19 @@ TEST_CASE("with one of three members down, the cluster is available, and no othe
   says(health, "flotilla replace c NEW_ADDRESS");
 }
 
+TEST_CASE("the leader must not fail while the followers have no room to apply commands") {
+  Cluster cluster;
+  for (const std::size_t follower : {1, 2}) {
+    cluster[follower].refusing = Error(Errc::map_full, "MDB_MAP_FULL");
+    cluster[follower].unwritten = Unwritten::database;
+  }
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::degraded);
+  CHECK(health.may_fail == 0);
+  CHECK(role_of(health.members[1]) == "map full");
+  says(health, "b applies no commands");
+}
+
 TEST_CASE("a learner that is gone can simply be removed") {
   Cluster cluster;
   cluster[0].members[2].voter = false;
