@@ -178,7 +178,10 @@ void add_data(Program& program) {
   };
 
   const Part call = add_writer("call", "run a command, and print its result", run_call);
-  call.verb.add_option("NAME", call.words.key, "the command. All words after it are its arguments")->required();
+  call.verb
+      .add_option("NAME", call.words.key,
+                  "the command, followed by its arguments. Words such as --json or -cat count as options of this verb")
+      ->required();
   call.verb.prefix_command();
   call.verb.parse_complete_callback([call] { call.words.arguments = call.verb.remaining(); });
   add_output(call);

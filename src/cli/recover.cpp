@@ -1,5 +1,8 @@
 #include "member/recover.hpp"
 
+#include <sys/stat.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <chrono>
 #include <optional>
@@ -213,6 +216,10 @@ int run_recover(const RecoverWords& words) {
   }
   if (auto done = member::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
   print(stdout, fmt::format("Done. Start the member of {} first.\n{}", directory, others_join));
+  if (struct stat info{}; ::stat(directory.c_str(), &info) == 0 && info.st_uid != ::geteuid()) {
+    print(stdout, fmt::format("Before that, give the new files to the owner of the directory: chown -R {}:{} {}/.\n",
+                              info.st_uid, info.st_gid, directory));
+  }
   return Exit::done;
 }
 

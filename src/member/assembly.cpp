@@ -543,7 +543,7 @@ void Assembly::log_failed(const Error& error) {
 void Assembly::removed(const Error& why) {
   if (stopped_) return;
   requests_.end_removed();
-  fail_stop(Error(Errc::removed, why.message() + ". To come back, it needs an empty directory"));
+  fail_stop(Error(Errc::removed, fmt::format("{}. {}", why.message(), after_removal)));
 }
 
 void Assembly::rolled_back(const Error& why) {

@@ -385,9 +385,8 @@ Result<void> make_only_voter(const Surroundings& surroundings, const std::filesy
 }
 
 Error removed(const std::filesystem::path& data_dir) {
-  return {Errc::removed, fmt::format("the member of {} was removed from its cluster; to join again, move the directory "
-                                     "away",
-                                     data_dir.string())};
+  return {Errc::removed,
+          fmt::format("the member of {} was removed from its cluster. {}", data_dir.string(), after_removal)};
 }
 
 namespace {

@@ -103,6 +103,9 @@ Result<void> check_room_to_start(const std::filesystem::path& data_dir);
 Result<void> keep_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir, const std::string& why);
 /// Returns `rolled_back` if keep_rolled_back() was called for this directory.
 Result<void> check_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir);
+inline constexpr std::string_view after_removal =
+    "To come back, it needs an empty directory. But if nobody has removed it, another directory has replaced it at its "
+    "address, for example while its disk was not mounted. Then use that directory, because it has newer data";
 /// The error of a member that was removed from its cluster.
 Error removed(const std::filesystem::path& data_dir);
 
