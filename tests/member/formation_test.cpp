@@ -135,7 +135,7 @@ TEST_CASE("members with the same list form one cluster, whatever the order and t
   } while (std::next_permutation(order.begin(), order.end()));
 }
 
-TEST_CASE("new members listen for the call of a recovered cluster before they form their own") {
+TEST_CASE("new members form a cluster only after a recovered one would have called twice") {
   Supervised members;
   for (std::size_t i = 0; i < 3; ++i) members.start(i);
   const Duration started = members.scheduler.now();

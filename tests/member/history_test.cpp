@@ -171,6 +171,9 @@ TEST_CASE("a replay saves the data of a member whose identity file is lost or da
   with_backup.new_dir = past.dir / "mixed";
   REQUIRE(foreign.backup(with_backup.backup).get());
   CHECK(mentions(replay(with_backup, test_commands()).error(), "belongs to another cluster"));
+  with_backup.last_index = foreign.barrier().get().value();  // no later digest can then expose the backup
+  CHECK(mentions(replay(with_backup, test_commands()).error(), "unknown whether the backup belongs"));
+  with_backup.last_index.reset();
   with_backup.accept_changed_replay = true;
   CHECK(mentions(replay(with_backup, test_commands()).error(), "unknown whether the backup belongs"));
 }
