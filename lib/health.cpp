@@ -43,7 +43,7 @@ bool has_full_disk(const Status& status) {
   return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
 }
 
-/// Such a member still stores commands, but applies none, so it could not lead.
+/// Such a member still stores commands, but applies none. If it leads, no command completes.
 bool has_full_map(const Status& status) {
   return status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::database;
 }

@@ -29,6 +29,9 @@ If the log of the chosen member is damaged or missing, --salvage continues with 
 follow it up to the damage. If a table has a wrong checksum, --salvage keeps the table as it is now. Both also work for a
 cluster of one member. Data that differed from that of a majority also needs --salvage.
 
+If the newest log has no usable database, it prints the `flotilla replay` command that rebuilds it. A lost or damaged
+file `node` only causes a warning.
+
 It refuses if something still answers at the address of a lost member.
 
 Exit status: 0 recovered; 1 refused, and nothing was changed, or damaged; 64 wrong usage.)";

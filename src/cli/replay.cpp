@@ -112,8 +112,9 @@ void add_replay(Program& program) {
                   "begin with this backup, which must be older than the wanted moment. Default: begin with the last "
                   "checkpoint in DIR or with the first entry of the log")
       ->option_text("FILE");
-  verb.add_flag("--include-uncertain", words.include_uncertain,
-                "also include the last entries of the log, which may not be committed");
+  verb.add_flag(
+      "--include-uncertain", words.include_uncertain,
+      "also include the last entries of the log, which may not be committed, and accept a missing log/synced");
   verb.add_flag("--accept-changed-replay", words.accept_changed_replay,
                 "accept that commands have a different effect than when they first ran");
 }
