@@ -354,8 +354,7 @@ class Assessment {
       report(fmt::format("{} cannot connect to {}, so they may be unable to replace the leader.", name,
                          other.info.address),
              "Check the network between them, their certificates, and the addresses that they advertise. Until then, "
-             "do not "
-             "restart or remove the leader, or transfer its leadership.");
+             "do not restart or remove the leader, or transfer its leadership.");
     }
     if (status.bad_credentials) {
       report(fmt::format("{} still uses its previous credentials: {}", name, sentence(*status.bad_credentials)),
