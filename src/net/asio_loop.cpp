@@ -121,13 +121,13 @@ void AsioLoop::start_thread() {
 }
 
 void AsioLoop::stop() {
+  std::vector<Task> left;  // destroyed after the lock is released, because destructors of tasks take other locks
   const std::lock_guard one(stop_mutex_);
   if (thread_.joinable()) {
     FLOTILLA_ASSERT(!is_current());
     post([this] { stopping_ = true; });
     thread_.join();
   }
-  std::vector<Task> left;
   {
     const std::lock_guard lock(mutex_);
     stopped_ = true;
