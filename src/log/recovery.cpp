@@ -441,7 +441,7 @@ class Walker {
   std::vector<RecordPlace> places_;  ///< of the block that is being checked
 };
 
-/// Returns the offset of the first block header behind `offset` that names its own place; nullopt if there is none.
+/// Returns the offset of the next valid block header after `offset`, or nullopt if there is none.
 Result<std::optional<std::uint64_t>> next_header(files::FileSystem& files, const std::string& directory,
                                                  const SegmentFile& segment, std::uint64_t offset) {
   const auto file = files.open(directory + "/" + segment_name(segment.id), files::FileSystem::Mode::read);
