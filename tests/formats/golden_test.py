@@ -173,6 +173,9 @@ class Golden:
             if is_its_own and message.kind in MEMBER_MESSAGES:
                 player.expect(message, MEMBER_MESSAGES[message.kind])
             elif not is_its_own and not message.answers:
+                if message.kind == (ADMINISTRATION, 3):
+                    # As in the recording, the change follows the calls. Until the join is applied, the answer would be "later".
+                    wait_until('the leader has applied the calls', lambda: has_key(member, 'forwarded'))
                 player.send(member, message)
 
     def test_a_follower_joins_the_recorded_leader_and_takes_its_snapshot_and_entries(self):
@@ -190,7 +193,7 @@ class Golden:
         with wire.Player(wire.load(self.files / 'requests.wire')) as player, self.member('leader', *LEADER_OPTIONS) as member:
             member.wait()
             self.play(player, member, LEADER)
-            wait_until('the leader has applied the call', lambda: has_key(member, 'forwarded'))
+            self.assertTrue(has_key(member, 'forwarded'))
             self.assertIn(FOLLOWER, [one['address'] for one in member.status()['members']])
 
     def test_recorded_clients_get_the_same_answers(self):
