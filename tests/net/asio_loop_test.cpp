@@ -50,4 +50,16 @@ TEST_CASE("holding the wakes of one loop does not delay the tasks of another") {
   held->stop();
 }
 
+TEST_CASE("a loop that stops holds no lock while it destroys the tasks that never ran") {
+  const auto loop = std::make_shared<AsioLoop>([](const Error& error) { FAIL(error.message()); });
+  std::future<void> second_stop;
+  std::shared_ptr<void> owned(nullptr, [&](void*) {
+    second_stop = std::async(std::launch::async, [&] { loop->stop(); });
+    CHECK(second_stop.wait_for(10s) == std::future_status::ready);
+  });
+  loop->post([owned = std::move(owned)] {});
+  loop->stop();
+  CHECK(second_stop.valid());
+}
+
 TEST_SUITE_END();
