@@ -22,6 +22,41 @@ class MisuseTest(Case):
         for call in [db.read, db.wait_ready, db.submit("noop").result, lambda: db.command("noop"), lambda: db.subscribe(id)]:
             self.assertRaises(flotilla.Error, call)
 
+    def test_a_command_that_needs_a_name_from_below_the_open_is_refused_at_the_first_start(self):
+        for number, source in enumerate([
+            "def command(txn): return late()",
+            "def command(txn): return b''.join([late() for _ in 'a'])",
+            "def helper(again): return helper(0) if again else late()\ndef command(txn): return helper(1)",
+            "class Row:\n  @staticmethod\n  def load(): return late()\ndef command(txn): return Row.load()",
+            "import functools\ndef add(more, txn): return late()\ncommand = functools.partial(add, 1)",
+            "import contextlib\n@contextlib.contextmanager\ndef timed(): yield\n@timed()\ndef command(txn): return late()",
+        ]):
+            with self.subTest(source):
+                module = {}
+                exec(source, module)
+                self.commands = flotilla.Commands()
+                self.commands.add(module["command"], name="command")
+                with self.fails("invalid_argument", "uses the name 'late', which is not defined yet"):
+                    self.open(str(number))
+                self.assertFalse((self.folder / str(number)).exists())
+                module["late"] = lambda: b"defined"
+                self.assertEqual(self.open(str(number)).command("command"), b"defined")
+
+    def test_a_command_may_define_a_name_itself_or_expect_that_it_is_missing(self):
+        module = {}
+        exec("def command(txn):\n  global cache\n  cache = b'set'\n  return cache + optional()\n"
+             "def optional():\n  try: return missing\n  except NameError: return b''", module)
+        self.commands.add(module["command"])
+        self.assertEqual(self.open().command("command"), b"set")
+
+    def test_a_command_cannot_be_added_while_a_database_is_open(self):
+        db = self.open()
+        with self.fails("invalid_argument", "Add all commands before you call DB()"):
+            self.commands.add(lambda txn: "yes", name="late")
+        db.close()
+        self.commands.add(lambda txn: "yes", name="late")
+        self.assertEqual(self.open().command("late"), b"yes")
+
     def test_what_belongs_to_a_transaction_ends_with_it(self):
         kept = queue.Queue()
 

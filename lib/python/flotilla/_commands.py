@@ -3,7 +3,7 @@ import contextvars
 import functools
 from ctypes import c_uint32
 
-from . import _c
+from . import _c, _exit, _names
 from ._c import library
 from ._txn import Lease, WriteTxn
 
@@ -26,6 +26,9 @@ class Commands:
         if not callable(function):
             raise TypeError("a command is a function; to give it another name, write add(function, name=...)")
         _c.require_plain(function)
+        if any(db._commands is self for db in list(_exit.databases)):
+            raise _c.Error("a database is already open with these commands, and would not know this one. It was not "
+                           "added. Add all commands before you call DB()", "invalid_argument")
         self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), bool(removing)))
         return function
 
@@ -33,6 +36,7 @@ class Commands:
         if self._standard:
             _c.check(library.flotilla_options_add_standard_commands(options))
         for function, *details in self._added:
+            _names.require_defined(function)
             contexts.append(_c.new_context(function))
             _c.check(library.flotilla_options_add_command(options, *details, _run, contexts[-1]))
 

@@ -44,6 +44,7 @@ class DB(_c.Uncopyable):
             raise TypeError(f"commands must be a flotilla.Commands, not {type(commands).__name__}; "
                             "make one, and add() each function to it")
         self._handle = _c.Handle()
+        self._commands = commands
         self._contexts = []  # of the commands
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
