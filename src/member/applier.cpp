@@ -79,10 +79,7 @@ void Applier::drain() {
   if (held_back_) return;
   const auto applied = apply();
   if (!applied && !state::lacks_space(applied.error())) return end(applied.error());
-  const bool was_full = std::exchange(full_, !applied);
-  if (full_ != was_full) {
-    loop_.post([this, why = applied ? std::nullopt : std::optional(applied.error())] { events_.full(why); });
-  }
+  if (!applied && !std::exchange(full_, true)) loop_.post([this, why = applied.error()] { events_.full(why); });
   if (applied && has_more()) executor_.post([this] { drain(); });
 }
 
@@ -151,6 +148,8 @@ Result<void> Applier::apply() {
   const Duration begun = loop_.now();
   auto outcomes = apply_to_store();
   if (!outcomes) return fail(outcomes.error());
+  // Before the callers get their results, or their next commands would still be refused.
+  if (std::exchange(full_, false)) loop_.post([this] { events_.full(std::nullopt); });
   const Duration applied = loop_.now();
   apply_.add(applied - begun);
   progress_.clear();

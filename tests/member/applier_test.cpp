@@ -100,12 +100,19 @@ TEST_CASE("if the disk or the map is full in the middle of a batch, the rest is 
   CHECK(store->applied_index() == Index{2});
   CHECK(full == std::vector{true});
   commits_left = -1;
+  // The caller's next command must not be refused any more.
+  std::vector<bool> full_for_next_call;
+  for (int call = 1; call <= 3; ++call) {
+    Done done([&](const Result<Bytes>&) { loop.post([&] { full_for_next_call.push_back(full.back()); }); });
+    REQUIRE(calls.begin(1, done));
+  }
   applier.submit({append(5, 4, "d")});
   applier.retry();
   scheduler.run_for(std::chrono::seconds(1));
   CHECK(store->applied_index() == Index{5});
   CHECK(store->read()->table("t").get("k") == "abcd");
   CHECK(full == std::vector{true, false});
+  CHECK(full_for_next_call == std::vector{false, false});
 }
 
 TEST_CASE("an installed snapshot ends exactly the calls that it includes, with their results (P4)") {
