@@ -367,8 +367,7 @@ void Assembly::tick() {
   checkpoints_.tick();
   state::Store& store = *storage_.started.store;
   apply_queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
-  const bool disk_is_short = space_.refusal() && *space_.refusal() == Errc::disk_full;
-  if (idle_compaction_.due(disk_is_short) && !compaction_.running()) compact([](const Result<void>&) {});
+  if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact([](const Result<void>&) {});
   log_upkeep_.tick();
   slow_command_.tick(platform_.loop.now(), store.running());
   space_watch_.tick();

@@ -16,11 +16,24 @@ constexpr Duration short_pause = std::chrono::minutes(1);
 constexpr std::uint64_t quiet_entries = 1000;
 /// Smaller files are not worth the work.
 constexpr std::uint64_t file_bytes_min = 24u << 20;
+/// Within this time, a checkpoint usually makes room in a full map.
+constexpr Duration patience = std::chrono::seconds(2);
 
 }  // namespace
 
-bool IdleCompaction::due(bool disk_is_short) {
+/// A large value needs adjacent pages, so a map can be full although many pages are free.
+bool IdleCompaction::is_stuck(bool map_is_full) {
+  const Index applied = store_.applied_index();
+  if (std::exchange(stuck_after_, applied) != applied || !map_is_full) stuck_at_ = loop_.now() + patience;
+  if (loop_.now() < stuck_at_) return false;
+  stuck_at_ = loop_.now() + short_pause;
+  const std::uint64_t file = store_.file_bytes();
+  return file > store_.contents_bytes() + file / 32;  // half of the smallest share that the reserve has
+}
+
+bool IdleCompaction::due(Space::Shortage shortage) {
   FLOTILLA_ASSERT_ON(loop_);
+  if (is_stuck(shortage.map)) return true;
   if (loop_.now() < next_look_) return false;
   next_look_ = loop_.now() + look_interval;
   const Index applied = store_.applied_index();
@@ -31,9 +44,9 @@ bool IdleCompaction::due(bool disk_is_short) {
   // compacted again and again.
   // On a disk without space, every unused page counts.
   const std::uint64_t contents = store_.contents_bytes();
-  const std::uint64_t growth = disk_is_short ? 0 : 3 * Checkpoints::growth_allowed(store_, options_);
+  const std::uint64_t growth = shortage.disk ? 0 : 3 * Checkpoints::growth_allowed(store_, options_);
   if (file < 2 * (contents + growth)) return false;
-  next_look_ = loop_.now() + (disk_is_short ? short_pause : pause);
+  next_look_ = loop_.now() + (shortage.disk ? short_pause : pause);
   return true;
 }
 

@@ -139,6 +139,11 @@ const std::optional<Error>& Space::refusal() const {
   return unwritable() ? unwritable() : found_.database;
 }
 
+Space::Shortage Space::shortage() const {
+  const std::optional<Error>& waiting = full_[static_cast<std::size_t>(Writer::state)];
+  return {.disk = refusal() && *refusal() == Errc::disk_full, .map = waiting && *waiting == Errc::map_full};
+}
+
 std::optional<Error> Space::refuse(std::size_t bytes, const raft::Core& core) const {
   if (refusal()) return refusal();
   const std::uint64_t needed = room_per_byte * bytes;

@@ -53,6 +53,11 @@ class Space {
   void report(Status& status) const;
   /// Returns why commands are refused at present (disk_full or map_full); nullopt if they are accepted.
   const std::optional<Error>& refusal() const;
+  struct Shortage {
+    bool disk = false;  ///< commands are refused because the disk has too little space
+    bool map = false;   ///< an accepted command waits, because it does not fit into the map
+  };
+  Shortage shortage() const;
   /// Returns why a leader must not append a command of this size; nullopt if it may. With proposal_dropped, there may
   /// be room after the next measurement. If `removes` returns true, the command needs no room in the database.
   template <class Removes>

@@ -21,6 +21,7 @@
 #include "member/unfinished.hpp"
 #include "state/environment.hpp"
 #include "state/loaded.hpp"
+#include "state/space.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -528,10 +529,31 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   }
 }
 
+/// The commands in the log were accepted, so they get a larger map if they need one. So does a database that has used up
+/// most of its reserve, because removing data needs room too. Options::map_size still decides which commands are accepted.
+Result<Started> start_with_room(const Surroundings& surroundings, const Options& options, const Commands& commands) {
+  std::size_t needed = options.map_size;
+  {
+    auto started = start_member(surroundings, options, commands);
+    if (started) needed = started->store->contents_bytes();
+    const bool lacks_room = started ? needed > options.map_size + state::map_reserve(options.map_size) / 2
+                                    : started.error() == Errc::map_full;
+    if (!lacks_room) return started;
+  }
+  Options roomy = options;
+  roomy.map_size = 2 * needed + (std::size_t{4} << 30);
+  log_line(
+      options.log_sink, LogLevel::warning,
+      "the database needs more room than Options::map_size gives. Until the next start, its file may grow to about "
+      "{} bytes. Remove data, or raise map_size (--map-size)",
+      roomy.map_size);
+  return start_member(surroundings, roomy, commands);
+}
+
 }  // namespace
 
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
-  auto started = start_member(surroundings, options, commands);
+  auto started = start_with_room(surroundings, options, commands);
   if (!started && started.error() == Errc::map_full) {
     return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
                                             "Nothing is lost: start again with a larger map_size (--map-size)",

@@ -236,7 +236,7 @@ TEST_CASE("an idle member compacts a database file that is nearly all free, but 
   const auto due_within = [&](Duration time) {
     bool due = false;
     for (const Duration end = loop.now() + time; loop.now() < end; scheduler.run_for(1s))
-      due = due || compaction.due(false);
+      due = due || compaction.due({});
     return due;
   };
   CHECK_FALSE(due_within(1min));

@@ -181,4 +181,53 @@ TEST_CASE("a command gets the pages that the one before it has freed") {
   if (!replayed) FAIL(replayed.error().message());
 }
 
+TEST_CASE("large values fit into a database whose free pages are scattered") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.map_size = 96u << 20;
+  Commands commands = test_commands();
+  commands.add("scatter", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    for (int key = 0; key < 23'000; ++key) txn.table("t").put(std::to_string(key), std::string(3500, 'v'));
+    return Bytes();
+  });
+  commands.add_removing("thin", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    for (int key = 0; key < 23'000; ++key) {
+      if (key % 16 != 0) txn.table("t").remove(std::to_string(key));
+    }
+    return Bytes();
+  });
+  DB db = DB::open(options, commands).value();
+  REQUIRE(db.command("scatter", {}).get());
+  REQUIRE(db.command("thin", {}).get());
+  const std::string value(1u << 20, 'v');
+  eventually([&] { return db.command("put", {"large", value}).get().has_value(); });  // once the room is measured
+  const CallOptions before_idle_compaction{.timeout = 9s};
+  for (int key = 0; key < 80; ++key) {
+    const auto done = db.command("put", {std::to_string(key) + "-large", value}, before_idle_compaction).get();
+    if (!done) FAIL(done.error().message());
+  }
+}
+
+TEST_CASE("a member starts even if the commands in its log need more than the reserve of its map") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.map_size = 1u << 20;
+  Commands commands = test_commands();
+  commands.add("swell", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    for (const std::string_view key : {"a", "b"}) txn.table("t").put(key, std::string(40u << 20, 'v'));
+    return Bytes();
+  });
+  std::optional<DB> db = DB::open(options, commands).value();
+  const auto waiting = db->command("swell", {});
+  eventually([&] { return db->status().unwritten == Unwritten::database; });
+  for (int start = 0; start < 2; ++start) {
+    db.reset();
+    db = DB::open(options, commands).value();
+    check_holds(*db, {"a", "b"});
+    CHECK(db->command("put", {"c", "v"}).get().error() == Errc::map_full);
+  }
+  for (const std::string_view key : {"a", "b"}) REQUIRE(db->command("remove", {key}).get());
+  eventually([&] { return db->command("put", {"c", "v"}).get().has_value(); });
+}
+
 TEST_SUITE_END();
