@@ -58,10 +58,11 @@ void AbsentMembers::tick(const raft::Configuration& configuration) {
   for (const MemberInfo& member : configuration.members) calls_.erase(member.address);
   const Duration now = context_.platform.loop.now();
   if (now >= until_) calls_.clear();
-  const bool hurries = has_file_ && now - hurried_at_ >= former_member_pause;
-  if (hurries) hurried_at_ = now;
+  const bool is_due = hurries() && now - hurried_at_ >= former_member_pause;
+  if (is_due) hurried_at_ = now;
   for (auto& [address, call] : calls_) {
-    if (call.link && hurries && !call.is_answered) call.link->dial_soon();  // one answered call is enough
+    // An empty member remembers one call. A member of another cluster may be replaced by an empty one at any moment.
+    if (call.link && is_due && (!call.is_answered || call.is_foreign)) call.link->dial_soon();
     if (call.link) continue;
     // The hello is the whole message.
     call.link = services::dial(context_.services(), services::consensus_tag, address, {},

@@ -35,6 +35,8 @@ class AbsentMembers {
 
   void tick(const raft::Configuration& configuration);
   void stop() { calls_.clear(); }
+  /// Whether former members are called every former_member_pause.
+  bool hurries() const { return has_file_ && !calls_.empty(); }
   /// Returns an address at which a member of another cluster answers, or an empty address.
   Address in_another_cluster() const;
 

@@ -342,7 +342,7 @@ bool Assembly::is_idle() const {
   return core.role() == Role::leader && core.configuration().members.size() == 1 &&
          storage_.started.store->applied_index() == core.last_index() && !requests_.is_waiting() &&
          !requests_.has_changes() && !checkpoints_.is_busy() && !compaction_.running() && !space_.refusal() &&
-         !log_upkeep_.owes_sync() && !timers_.due_within(2 * Rest::interval);
+         !log_upkeep_.owes_sync() && !timers_.due_within(2 * Rest::interval) && !absent_members_.hurries();
 }
 
 void Assembly::tick() {

@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 #include <fmt/ranges.h>
 
+#include "member/absent_members.hpp"
 #include "supervised.hpp"
 #include "support/rounds.hpp"
 
@@ -141,6 +142,29 @@ TEST_CASE("new members form a cluster only after a recovered one would have call
   const Duration started = members.scheduler.now();
   members.write(2, 1);
   CHECK(members.scheduler.now() - started > 400ms);
+}
+
+TEST_CASE("a recovered member keeps empty ones from forming a cluster, even just after the lost ones have come back") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    Supervised members(seed, 4);
+    members.one_log = false;
+    for (std::size_t i = 0; i < 3; ++i) members[i].options().cluster = list;
+    SimMember& recovered = members[3];
+    recovered.options().cluster.clear();
+    recovered.options().bootstrap = true;
+    for (std::size_t i = 0; i < 4; ++i) members.start(i);
+    members.scheduler.run_for(5s);
+    members.close(3);
+    const raft::Configuration lost = members[0].core().configuration();
+    REQUIRE(member::write_former_members(recovered.disk_files(), recovered.options().data_dir, lost, recovered.id()));
+    members.start(3);
+    members.scheduler.run_for(30s + seed * 700ms);
+    for (std::size_t i = 0; i < 3; ++i) members.lose_disk(i);
+    for (std::size_t i = 0; i < 3; ++i) members.start(i);
+    members.scheduler.run_for(10s);
+    for (std::size_t i = 0; i < 3; ++i) CHECK(members[i].status().last_index == Index{});
+  }
 }
 
 TEST_CASE("a new cluster accepts commands within a second of its last member's start, without any warning") {
