@@ -1,6 +1,7 @@
 #include "member/timekeeper.hpp"
 
 #include <chrono>
+#include <cmath>
 #include <utility>
 
 #include "base/log_sink.hpp"
@@ -31,13 +32,26 @@ bool Timekeeper::begins(bool& noticed, Duration span) const {
   return noticed && !before;
 }
 
+void Timekeeper::notice_jump(Duration now) {
+  using Seconds = std::chrono::duration<double>;
+  const double epoch = static_cast<double>(wall_clock_()) / 1e6 - Seconds(now).count();
+  if (Seconds(std::abs(epoch - epoch_.value_or(epoch))) > clock_tolerance)
+    comparable_at_ = now + 2 * LogClock::interval;
+  epoch_ = epoch;
+}
+
+Duration Timekeeper::deviation() const {
+  return loop_.now() < comparable_at_ ? Duration{} : clock_.deviation(core_.id(), loop_.now());
+}
+
 bool Timekeeper::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const Duration now = loop_.now();
+  notice_jump(now);
   if (now < due_) return false;
   due_ = now + LogClock::interval;
   clock_.heard(core_.id(), wall_clock_(), now);
-  const Duration deviation = clock_.deviation(core_.id(), now);
+  const Duration deviation = this->deviation();
   if (begins(clock_deviates_, std::chrono::abs(deviation))) {
     log_line(
         log_sink_, LogLevel::warning,

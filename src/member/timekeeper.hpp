@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
@@ -28,9 +29,10 @@ class Timekeeper {
   /// Returns how far the time of the log is ahead of the members' clocks; 0 if this member does not lead.
   Duration ahead() const;
   /// See Status::clock_ahead.
-  Duration deviation() const { return clock_.deviation(core_.id(), loop_.now()); }
+  Duration deviation() const;
 
  private:
+  void notice_jump(Duration now);
   bool begins(bool& noticed, Duration span) const;
 
   const Loop& loop_;
@@ -40,6 +42,8 @@ class Timekeeper {
   LogClock clock_;
   Term term_;  ///< the term in which clock_ gives the time of the log
   Duration due_{};
+  std::optional<double> epoch_;  ///< what the wall clock would show when the loop's time was 0, in seconds
+  Duration comparable_at_{};     ///< after this clock has jumped, the others must report theirs again
   // Whether a warning was already logged:
   bool clock_deviates_ = false;
   bool time_is_ahead_ = false;

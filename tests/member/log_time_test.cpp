@@ -32,4 +32,22 @@ TEST_CASE("a leader whose clock is ten years ahead uses the time of the other me
   CHECK(members.history.first_broken() == std::nullopt);
 }
 
+TEST_CASE("if all clocks are set forward, no member says that its clock differs from the others") {
+  std::size_t warnings = 0;
+  Members members([&](MemberOptions& options) {
+    options.log_sink = [&](LogLevel, std::string_view line) { warnings += line.starts_with("the clock of this"); };
+  });
+  const auto set_forward = [](SimMember& member) { member.options().clock_ahead += 3'600'000'000; };
+  for (const auto& member : members.all) set_forward(*member);
+  for (int second = 0; second < 60; ++second) {
+    members.scheduler.run_for(1s);
+    for (const auto& member : members.all) CHECK(std::chrono::abs(member->status().clock_ahead) < 1s);
+  }
+  CHECK(warnings == 0);
+  set_forward(*members.all[1]);
+  members.scheduler.run_for(40s);
+  CHECK(members.all[1]->status().clock_ahead > 59min);
+  CHECK(warnings == 1);
+}
+
 TEST_SUITE_END();
