@@ -61,7 +61,7 @@ struct Rows {
   std::string low = {};
   std::optional<std::string> high = {};  ///< nullopt: to the end of the table
   bool backward = false;                 ///< begin with the last pair
-  std::size_t count_max = 1000;
+  std::size_t count_max = 1000;          ///< with 0, a page only tells whether there are pairs
   Consistency consistency = Consistency::linearizable;
   std::optional<std::pair<Bytes, Bytes>> after = {};  ///< only the pairs after this one; set by Page::next
 };

@@ -55,7 +55,7 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
               "value. None of the changed results was kept. "
               "Start the program that ran here before. In the new one, keep the old function, and register the "
               "changed one as a new version (Commands::add). If that is impossible, the option accept_changed_replay "
-              "accepts the new results",
+              "accepts the new results. If a command fails now, that discards its acknowledged writes",
               exact ? fmt::format("entry {} of the log", range.first.value)
                     : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),
               name_commands(log, range))};

@@ -37,8 +37,8 @@ constexpr std::size_t large_value_bytes_min = 8u << 10;
 Error other_kind(std::string_view name, TableKind kind) {
   return {Errc::invalid_argument,
           kind == TableKind::plain
-              ? fmt::format("table {} is plain, but was opened by duplicates_table(); use table()", name)
-              : fmt::format("table {} has sorted duplicates, but was opened by table(); use duplicates_table()", name)};
+              ? fmt::format("table {} is plain, but was opened as a table with duplicates", name)
+              : fmt::format("table {} has sorted duplicates, but was opened as a plain table", name)};
 }
 
 }  // namespace

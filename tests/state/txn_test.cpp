@@ -395,11 +395,10 @@ TEST_CASE("a refused write fails its command, even if the command ignores the er
   }
   CHECK(rig.run([](WriteTxn& txn) { return txn.duplicates_table("t").put("k", "v").map([] { return Bytes(); }); })
             .error()
-            .message() == "command body: table t is plain, but was opened by duplicates_table(); use table()");
+            .message() == "command body: table t is plain, but was opened as a table with duplicates");
   CHECK(rig.run([](WriteTxn& txn) { return txn.table("d").put("k", "v").map([] { return Bytes(); }); })
             .error()
-            .message() ==
-        "command body: table d has sorted duplicates, but was opened by table(); use duplicates_table()");
+            .message() == "command body: table d has sorted duplicates, but was opened as a plain table");
   // This error counts even if the command returns one of its own. The next command is not affected.
   const auto own = rig.run([&](WriteTxn& txn) -> Result<Bytes> {
     CHECK(txn.table("new").put("", "v").error() == Errc::invalid_argument);
