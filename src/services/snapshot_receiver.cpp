@@ -99,8 +99,9 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
   if (!callbacks_.may_be_leader(arriving->sender))
     return refuse(connection, "the sender is not the leader that this member knows");
   if (arriving->wanted.bytes > options_.bytes_max) {
-    return refuse(connection, fmt::format("it has {} bytes, and Options::map_size of this member is {}",
-                                          arriving->wanted.bytes, options_.bytes_max));
+    return refuse(connection,
+                  fmt::format("it has {} bytes, but Options::map_size of this member and its reserve allow only {}",
+                              arriving->wanted.bytes, options_.bytes_max));
   }
   if (arriving_ && arriving_->created && arriving_->is_same(*arriving)) {
     // The sender often notices first that a connection is broken.

@@ -87,11 +87,21 @@ void SnapshotSender::connect(const std::shared_ptr<Transfer>& transfer) {
 void SnapshotSender::connected(const std::shared_ptr<Transfer>& transfer) {
   transfer->up = true;
   transfer->progress_at = loop_.now();
+  if (newest_ && is_needlessly_large(*newest_, transfer->receiver.id)) keep(nullptr);
   if (newest_ && newest_->applied().index >= transfer->at_least) {
     transfer->copy = newest_;
     return begin(*transfer);
   }
   copy_for(*transfer);
+}
+
+/// Whether the receiver has refused its last snapshot, perhaps for lack of space, and the database has shrunk since the
+/// copy was made.
+bool SnapshotSender::is_needlessly_large(const state::SnapshotCopy& copy, NodeId receiver) const {
+  const auto failures = failures_.find(receiver);
+  if (failures == failures_.end() || !failures->second.was_refused) return false;
+  const std::uint64_t contents = store_.contents_bytes();
+  return contents + contents / 64 + snapshot_chunk_bytes < copy.bytes();
 }
 
 /// Begins a copy for a transfer that waits for one, as soon as that copy would be new enough.
@@ -183,7 +193,7 @@ void SnapshotSender::receive(const std::shared_ptr<Transfer>& transfer, const ne
   if (frame.type != snapshot_answer_frame || !in.done() || state > 2) return end(receiver, "its answer is malformed");
   if (state == 2) {
     if (transfer->copy && transfer->read == transfer->copy->bytes()) verify(transfer->copy);
-    return end(receiver, message);
+    return end(receiver, message, true);
   }
   // The first answer says how much of this copy the receiver has already.
   const bool first = transfer->copy && transfer->read == 0;
@@ -229,7 +239,7 @@ void SnapshotSender::send_chunk(Transfer& transfer, std::uint64_t offset, Result
   }
 }
 
-void SnapshotSender::end(NodeId receiver, const std::string& why) {
+void SnapshotSender::end(NodeId receiver, const std::string& why, bool was_refused) {
   const auto at = transfers_.find(receiver);
   if (at == transfers_.end()) return;
   const Transfer& ended = *at->second;
@@ -239,6 +249,7 @@ void SnapshotSender::end(NodeId receiver, const std::string& why) {
   transfers_.erase(at);
   if (installed) return;
   failures_[receiver].last = why;
+  failures_[receiver].was_refused = was_refused;
   const unsigned attempts = ++failures_[receiver].count;
   if (is_news(receiver)) {
     log_line(

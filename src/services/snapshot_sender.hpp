@@ -75,6 +75,7 @@ class SnapshotSender final : public Service {
 
   void connect(const std::shared_ptr<Transfer>& transfer);
   void connected(const std::shared_ptr<Transfer>& transfer);
+  bool is_needlessly_large(const state::SnapshotCopy& copy, NodeId receiver) const;
   void copy_for(const Transfer& transfer);
   void make_copy();
   void copied(Result<Copy> copy);
@@ -84,7 +85,7 @@ class SnapshotSender final : public Service {
   void receive(const std::shared_ptr<Transfer>& transfer, const net::ReceivedFrame& frame);
   void pump(const std::shared_ptr<Transfer>& transfer);
   void send_chunk(Transfer& transfer, std::uint64_t offset, Result<std::string> bytes);
-  void end(NodeId receiver, const std::string& why);
+  void end(NodeId receiver, const std::string& why, bool was_refused = false);
   void let_go(std::shared_ptr<Transfer> transfer);
   void keep(Copy copy);
 
@@ -102,6 +103,7 @@ class SnapshotSender final : public Service {
   struct Failures {
     unsigned count = 0;  ///< in a row
     std::string last;
+    bool was_refused = false;  ///< the receiver itself has ended the last attempt
   };
   std::map<NodeId, Failures> failures_;
   std::uint64_t copies_ = 0;

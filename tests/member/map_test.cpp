@@ -230,4 +230,27 @@ TEST_CASE("a member starts even if the commands in its log need more than the re
   eventually([&] { return db->command("put", {"c", "v"}).get().has_value(); });
 }
 
+TEST_CASE("a member that has refused a snapshot as too large gets a smaller one after data was removed") {
+  Cluster cluster(3, [](Options& options) {
+    short_log(options);
+    options.map_size = 512u << 20;
+  });
+  cluster.stop(2);
+  cluster.options(2).map_size = 1u << 20;
+  std::vector<std::string> keys = fill(cluster[0], "", 70, 1u << 20).keys;
+  REQUIRE(keys.size() == 70);
+  for (std::size_t i = 0; i < 2; ++i) {
+    const Index last = cluster[i].barrier().get().value();
+    eventually([&] { return cluster[i].command("put", {"k", "v"}).get() && cluster[i].status().first_index > last; });
+  }
+  cluster.start(2);
+  eventually([&] {
+    return std::ranges::any_of(cluster[cluster.leader()].status().progress, [](const MemberProgress& member) {
+      return member.snapshot_failure.find("Options::map_size") != std::string::npos;
+    });
+  });
+  for (const std::string& key : keys) REQUIRE(cluster[0].command("remove", {key}).get());
+  eventually([&] { return get(cluster[2], "k") == "v"; });
+}
+
 TEST_SUITE_END();
