@@ -128,7 +128,7 @@ class Applier {
   std::vector<raft::Entry> batch_;     ///< if not empty between two tasks, it waits for retry()
   Report progress_;                    ///< of the current batch
   std::multimap<Index, Seen> sights_;  ///< see read_at()
-  bool full_ = false;                  ///< as last reported to Events::full
+  std::error_code full_;               ///< as last reported to Events::full
   bool paused_ = false;
   bool failed_ = false;
   bool finishing_ = false;

@@ -529,24 +529,23 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   }
 }
 
-/// The commands in the log were accepted, so they get a larger map if they need one. So does a database that has used up
-/// most of its reserve, because removing data needs room too. Options::map_size still decides which commands are accepted.
+/// The commands in the log were accepted, so they get a larger map if they need one. A database that has used up most of
+/// its reserve gets a new one, because removing data needs room too. Options::map_size still decides which commands are
+/// accepted.
 Result<Started> start_with_room(const Surroundings& surroundings, const Options& options, const Commands& commands) {
-  std::size_t needed = options.map_size;
-  {
-    auto started = start_member(surroundings, options, commands);
-    if (started) needed = started->store->contents_bytes();
-    const bool lacks_room = started ? needed > options.map_size + state::map_reserve(options.map_size) / 2
-                                    : started.error() == Errc::map_full;
-    if (!lacks_room) return started;
-  }
   Options roomy = options;
-  roomy.map_size = 2 * needed + (std::size_t{4} << 30);
-  log_line(
-      options.log_sink, LogLevel::warning,
-      "the database needs more room than Options::map_size gives. Until the next start, its file may grow to about "
-      "{} bytes. Remove data, or raise map_size (--map-size)",
-      roomy.map_size);
+  if (auto started = start_member(surroundings, options, commands)) {
+    roomy.map_size = started->store->contents_bytes();
+    if (roomy.map_size <= options.map_size + state::map_reserve(options.map_size) / 2) return started;
+  } else if (started.error() == Errc::map_full) {
+    roomy.map_size = 2 * options.map_size + (std::size_t{4} << 30);
+  } else {
+    return started;
+  }
+  log_line(options.log_sink, LogLevel::warning,
+           "the database needs more room than Options::map_size gives. Until the next start, its file may grow to {} "
+           "bytes. Remove data, or raise map_size (--map-size)",
+           roomy.map_size + state::map_reserve(roomy.map_size));
   return start_member(surroundings, roomy, commands);
 }
 
