@@ -40,14 +40,18 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   }
 }
 
+/// Refusals and empty commands take time, and strangers must not be able to keep a thread busy.
+void Session::count_stranger() {
+  constexpr unsigned stranger_commands_max = 64;
+  stranger_commands_ = authenticated_ ? 0 : stranger_commands_ + 1;
+  if (stranger_commands_ > stranger_commands_max) open_ = false;
+}
+
 /// Returns whether the command may run, given the user's current rights. If not, the client gets a refusal, or is
 /// disconnected.
 bool Session::admit(const Command* command, const Own* own, const Words& words) {
   if (!open_ || !refresh_user()) return false;
-  // Refusals take time, and strangers must not be able to keep a thread busy.
-  constexpr unsigned stranger_commands_max = 64;
-  stranger_commands_ = authenticated_ ? 0 : stranger_commands_ + 1;
-  if (stranger_commands_ > stranger_commands_max) open_ = false;
+  count_stranger();
   try {
     check(command, own, words);
     return open_;

@@ -239,7 +239,10 @@ asio::awaitable<void> Session::answer_all() {
       open_ = false;
     }
     if (!complete) break;
-    if (words.empty()) continue;
+    if (words.empty()) {
+      count_stranger();
+      continue;
+    }
     if (parser_.holds_words()) count_input();
     if (words.size() > uncounted_words_max) mailbox_->hold(Held::words, words.capacity() * indexed_bytes(""));
     server_->commands.fetch_add(1, std::memory_order_relaxed);

@@ -86,6 +86,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // Before and after each command.
   /// Throws a Refusal if the client may not call this now.
   void check(const Command* command, const Own* own, const Words& words) const;
+  void count_stranger();
   bool admit(const Command* command, const Own* own, const Words& words);
   std::optional<Error> refuse_writes();
   void reject(const Words& words, const std::string& why);

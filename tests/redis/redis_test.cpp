@@ -468,6 +468,9 @@ TEST_CASE("without the password, a client can send only a few short commands") {
   tireless.send("PING\r\nAUTH secret\r\n");
   CHECK(tireless.read().starts_with("-NOAUTH"));
   CHECK(tireless.read() == "closed");
+  RedisClient mute = server.client();
+  mute.send("*0\r\n" + std::string(64, '\n') + "AUTH secret\r\n");
+  CHECK(mute.read() == "closed");
 }
 
 TEST_CASE("what is no Redis command ends the connection with the reason") {
