@@ -427,6 +427,18 @@ class Assessment {
           "--join or --cluster (Options::join, Options::cluster).");
     }
     const auto successor = std::ranges::find(best_.members, other.node_id, &MemberInfo::id);
+    const auto is_twin = [&](const MemberAnswer& one) {
+      return one.address == successor->address && one.status && one.status->node_id == other.node_id;
+    };
+    if (successor != best_.members.end() && successor->address != info.address &&
+        std::ranges::any_of(answers_, is_twin)) {
+      return report(
+          fmt::format("{} answers as the same member as {}. Either it runs a copy of that member's directory, or both "
+                      "addresses lead to one process.",
+                      info.address, successor->address),
+          "Stop a copy, and keep its directory until the cluster is healthy. Start the member there with its own "
+          "directory, or with an empty one if that is lost.");
+    }
     if (successor != best_.members.end() && successor->joining) return;  // it is reported itself
     if (successor != best_.members.end() && info.joining) {
       return report(

@@ -208,6 +208,13 @@ TEST_CASE("a new directory that has received the data is not called empty") {
   says(assess(cluster.answers), "c has a new directory and no vote yet, but has received the data up to entry 90.");
 }
 
+TEST_CASE("a copy of another member's directory is not called new") {
+  Cluster cluster;
+  cluster[1] = cluster[2] = cluster.status(cluster.members[0].id);
+  cluster.lose_leader();
+  says(assess(cluster.answers), "c answers as the same member as a. Either it runs a copy");
+}
+
 TEST_CASE("a member that was left behind by a recovery does not advise another one") {
   Cluster cluster;
   cluster[1].cluster_id = cluster[2].cluster_id = {7, 7};
