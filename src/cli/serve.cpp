@@ -207,6 +207,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
   if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` then fails with a message
   // All threads of the member inherit this, so only sigwait() receives the signals.
   sigset_t end;
   sigemptyset(&end);
