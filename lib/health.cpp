@@ -67,6 +67,17 @@ const Status* best_informed(const std::vector<MemberAnswer>& answers) {
   return best;
 }
 
+/// Returns the address that the member has in its own configuration, or else the one on which it listens.
+const Address& own_address(const Status& status) {
+  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
+  return own == status.members.end() ? status.listen : own->address;
+}
+
+/// Whether two processes claim to be the same member. On two machines, both may listen on the same address.
+bool are_copies(const Status& a, const Status& b) {
+  return a.node_id == b.node_id && (a.listen != b.listen || own_address(a) != own_address(b));
+}
+
 std::string count(std::uint64_t number, std::string_view singular, std::string_view plural) {
   return fmt::format("{} {}", number, number == 1 ? singular : plural);
 }
@@ -105,6 +116,7 @@ class Assessment {
     health_.needed = health_.voters / 2 + 1;
     health_.may_fail = health_.working - std::min(health_.working, health_.needed);
     const bool available = judge_cluster();
+    for (const MemberAnswer& answer : answers_) judge_outsider(answer);
     // What has stopped comes before what may become a problem.
     for (const bool works : {false, true}) {
       for (const MemberHealth& member : health_.members) {
@@ -120,16 +132,15 @@ class Assessment {
  private:
   const MemberAnswer* answer_of(const MemberInfo& info) const {
     const auto is_its = [&](const MemberAnswer& one) { return one.status && one.status->node_id == info.id; };
-    const auto by_id = std::find_if(answers_.begin(), answers_.end(), is_its);
-    if (by_id != answers_.end()) return &*by_id;
-    const auto at_address = [&](const MemberAnswer& one) { return one.address == info.address; };
-    const auto by_address = std::find_if(answers_.begin(), answers_.end(), at_address);
-    return by_address == answers_.end() ? nullptr : &*by_address;
+    const auto by_address = std::ranges::find(answers_, info.address, &MemberAnswer::address);
+    const MemberAnswer* const there = by_address == answers_.end() ? nullptr : &*by_address;
+    if (there != nullptr && is_its(*there)) return there;
+    const auto by_id = std::ranges::find_if(answers_, is_its);
+    return by_id == answers_.end() ? there : &*by_id;
   }
   /// What the leader knows about a member.
   const MemberProgress* progress(NodeId id) const {
-    const auto found =
-        std::find_if(best_.progress.begin(), best_.progress.end(), [&](const auto& one) { return one.id == id; });
+    const auto found = std::ranges::find(best_.progress, id, &MemberProgress::id);
     return found == best_.progress.end() ? nullptr : &*found;
   }
   bool is_in_another_cluster(const Status& other) const {
@@ -154,8 +165,7 @@ class Assessment {
     if (cannot_answer ? known->silent >= silence_max : known->silent - least >= stall_max) {
       return fmt::format("the leader has not heard from it for {} s", whole(known->silent));
     }
-    const bool gets_snapshot = std::any_of(best_.snapshots.begin(), best_.snapshots.end(),
-                                           [&](const SnapshotTransfer& one) { return one.member == member.node_id; });
+    const bool gets_snapshot = std::ranges::count(best_.snapshots, member.node_id, &SnapshotTransfer::member) > 0;
     if (known->stalled < stall_max || gets_snapshot || best_.fenced) return {};  // a fenced leader sends no snapshot
     return fmt::format("it has stored none of the leader's new entries for {} s", whole(known->stalled));
   }
@@ -208,8 +218,8 @@ class Assessment {
              "before you start or recover anything.";
     }
     constexpr std::string_view recovery =
-        "stop the members that are left, and run `flotilla recover DIR` on their data directories. It first says what "
-        "may be lost.";
+        "stop the members that are left, collect their data directories on one machine, and name them all in one "
+        "`flotilla recover DIR...`. It first says what may be lost.";
     if (health_.voters - lost_ < health_.needed)
       return fmt::format(
           "The others have lost their data, or their disks are not mounted: check that first. If the data is gone, {}",
@@ -239,8 +249,8 @@ class Assessment {
       report(
           "No voter that answers has usable data, so no commands complete.",
           "Start a voter whose data is right, or a program that has the commands which the members below lack. If they "
-          "report damage and there is no such voter, keep all "
-          "directories and see \"After a value has changed on the disk\" in docs/recovery.md.");
+          "report damage and there is no such voter, keep all directories and see \"After a value has changed on the "
+          "disk\" in docs/recovery.md.");
       return false;
     }
     if (!leads(best_) || !best_.fenced) return true;
@@ -292,6 +302,39 @@ class Assessment {
     return true;
   }
 
+  void report_two_clusters(const Address& ours, const Address& other) {
+    if (!second_clusters_.insert(other).second) return;
+    report(fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", ours, other),
+           "Find out which one has the data that you need. A cluster that was formed on empty disks lacks the earlier "
+           "data, and one that `flotilla recover` has replaced lacks the later data. Stop the members of the other "
+           "cluster, move their directories away, and start them with --join (Options::join). Keep the directories: "
+           "writes that they have accepted are only there.");
+  }
+
+  /// The caller may have named addresses that the configuration lacks. Most are another name for a member.
+  void judge_outsider(const MemberAnswer& answer) {
+    if (!answer.status || std::ranges::count(best_.members, answer.address, &MemberInfo::address) > 0) return;
+    const Status& other = *answer.status;
+    if (is_in_another_cluster(other)) {
+      health_.outsiders.push_back(answer.address);
+      const auto is_reported = [&](const MemberAnswer& one) {
+        return one.status && one.status->cluster_id == other.cluster_id &&
+               (second_clusters_.contains(one.address) ||
+                std::ranges::count(best_.members, one.address, &MemberInfo::address) > 0);
+      };
+      if (std::ranges::none_of(answers_, is_reported)) report_two_clusters(own_address(best_), answer.address);
+      return;
+    }
+    for (const MemberHealth& member : health_.members) {
+      if (!member.status || !are_copies(*member.status, other)) continue;
+      health_.outsiders.push_back(answer.address);
+      second_clusters_.insert(answer.address);
+      report(fmt::format("{} and {} run copies of one directory.", member.info.address, answer.address),
+             "Each may have accepted writes that the other lacks, so find out which one has the data that you need. "
+             "Stop the other, move its directory away and keep it. Then start it with --join (Options::join).");
+    }
+  }
+
   void judge(const MemberHealth& member, bool available) {
     if (member.lost) return judge_lost(member.info, available);
     if (!member.status) return judge_silent(member.info, available);
@@ -340,15 +383,7 @@ class Assessment {
     const bool has_joined = std::any_of(health_.members.begin(), health_.members.end(), [&](const MemberHealth& other) {
       return other.status && other.info.address == status.foreign_caller;
     });
-    if (!status.foreign_caller.empty() && !has_joined && second_clusters_.insert(status.foreign_caller).second) {
-      report(
-          fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", name,
-                      status.foreign_caller),
-          "Find out which one has the data that you need. A cluster that was formed on empty disks lacks the earlier "
-          "data, and one that `flotilla recover` has replaced lacks the later data. Stop the members of the other "
-          "cluster, move their directories away, and start them with --join (Options::join). Keep the directories: "
-          "writes that they have accepted are only there.");
-    }
+    if (!status.foreign_caller.empty() && !has_joined) report_two_clusters(name, status.foreign_caller);
     for (const MemberHealth& other : health_.members) {
       if (!is_link_broken(member, other) || (is_link_broken(other, member) && other.info.id < member.info.id)) continue;
       report(fmt::format("{} cannot connect to {}, so they may be unable to replace the leader.", name,
@@ -423,8 +458,7 @@ class Assessment {
           "If somebody made that cluster with `flotilla recover` or `flotilla restore` to replace this one, stop the "
           "members of this one and keep their directories. If you are not sure, ask that member for its status and "
           "look at its data. Otherwise, move the data directory of that member away, and start it again with an empty "
-          "one and with "
-          "--join or --cluster (Options::join, Options::cluster).");
+          "one and with --join or --cluster (Options::join, Options::cluster).");
     }
     const auto successor = std::ranges::find(best_.members, other.node_id, &MemberInfo::id);
     const auto is_twin = [&](const MemberAnswer& one) {
@@ -450,7 +484,8 @@ class Assessment {
                                 info.address, other.applied_index.value),
                     "Keep that directory. If you run `flotilla recover`, name it too.");
     }
-    std::string what = fmt::format("{} runs with an empty directory, so the data that it had is lost.", info.address);
+    std::string what =
+        fmt::format("{} runs with an empty directory, so its disk is lost or not mounted.", info.address);
     if (!available) return report(std::move(what));
     if (!other.no_leader)
       return report(std::move(what), "It takes its old place and receives the data. Wait until it is a voter.");
@@ -475,8 +510,10 @@ class Assessment {
     if (answer != nullptr && refuses_the_secret(*answer)) {
       return report(std::move(what), "It runs, so do not replace it. Correct its files or those of this program.");
     }
-    const std::string if_gone =
-        info.voter ? fmt::format("replace {} NEW_ADDRESS", info.address) : fmt::format("remove {}", info.address);
+    std::string if_gone = fmt::format(fmt::runtime(info.voter ? "replace {} NEW_ADDRESS" : "remove {}"), info.address);
+    // An even number of voters suggests that its successor has joined as an additional one.
+    if (info.voter && health_.voters % 2 == 0)
+      if_gone += fmt::format(", or if a new voter has already taken over: flotilla remove {}", info.address);
     report(std::move(what), fmt::format("Start it again. If it runs, check the network. If its disk is lost, "
                                         "start it with an empty directory. If the machine is gone for good: "
                                         "flotilla {}",

@@ -65,7 +65,9 @@ struct Health {
   std::size_t needed = 0;             ///< this many voters are a majority
   std::size_t may_fail = 0;           ///< so many more voters may fail before the cluster stops
   std::vector<MemberHealth> members;  ///< in the order of their addresses
-  std::vector<Problem> problems;      ///< the worst first
+  /// Addresses that were asked and are not in the configuration, where another cluster or a copy of a member answers.
+  std::vector<Address> outsiders;
+  std::vector<Problem> problems;  ///< the worst first
 };
 
 /// Judges what the members have said. Ask all members of the cluster at about the same time.

@@ -106,6 +106,12 @@ int verify_alone(Members& members) {
 
 int run_compare(const CompareWords& words) {
   const Health health = Survey(client_options(words.connection)).ask().health;
+  if (!health.outsiders.empty()) {
+    return refuse(Error(Errc::invalid_argument,
+                        fmt::format("Nothing was compared, because {} is not a member of the same cluster as {}. "
+                                    "`flotilla status` with the same addresses says more.",
+                                    health.outsiders.front(), health.members.front().info.address)));
+  }
   Members members;
   for (const MemberHealth& member : health.members) {
     if (!member.works) continue;

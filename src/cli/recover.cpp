@@ -16,7 +16,8 @@
 namespace flotilla::cli {
 namespace {
 
-constexpr auto recover_details = R"(First stop the members that are left.
+constexpr auto recover_details =
+    R"(First stop the members that are left, and collect their directories on one machine. Name them all in one call.
 
 It shows what each directory holds, and chooses the member with the newest log. That member becomes the only voter of a
 new cluster, and keeps all of its entries. Start it first. Then start the others with empty directories, and with a

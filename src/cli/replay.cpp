@@ -74,8 +74,8 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
     print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
   if (!words.index && words.time.empty()) {
     print(stdout,
-          "Another member of the old cluster may have newer data. Before you empty its directory, compare\n"
-          "the last entries that `flotilla recover` shows for all of them, and answer no.\n");
+          "If the old cluster had other members, one may have newer data. Before you empty their directories,\n"
+          "compare the last entries that `flotilla recover` shows for all of them, and answer no.\n");
   }
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "{}\n"

@@ -42,7 +42,7 @@ TEST_CASE("on a bad day, each status says what is wrong and what to do next") {
   // Two members are killed. Local reads go on.
   cluster[1].end(SIGKILL);
   cluster[2].end(SIGKILL);
-  cluster.shows(2, {"UNAVAILABLE, 1 of 3 voters works, 2 are needed", "1 more is enough", "`flotilla recover DIR`"});
+  cluster.shows(2, {"UNAVAILABLE, 1 of 3 voters works, 2 are needed", "1 more is enough", "`flotilla recover DIR...`"});
   CHECK(cluster.run("get", "--local accounts alice").output == "90\n");
 
   // Their disks are lost, too. Empty members do not help, so the status names only the recovery.
@@ -50,7 +50,7 @@ TEST_CASE("on a bad day, each status says what is wrong and what to do next") {
     cluster.wipe(lost);
     cluster[lost].start();
   }
-  cluster.shows(2, {"The others have lost their data", "`flotilla recover DIR`"});
+  cluster.shows(2, {"The others have lost their data", "`flotilla recover DIR...`"});
   for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].end(SIGTERM) == 0);
   const Ran recovered = flotilla_program("recover --yes " + cluster.directory(0));
   REQUIRE_MESSAGE(recovered.status == 0, recovered.output);

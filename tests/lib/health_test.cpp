@@ -172,7 +172,7 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     CHECK(summary(health) == "UNAVAILABLE, 1 of 3 voters works, 2 are needed");
     says(health,
          "1 more is enough. If they run, check the network, because they may have a majority without these members. "
-         "Only if they are gone for good, stop the members that are left, and run `flotilla recover");
+         "Only if they are gone for good, stop the members that are left, collect their data directories");
     CHECK(health.problems[1].next.empty());
   }
 }
@@ -194,9 +194,10 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   cluster.lose_leader();
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
-  says(health, "check that first. If the data is gone, stop the members that are left, and run `flotilla recover DIR`");
+  says(health, "check that first. If the data is gone, stop the members that are left, collect their data directories");
+  says(health, "name them all in one `flotilla recover DIR...`");
   CHECK(health.problems[0].next.find("Start the others") == std::string::npos);
-  says(health, "b runs with an empty directory, so the data that it had is lost.");
+  says(health, "b runs with an empty directory, so its disk is lost or not mounted.");
 }
 
 TEST_CASE("a new directory that has received the data is not called empty") {
@@ -531,4 +532,50 @@ TEST_CASE("a member that has joined is no longer reported as a second cluster") 
   Cluster cluster;
   cluster[0].foreign_caller = "b";
   CHECK(assess(cluster.answers).condition == Condition::healthy);
+}
+
+TEST_CASE("copies of one directory are reported, in whatever order they are named") {
+  Cluster cluster(1);
+  cluster[0].listen = "0.0.0.0:7400";
+  Status copy = cluster[0];
+  copy.members[0].address = copy.leader->address = "b";
+  copy.commit_index = copy.applied_index = Index{200};
+  cluster[0].foreign_caller = "b";
+  cluster.answers.push_back({"b", copy});
+  for (int order = 0; order < 2; ++order) {
+    const Health health = assess(cluster.answers);
+    CHECK(health.condition == Condition::degraded);
+    says(health, "b and a run copies of one directory");
+    CHECK(health.outsiders == std::vector<Address>{"a"});
+    CHECK(health.members.at(0).behind == 0);
+    std::swap(cluster.answers[0], cluster.answers[1]);
+  }
+}
+
+TEST_CASE("another name for a member is no copy, and neither is a member that was removed") {
+  Cluster cluster;
+  cluster.answers.push_back({"localhost", cluster[1]});
+  cluster.answers.push_back({"old", cluster.status(NodeId{9})});
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::healthy);
+  CHECK(health.outsiders.empty());
+}
+
+TEST_CASE("a named address of another cluster is reported, even if the two never call each other") {
+  Cluster cluster;
+  for (const char* address : {"y", "z"}) {
+    Status other = cluster.status(NodeId{9});
+    other.cluster_id = {3, 4};
+    cluster.answers.push_back({address, other});
+  }
+  const Health health = assess(cluster.answers);
+  says(health, "There are two clusters: a belongs to this one, and y to another one.");
+  CHECK(health.problems.size() == 1);
+  CHECK(health.outsiders == std::vector<Address>{"y", "z"});
+}
+
+TEST_CASE("a silent voter among four may only need to be removed") {
+  Cluster cluster(4);
+  cluster.stop(3);
+  says(assess(cluster.answers), "if a new voter has already taken over: flotilla remove d");
 }
