@@ -8,12 +8,13 @@
 
 #include <fmt/format.h>
 
-#include "flotilla/options.hpp"
+#include "symptoms.hpp"
 
 namespace flotilla {
 namespace {
 
 using std::chrono::seconds;
+using namespace symptoms;
 
 /// A leader hears from a member that works much more often than this.
 constexpr seconds silence_max{2};
@@ -21,8 +22,6 @@ constexpr seconds silence_max{2};
 constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
-/// A disk that needs longer for one write does not help to commit.
-constexpr seconds write_max{3};
 constexpr seconds time_ahead_max{1};
 constexpr seconds timer_delay_max{10};
 /// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
@@ -31,26 +30,6 @@ constexpr seconds clock_error_max{60};
 constexpr std::uint64_t free_disk_min = std::uint64_t{512} << 20;
 /// The operator should have time to react. With a later end, the measured rate says too little.
 constexpr std::chrono::hours disk_full_soon{12};
-
-bool leads(const Status& status) {
-  return status.role == Role::leader && !status.fault;
-}
-
-/// A voter whose disk is full cannot store new commands, so it does not count towards a majority. A follower that is
-/// only below its reserve still stores them, as long as it has room for a segment of the log.
-bool has_full_disk(const Status& status) {
-  if (!status.refusing || *status.refusing != Errc::disk_full) return false;
-  return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
-}
-
-/// Such a member still stores commands, but applies none. If it leads, no command completes.
-bool has_full_map(const Status& status) {
-  return status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::database;
-}
-
-bool has_hanging_disk(const Status& status) {
-  return status.log_waiting >= write_max && status.unwritten != Unwritten::log;
-}
 
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
 /// A leader that was cut off may still believe that it leads, but its term is older.
@@ -65,17 +44,6 @@ const Status* best_informed(const std::vector<MemberAnswer>& answers) {
     if (best == nullptr || rank(*answer.status) > rank(*best)) best = &*answer.status;
   }
   return best;
-}
-
-/// Returns the address that the member has in its own configuration, or else the one on which it listens.
-const Address& own_address(const Status& status) {
-  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
-  return own == status.members.end() ? status.listen : own->address;
-}
-
-/// Whether two processes claim to be the same member. On two machines, both may listen on the same address.
-bool are_copies(const Status& a, const Status& b) {
-  return a.node_id == b.node_id && (a.listen != b.listen || own_address(a) != own_address(b));
 }
 
 std::string count(std::uint64_t number, std::string_view singular, std::string_view plural) {
@@ -470,8 +438,10 @@ class Assessment {
           fmt::format("{} answers as the same member as {}. Either it runs a copy of that member's directory, or both "
                       "addresses lead to one process.",
                       info.address, successor->address),
-          "Stop a copy, and keep its directory until the cluster is healthy. Start the member there with its own "
-          "directory, or with an empty one if that is lost.");
+          fmt::format("If it is one process, keep it running: flotilla remove {}. If it is a copy, stop it, and keep "
+                      "its directory until the cluster is healthy. Start the member there with its own "
+                      "directory, or with an empty one if that is lost.",
+                      info.address));
     }
     if (successor != best_.members.end() && successor->joining) return;  // it is reported itself
     if (successor != best_.members.end() && info.joining) {

@@ -214,6 +214,7 @@ TEST_CASE("a copy of another member's directory is not called new") {
   cluster[1] = cluster[2] = cluster.status(cluster.members[0].id);
   cluster.lose_leader();
   says(assess(cluster.answers), "c answers as the same member as a. Either it runs a copy");
+  says(assess(cluster.answers), "If it is one process, keep it running: flotilla remove c.");
 }
 
 TEST_CASE("a member that was left behind by a recovery does not advise another one") {

@@ -1,0 +1,45 @@
+// What the status of one member shows by itself. health.cpp judges the cluster with these.
+#pragma once
+
+#include <algorithm>
+#include <chrono>
+
+#include "flotilla/options.hpp"
+#include "flotilla/status.hpp"
+
+namespace flotilla::symptoms {
+
+inline bool leads(const Status& status) {
+  return status.role == Role::leader && !status.fault;
+}
+
+/// A voter whose disk is full cannot store new commands, so it does not count towards a majority. A follower that is
+/// only below its reserve still stores them, as long as it has room for a segment of the log.
+inline bool has_full_disk(const Status& status) {
+  if (!status.refusing || *status.refusing != Errc::disk_full) return false;
+  return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
+}
+
+/// Such a member still stores commands, but applies none. If it leads, no command completes.
+inline bool has_full_map(const Status& status) {
+  return status.refusing && *status.refusing == Errc::map_full && status.unwritten == Unwritten::database;
+}
+
+inline bool has_hanging_disk(const Status& status) {
+  // A disk that needs longer for one write does not help to commit.
+  constexpr std::chrono::seconds write_max{3};
+  return status.log_waiting >= write_max && status.unwritten != Unwritten::log;
+}
+
+/// Returns the address that the member has in its own configuration, or else the one on which it listens.
+inline const Address& own_address(const Status& status) {
+  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
+  return own == status.members.end() ? status.listen : own->address;
+}
+
+/// Whether two processes claim to be the same member. On two machines, both may listen on the same address.
+inline bool are_copies(const Status& a, const Status& b) {
+  return a.node_id == b.node_id && (a.listen != b.listen || own_address(a) != own_address(b));
+}
+
+}  // namespace flotilla::symptoms
