@@ -18,6 +18,7 @@
 #include <map>
 #include <optional>
 #include <span>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -87,6 +88,14 @@ class Args {
 /// - It must not keep the transaction, a table, a cursor or a view after it has returned.
 /// - It should be fast, because all later commands wait until it returns.
 using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
+
+/// A command throws this if it cannot run in this process, but may run in others, for example because a plugin is not
+/// loaded. Any other exception would become its result, and the members would differ. The member stops instead, and runs
+/// the command after its next start. Never throw this because of the arguments or the data: all members would stop.
+class StopMember : public std::runtime_error {
+ public:
+  using std::runtime_error::runtime_error;
+};
 
 /// What a typed command takes and returns, each as a JSON Schema (schema.hpp).
 struct CommandTypes {

@@ -102,6 +102,7 @@ const char* flotilla_code_name(int code) {
     case FLOTILLA_OK: return "ok";
     case FLOTILLA_NO_MEMORY: return "no_memory";
     case FLOTILLA_EXCEPTION: return "exception";
+    case FLOTILLA_STOP_MEMBER: return "stop_member";
     default: return to_string(static_cast<flotilla::Errc>(code)).data();  // the names are literals
   }
 }

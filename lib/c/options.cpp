@@ -20,6 +20,7 @@ Result<Bytes> run_command(flotilla_command_fn run, void* context, WriteTxn& writ
   const int code = run(context, &txn, views.data(), views.size());
   // Other members have enough memory, so a shortage must not decide the result, even if the command ignored it.
   if (code == FLOTILLA_NO_MEMORY || memory_shortages() != shortages_before) throw std::bad_alloc();
+  if (code == FLOTILLA_STOP_MEMBER) throw StopMember(message_for(code));
   if (code == FLOTILLA_EXCEPTION) throw std::runtime_error(message_for(code));
   if (code != FLOTILLA_OK) return fail(static_cast<Errc>(code), message_for(code));
   return std::move(txn.result);

@@ -79,8 +79,9 @@ enum {
   FLOTILLA_ALREADY_APPLIED = 47,
   FLOTILLA_ROLLED_BACK = 48,
   FLOTILLA_DIVERGED = 49,
-  FLOTILLA_NO_MEMORY = 100,  ///< Memory ran out. If a command was called, its outcome is unknown.
-  FLOTILLA_EXCEPTION = 101   ///< Something was misused or exceeded a limit, where C++ throws an exception.
+  FLOTILLA_NO_MEMORY = 100,   ///< Memory ran out. If a command was called, its outcome is unknown.
+  FLOTILLA_EXCEPTION = 101,   ///< Something was misused or exceeded a limit, where C++ throws an exception.
+  FLOTILLA_STOP_MEMBER = 102  ///< Only commands return this. See flotilla_command_fn.
 };
 
 /// Returns the message of the last error on this thread. It is valid until this thread calls the library again.
@@ -176,6 +177,7 @@ int flotilla_options_set_log(flotilla_options* options, flotilla_log_fn log, voi
 ///   The message is part of the result, and must be the same on all members.
 /// - FLOTILLA_EXCEPTION reaches the caller as FLOTILLA_COMMAND_FAILED, and its message may differ between members.
 /// - FLOTILLA_NO_MEMORY lets this member run the command again.
+/// - FLOTILLA_STOP_MEMBER says that this process cannot run the command; see StopMember in command.hpp.
 typedef int (*flotilla_command_fn)(void* context, flotilla_txn* txn, const flotilla_bytes* args, size_t count);
 
 /// The flag of a command that only removes data. Such a command is accepted even if the database is full.

@@ -282,12 +282,15 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     return fail(Errc::command_failed, text.substr(0, error_text_bytes_max));
   };
   Ending ending;
+  std::optional<std::string> cannot_run;
   try {
     static WriteTxn txn;  // static, because a command may keep a reference to it
     ending.result = command(txn, Args(payload.args));
     if (!ending.result) ending.result = fail(normalised(ending.result.error()));
   } catch (const std::bad_alloc& exception) {
     ending = {thrown(exception.what()), false, true};
+  } catch (const StopMember& exception) {
+    cannot_run = exception.what();
   } catch (const std::exception& exception) {
     ending = {thrown(exception.what()), false, false};
   } catch (...) {
@@ -302,6 +305,11 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                 fmt::format("an invariant broke in command {} of entry {}", payload.name, entry.index.value));
   }
   if (state_.fault()) return fail(*state_.fault());
+  if (cannot_run.has_value()) {
+    return fail(Errc::stopped, fmt::format("this process cannot run the command {} of entry {}: {}. Nothing is lost. "
+                                           "Correct that, and start the member again",
+                                           payload.name, entry.index.value, *cannot_run));
+  }
   // This error counts, because what the command returned or threw may only be a consequence of it.
   if (const auto& misuse = state_.misuse()) {
     ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message())))};

@@ -6,6 +6,7 @@ import subprocess
 import sys
 import textwrap
 import threading
+import types
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
 
@@ -22,32 +23,50 @@ class MisuseTest(Case):
         for call in [db.read, db.wait_ready, db.submit("noop").result, lambda: db.command("noop"), lambda: db.subscribe(id)]:
             self.assertRaises(flotilla.Error, call)
 
-    def test_a_command_that_needs_a_name_from_below_the_open_is_refused_at_the_first_start(self):
+    def run_module(self, source, name):
+        """Runs a module in which `call()` opens a database, and runs its function `command` as a command."""
+        def call(command=None):
+            self.commands = flotilla.Commands()
+            self.commands.add(command or module.command, name="command")
+            with self.open(name) as db:
+                try:
+                    module.result = db.command("command")
+                except flotilla.Error as error:
+                    module.result = error.code
+                module.fault = str(db.status()["fault"])
+        module = types.ModuleType("example")
+        module.call, module.itself = call, module
+        exec(source, vars(module))
+        return module
+
+    def test_a_member_stops_if_a_command_runs_before_the_program_has_defined_a_name(self):
+        stores = "def command(txn): txn.table('t')['k'] = {}\n"
         for number, source in enumerate([
-            "def command(txn): return late()",
-            "def command(txn): return b''.join([late() for _ in 'a'])",
-            "def helper(again): return helper(0) if again else late()\ndef command(txn): return helper(1)",
-            "class Row:\n  @staticmethod\n  def load(): return late()\ndef command(txn): return Row.load()",
-            "import functools\ndef add(more, txn): return late()\ncommand = functools.partial(add, 1)",
-            "import contextlib\n@contextlib.contextmanager\ndef timed(): yield\n@timed()\ndef command(txn): return late()",
+            stores.format("late()") + "call()\ndef late(): return 'v'",
+            stores.format("late") + "def init():\n  global late\n  late = 'v'\ncall()\ninit()",
+            stores.format("itself.late") + "call()\nlate = 'v'",
+            stores.format("get()") + "def get():\n  try: return late\n  except Exception: raise ValueError\ncall()\nlate = 'v'",
+            "def main():\n  global command\n  " + stores.format("late") + "  call()\n  late = 'v'\nmain()",
         ]):
             with self.subTest(source):
-                module = {}
-                exec(source, module)
-                self.commands = flotilla.Commands()
-                self.commands.add(module["command"], name="command")
-                with self.fails("invalid_argument", "uses the name 'late', which is not defined yet"):
-                    self.open(str(number))
-                self.assertFalse((self.folder / str(number)).exists())
-                module["late"] = lambda: b"defined"
-                self.assertEqual(self.open(str(number)).command("command"), b"defined")
+                module = self.run_module(source, str(number))
+                self.assertIn("needs the name 'late' (<string>:", module.fault)
+                self.assertEqual(module.result, "outcome_unknown")
+                with self.open(str(number)) as db:
+                    self.assertEqual(db.get("t", "k", linearizable=True), b"v")
 
-    def test_a_command_may_define_a_name_itself_or_expect_that_it_is_missing(self):
-        module = {}
-        exec("def command(txn):\n  global cache\n  cache = b'set'\n  return cache + optional()\n"
-             "def optional():\n  try: return missing\n  except NameError: return b''", module)
-        self.commands.add(module["command"])
-        self.assertEqual(self.open().command("command"), b"set")
+    def test_a_name_that_will_never_be_defined_only_fails_the_command(self):
+        for number, source in enumerate([
+            "def command(txn): return typo\ncall()",
+            "def command(txn): return itself.typo\ncall()",
+            "if False: import only_for_types\ndef command(txn): return only_for_types\ncall()",
+            "def command(txn):\n  if not txn: late = 1\n  return late\ncall()\nlate = 1",
+            "def command(txn):\n  def inner(): return late\n  inner()\n  late = 1\ncall()",
+            "def command(txn): return txn.late\ncall()\nlate = 1",
+        ]):
+            with self.subTest(source):
+                module = self.run_module(source, str(number))
+                self.assertEqual((module.result, module.fault), ("command_failed", "None"))
 
     def test_a_command_cannot_be_added_while_a_database_is_open(self):
         db = self.open()

@@ -307,4 +307,21 @@ TEST_CASE("a session row is refused if a result follows the highest possible seq
   CHECK_FALSE(flotilla::state::decode_session_row(row));
 }
 
+TEST_CASE("a command that cannot run in this process has no result, and runs after the next start") {
+  bool loaded = false;
+  Commands commands = test_commands();
+  commands.add("plugin", [&loaded](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.table("t").put("k", "v");
+    if (!loaded) throw flotilla::StopMember("the plugin is not loaded");
+    return Bytes();
+  });
+  Rig rig(commands);
+  const auto applied = rig.apply({command_entry(1, "plugin", {})});
+  REQUIRE(applied.error() == Errc::stopped);
+  CHECK(applied.error().message().find("plugin of entry 1: the plugin is not loaded") != std::string::npos);
+  loaded = true;
+  rig.reopen();
+  CHECK(rig.apply({command_entry(1, "plugin", {})}));
+}
+
 TEST_SUITE_END();

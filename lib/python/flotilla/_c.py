@@ -7,7 +7,7 @@ import os
 import traceback
 from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 
-OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION = 0, 10, 11, 45, 100, 101
+OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION, STOP_MEMBER = 0, 10, 11, 45, 100, 101, 102
 FIRST, LAST, NEXT, PREVIOUS, SEEK = range(5)
 
 
@@ -166,12 +166,16 @@ def place(exception, function):
     return f"{code.co_filename}:{code.co_firstlineno}" if code else repr(function)
 
 
-def report(exception, context):
+def report(exception, context, not_defined_yet=lambda exception: None):
     """Returns the code for a callback that raised an exception. It never raises, because ctypes would return garbage."""
     if isinstance(exception, MemoryError):
         return NO_MEMORY
     try:
-        if isinstance(exception, Error):
+        if name := not_defined_yet(exception):
+            code = STOP_MEMBER
+            message = (f"it needs the name '{name}' ({place(exception, contexts.get(context))}), which the program has not "
+                       "defined yet. Commands run as soon as DB() is called, so define the name before that")
+        elif isinstance(exception, Error):
             codes = {"invalid_argument": INVALID_ARGUMENT, "not_found": NOT_FOUND, "exception": EXCEPTION}
             code, message = codes.get(exception.code, COMMAND_FAILED), str(exception)
         else:

@@ -36,7 +36,6 @@ class Commands:
         if self._standard:
             _c.check(library.flotilla_options_add_standard_commands(options))
         for function, *details in self._added:
-            _names.require_defined(function)
             contexts.append(_c.new_context(function))
             _c.check(library.flotilla_options_add_command(options, *details, _run, contexts[-1]))
 
@@ -54,4 +53,4 @@ def _run(context, handle, args, count):
             raise TypeError(f"a command returns None, bytes or str, not {type(result).__name__}")
         return _c.OK if result is None else library.flotilla_txn_set_result(handle, _c.view(result))
     except BaseException as exception:
-        return _c.report(exception, context)
+        return _c.report(exception, context, _names.not_defined_yet)

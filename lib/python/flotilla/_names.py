@@ -1,59 +1,53 @@
-"""Finds global names that a command needs, but that its module has not defined yet.
+"""Recognizes a command that has failed only because the program has not finished starting.
 
-Such a command works once the module is complete. But after a restart, DB() runs it before that, and it would fail.
+Such a command works later, and on other members. If its failure became the result, the members would differ.
 """
 import dis
-import functools
+import gc
+import sys
+import traceback
 import types
 
-from ._c import Error
+
+def not_defined_yet(exception):
+    """Returns the name whose absence caused the exception, if the program may still define it. A typo gives None."""
+    seen = set()
+    while exception is not None and id(exception) not in seen:
+        seen.add(id(exception))
+        name = getattr(exception, "name", None) if isinstance(exception, (NameError, AttributeError)) else None
+        if name and _comes_later(name, exception):
+            return name
+        exception = exception.__cause__ or exception.__context__
+    return None
 
 
-def require_defined(command):
-    """Looks at the command, and at the functions and classes of its module that it names."""
-    waiting = list(_functions(command, set()))
-    modules = {id(function.__globals__) for function in waiting}
-    seen, undefined, assigned = set(), {}, set()
-    while waiting:
-        function = waiting.pop()
-        if id(function.__globals__) not in modules:
-            continue
-        steps = list(_instructions(function.__code__))
-        loaded = {step.argval for step in steps if step.opname == "LOAD_GLOBAL"}
-        assigned.update(step.argval for step in steps if step.opname == "STORE_GLOBAL")
-        for name in loaded:
-            if name in function.__globals__:
-                waiting += _functions(function.__globals__[name], seen)
-            elif name not in function.__builtins__ and "NameError" not in loaded:
-                undefined[name] = function.__code__
-    if name := min(undefined.keys() - assigned, default=None):
-        code = undefined[name]
-        raise Error(f"{code.co_name}() ({code.co_filename}:{code.co_firstlineno}) belongs to a command, and uses the name "
-                    f"'{name}', which is not defined yet. The database was not opened. Define the name before you call "
-                    "DB(), because commands can run during that call", "invalid_argument")
+def _comes_later(name, exception):
+    if isinstance(exception, AttributeError):
+        return type(exception.obj) is types.ModuleType and _may_get(vars(exception.obj), name)
+    for frame, _ in list(traceback.walk_tb(exception.__traceback__))[-1:]:
+        if name in frame.f_code.co_freevars:
+            return _is_ahead(name, "STORE_DEREF", frame.f_globals) or name in frame.f_locals
+        return _may_get(frame.f_globals, name)
+    return False
 
 
-def _functions(value, seen):
-    """Yields the functions that a value is, wraps or contains. It tests types only, so that no proxy object runs code."""
-    if id(value) in seen:
-        return
-    seen.add(id(value))
-    kind, parts = type(value), []
-    if kind is types.FunctionType:
-        yield value
-        parts = [vars(value).get("__wrapped__")]
-    elif kind in (types.MethodType, staticmethod, classmethod):
-        parts = [value.__func__]
-    elif kind is functools.partial:
-        parts = [value.func]
-    elif issubclass(kind, type):
-        parts = list(vars(value).values())
-    for part in parts:
-        yield from _functions(part, seen)
+def _may_get(module, name):
+    """The other threads continue meanwhile, so the last test is whether one of them has defined the name."""
+    if _is_ahead(name, "STORE_NAME", module):
+        return True
+    functions = (one for one in gc.get_referrers(module) if type(one) is types.FunctionType)
+    return any(_stores(function.__code__, name, "STORE_GLOBAL") for function in functions) or name in module
 
 
-def _instructions(code):
-    yield from dis.get_instructions(code)
-    for constant in code.co_consts:
-        if isinstance(constant, types.CodeType):
-            yield from _instructions(constant)
+def _is_ahead(name, operation, module):
+    """Whether code of the module is running, and assigns the name further down."""
+    for innermost in sys._current_frames().values():
+        for frame, _ in traceback.walk_stack(innermost):
+            if frame.f_globals is module and _stores(frame.f_code, name, operation, frame.f_lasti):
+                return True
+    return False
+
+
+def _stores(code, name, operation, start=0):
+    return name in code.co_names + code.co_cellvars and any(
+        step.opname == operation and step.argval == name and step.offset >= start for step in dis.get_instructions(code))
