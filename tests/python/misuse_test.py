@@ -7,8 +7,10 @@ import sys
 import textwrap
 import threading
 import types
+import warnings
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from unittest import mock
 
 import flotilla
 from support import PATIENCE, Case
@@ -36,8 +38,34 @@ class MisuseTest(Case):
                 module.fault = str(db.status()["fault"])
         module = types.ModuleType("example")
         module.call, module.itself = call, module
-        exec(source, vars(module))
+        with warnings.catch_warnings(record=True) as caught:
+            warnings.simplefilter("always")
+            exec(source, vars(module))
+        module.warnings = "".join(str(one.message) for one in caught)
         return module
+
+    def test_the_first_start_warns_if_a_command_uses_a_name_that_is_not_defined_yet(self):
+        for number, source in enumerate([
+            "def command(txn):\n  try: return late()\n  except Exception: return 'bad request'",
+            "def command(txn): return b''.join([late() for _ in 'a'])",
+            "def helper(again): return helper(0) if again else late()\ndef command(txn): return helper(1)",
+            "class Row:\n  def read(self): return late()\n  def load(self): return self.read()\ndef command(txn): return Row().load()",
+            "import functools\ndef add(more, txn): return late()\ncommand = functools.partial(add, 1)",
+            "import contextlib\n@contextlib.contextmanager\ndef timed(): yield\n@timed()\ndef command(txn): return late()",
+        ]):
+            with self.subTest(source):
+                module = self.run_module(source + "\ncall()", str(number))
+                self.assertIn("uses the name 'late', which is not defined yet", module.warnings)
+
+    def test_names_that_no_command_misses_cause_no_warning(self):
+        for number, source in enumerate([
+            "def command(txn):\n  global cache\n  cache = b'set'\n  return cache",
+            "def command(txn):\n  try: return missing\n  except NameError: return b'set'",
+            "class Job:\n  def submit(self): db.submit()\n  def encode(self): return b'set'\ndef command(txn): return Job().encode()",
+        ]):
+            with self.subTest(source):
+                module = self.run_module(source + "\ncall()", str(number))
+                self.assertEqual((module.result, module.warnings), (b"set", ""))
 
     def test_a_member_stops_if_a_command_runs_before_the_program_has_defined_a_name(self):
         stores = "def command(txn): txn.table('t')['k'] = {}\n"
@@ -45,7 +73,6 @@ class MisuseTest(Case):
             stores.format("late()") + "call()\ndef late(): return 'v'",
             stores.format("late") + "def init():\n  global late\n  late = 'v'\ncall()\ninit()",
             stores.format("itself.late") + "call()\nlate = 'v'",
-            stores.format("get()") + "def get():\n  try: return late\n  except Exception: raise ValueError\ncall()\nlate = 'v'",
             "def main():\n  global command\n  " + stores.format("late") + "  call()\n  late = 'v'\nmain()",
         ]):
             with self.subTest(source):
@@ -55,6 +82,11 @@ class MisuseTest(Case):
                 with self.open(str(number)) as db:
                     self.assertEqual(db.get("t", "k", linearizable=True), b"v")
 
+    def test_long_after_the_start_an_undefined_name_only_fails_the_command(self):
+        with mock.patch("flotilla._names.START_SECONDS", 0):
+            module = self.run_module("def command(txn): return audit\ndef enable():\n  global audit\n  audit = 1\ncall()", "data")
+        self.assertEqual((module.result, module.fault), ("command_failed", "None"))
+
     def test_a_name_that_will_never_be_defined_only_fails_the_command(self):
         for number, source in enumerate([
             "def command(txn): return typo\ncall()",
@@ -63,6 +95,8 @@ class MisuseTest(Case):
             "def command(txn):\n  if not txn: late = 1\n  return late\ncall()\nlate = 1",
             "def command(txn):\n  def inner(): return late\n  inner()\n  late = 1\ncall()",
             "def command(txn): return txn.late\ncall()\nlate = 1",
+            "def command(txn): return e\ntry: call()\nexcept KeyboardInterrupt as e: pass",
+            "def command(txn):\n  try: late\n  except NameError: raise ValueError\ncall()\nlate = 1",
         ]):
             with self.subTest(source):
                 module = self.run_module(source, str(number))

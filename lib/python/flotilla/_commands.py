@@ -36,6 +36,7 @@ class Commands:
         if self._standard:
             _c.check(library.flotilla_options_add_standard_commands(options))
         for function, *details in self._added:
+            _names.warn_of_undefined(function)
             contexts.append(_c.new_context(function))
             _c.check(library.flotilla_options_add_command(options, *details, _run, contexts[-1]))
 
