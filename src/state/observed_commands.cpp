@@ -26,6 +26,9 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
   std::exception_ptr thrown;
   try {
     seen.result = command(txn, args);
+  } catch (const StopMember&) {  // this run does not count
+    state->record_to(before);
+    throw;
   } catch (const std::exception& exception) {
     thrown = std::current_exception();
     seen.result = fail(Errc::command_failed, exception.what());

@@ -136,8 +136,9 @@ Result<void> Scratch::pass_time(std::chrono::microseconds span) {
     if (due.empty()) break;
     for (const SharedBytes& command : due) {
       const auto& [name, versions] = *parts_->commands.all().find(state::command_name(command.view()));
-      const auto outcomes = parts_->apply(raft::EntryType::command, command, versions.rbegin()->first).value();
-      const Result<Bytes>& result = outcomes.at(0).result;
+      const auto outcomes = parts_->apply(raft::EntryType::command, command, versions.rbegin()->first);
+      if (!outcomes) return fail(outcomes.error());
+      const Result<Bytes>& result = outcomes->at(0).result;
       if (!parts_->referee.ran(parts_->log.back().index)) continue;  // an earlier one has cancelled it
       if (!result) {
         failed({result.error().code(), fmt::format("a timer ran '{}': {}", name, result.error().message())});

@@ -181,6 +181,20 @@ TEST_CASE("a cluster finds a command that does not do the same on all members") 
   CHECK(mentions(settled.error(), "member "));
 }
 
+TEST_CASE("a member that could not run a command catches up with the right program") {
+  const Commands complete = with([](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes("done"); });
+  Cluster cluster(complete);
+  cluster.close(2);
+  cluster.set_program(2, with([](WriteTxn&, const Args&) -> Result<Bytes> { throw StopMember("no plugin"); }));
+  REQUIRE(cluster.start(2).has_value());
+  REQUIRE(cluster.settle().has_value());
+  CHECK(cluster.command(0, "try", {}).value() == "done");
+  REQUIRE(cluster.run_until([&] { return cluster.status(2).fault.has_value(); }));
+  cluster.close(2);
+  cluster.set_program(2, complete);
+  CHECK(cluster.settle().has_value());
+}
+
 TEST_CASE("members of a simulated cluster crash, lose their disks and get another program") {
   Cluster cluster(standard_commands(), {.members = 3, .seed = 5});
   cluster.command(0, "put", {"t", "k", "1"}).value();
