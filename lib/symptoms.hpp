@@ -39,7 +39,11 @@ inline const Address& own_address(const Status& status) {
 
 /// Whether two processes claim to be the same member. On two machines, both may listen on the same address.
 inline bool are_copies(const Status& a, const Status& b) {
-  return a.node_id == b.node_id && (a.listen != b.listen || own_address(a) != own_address(b));
+  const auto is_listed = [](const Status& one) {
+    return std::ranges::count(one.members, one.node_id, &MemberInfo::id) > 0;
+  };
+  if (a.node_id != b.node_id) return false;
+  return a.listen != b.listen || (is_listed(a) && is_listed(b) && own_address(a) != own_address(b));
 }
 
 }  // namespace flotilla::symptoms

@@ -20,8 +20,8 @@ constexpr auto recover_details =
     R"(First stop the members that are left, and collect their directories on one machine. Name them all in one call.
 
 It shows what each directory holds, and chooses the member with the newest log. That member becomes the only voter of a
-new cluster, and keeps all of its entries. Start it first. Then start the others with empty directories, and with a
---cluster list or --join that names it.
+new cluster, and keeps all of its entries. Move its directory back to its machine, and start it first. Then start the
+others with empty directories, and with a --cluster list or --join that names it.
 
 Commands that only the lost members had stored are lost, even if they were reported successful. So first make sure that
 the lost members do not come back. To be able to go back yourself, copy the directories before.

@@ -217,6 +217,12 @@ TEST_CASE("a copy of another member's directory is not called new") {
   says(assess(cluster.answers), "If it is one process, keep it running: flotilla remove c.");
 }
 
+TEST_CASE("a voter that works is not to be removed because its address leads elsewhere from here") {
+  Cluster cluster;
+  cluster[2] = cluster[0];
+  says(assess(cluster.answers), "check where that address leads from this machine");
+}
+
 TEST_CASE("a member that was left behind by a recovery does not advise another one") {
   Cluster cluster;
   cluster[1].cluster_id = cluster[2].cluster_id = {7, 7};
@@ -556,6 +562,8 @@ TEST_CASE("copies of one directory are reported, in whatever order they are name
 TEST_CASE("another name for a member is no copy, and neither is a member that was removed") {
   Cluster cluster;
   cluster.answers.push_back({"localhost", cluster[1]});
+  cluster.answers.push_back({"asked_before_it_joined", cluster[2]});
+  cluster[4].members.clear();
   cluster.answers.push_back({"old", cluster.status(NodeId{9})});
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::healthy);
