@@ -127,6 +127,7 @@ void Forwarding::set_leader(const MemberInfo* leader) {
   leader_address_ = elsewhere ? leader->address : Address{};
   link_.reset();
   failure_.reset();
+  breaks_ = {};
   if (!elsewhere) return;
   net::Link::Events events{.up = [this](const net::Hello&) { link_changed(std::nullopt); },
                            .frame = [this](net::ReceivedFrame frame) { receive_refusals(frame); },
@@ -136,15 +137,26 @@ void Forwarding::set_leader(const MemberInfo* leader) {
 
 void Forwarding::link_changed(std::optional<Error> failure) {
   if (!failure_) failing_since_ = context_.loop.now();
+  if (failure && !failure_) breaks_ = {recent_breaks() + 1, context_.loop.now(), failure->message()};
   failure_ = std::move(failure);
   events_.link(!failure_);
+}
+
+unsigned Forwarding::recent_breaks() const {
+  return context_.loop.now() - breaks_.last_at < 5 * context_.limits.unacknowledged_max ? breaks_.count : 0;
 }
 
 std::optional<Error> Forwarding::trouble() const {
   FLOTILLA_ASSERT_ON(context_.loop);
   constexpr Duration patience = std::chrono::seconds(2);  // a shorter outage is usually a failover
-  if (!failure_ || context_.loop.now() - failing_since_ < patience) return std::nullopt;
-  return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
+  constexpr unsigned breaks_max = 3;
+  if (failure_ && context_.loop.now() - failing_since_ >= patience)
+    return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
+  if (recent_breaks() < breaks_max) return std::nullopt;
+  return Error(Errc::no_leader,
+               fmt::format("its connection to the leader keeps breaking ({}). Check the network between "
+                           "them, and whether it drops large packets (MTU)",
+                           breaks_.reason));
 }
 
 std::size_t Forwarding::send(const std::vector<ForwardedCall>& calls) {

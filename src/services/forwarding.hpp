@@ -63,6 +63,7 @@ class Forwarding final : public Service {
  private:
   void receive_calls(net::LinkServer::ConnectionId connection, const net::ReceivedFrame& frame);
   void link_changed(std::optional<Error> failure);
+  unsigned recent_breaks() const;
   void disconnect(net::LinkServer::ConnectionId connection);
   void receive_refusals(const net::ReceivedFrame& frame);
 
@@ -73,6 +74,12 @@ class Forwarding final : public Service {
   std::unique_ptr<net::Link> link_;
   std::optional<Error> failure_;  ///< of the last attempt to connect; nullopt while the link is up
   Duration failing_since_{};
+  /// Connections that broke in quick succession. If a network drops large packets, each new one still comes up.
+  struct Breaks {
+    unsigned count = 0;
+    Duration last_at{};
+    std::string reason = {};
+  } breaks_;
   std::unordered_map<net::LinkServer::ConnectionId, net::Hello> senders_;
   RareLine malformed_;
   net::LinkServer server_;

@@ -39,6 +39,27 @@ TEST_CASE("a follower catches up within 4 s after a network outage, although TCP
   CHECK(members.scheduler.run_until([&] { return follower->status().applied_index >= last; }, 4s));
 }
 
+TEST_CASE("a follower reports a connection to the leader that breaks again and again, but not a single break") {
+  Members members;
+  SimMember* const leader = members.leader();
+  SimMember* const follower = members.follower();
+  REQUIRE(leader != nullptr);
+  const auto break_after = [&](Duration time) {
+    members.scheduler.run_for(time);
+    members.network.reset(follower->host(), leader->host());
+    members.scheduler.run_for(1s);
+  };
+  for (int rare = 0; rare < 4; ++rare) {
+    break_after(20s);
+    CHECK_FALSE(follower->status().cannot_forward);
+  }
+  for (int frequent = 0; frequent < 2; ++frequent) break_after(2s);
+  REQUIRE(follower->status().cannot_forward);
+  CHECK(follower->status().cannot_forward->message().find("keeps breaking") != std::string::npos);
+  members.scheduler.run_for(15s);
+  CHECK_FALSE(follower->status().cannot_forward);
+}
+
 TEST_CASE("two of three members elect a leader, even if one of them restarted at another address") {
   Members members;
   for (const auto& member : members.all) member->kill();
