@@ -119,8 +119,8 @@ std::string json_of(const Survey::Result& survey) {
          "\n";
 }
 
-/// Whether all members work and have all data. A disk that fills up does not matter here.
-bool is_complete(const Health& health) {
+/// Whether all members work, and none is far behind. A disk that fills up does not matter here.
+bool all_work(const Health& health) {
   return health.condition != Condition::unavailable &&
          std::all_of(health.members.begin(), health.members.end(), [](const MemberHealth& member) {
            constexpr std::uint64_t behind_max = 10'000;
@@ -143,9 +143,10 @@ int give_up(unsigned seconds) {
 int run_status(const StatusWords& words) {
   Survey survey(client_options(words.connection));
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(words.timeout_seconds);
+  CatchingUp catching_up;
   for (;;) {
     const Survey::Result result = survey.ask();
-    const bool waits = words.wait && !is_complete(result.health);
+    const bool waits = words.wait && !catching_up.is_complete(result.health);
     const bool again = words.watch || waits;
     show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
@@ -158,6 +159,17 @@ int run_status(const StatusWords& words) {
 }
 
 }  // namespace
+
+bool CatchingUp::is_complete(const Health& health) {
+  if (!all_work(health)) {
+    goal_.reset();
+    return false;
+  }
+  const auto [least, most] = std::ranges::minmax_element(
+      health.members, {}, [](const MemberHealth& member) { return member.status->commit_index; });
+  goal_ = std::min(goal_.value_or(most->status->commit_index), most->status->commit_index);
+  return least->status->commit_index >= *goal_;
+}
 
 void show(std::string text, bool again) {
   constexpr std::string_view from_the_top = "\x1b[H\x1b[J";

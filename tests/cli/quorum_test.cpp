@@ -1,7 +1,9 @@
-// Which transfers of leadership the program refuses.
+// Which transfers of leadership the program refuses, and when the next member may be restarted.
 #include "cli/quorum.hpp"
 
 #include <doctest/doctest.h>
+
+#include "cli/status.hpp"
 
 namespace quorum_test {
 
@@ -29,6 +31,21 @@ TEST_CASE("leadership goes only to a voter that reaches a majority") {
   isolate(2);
   isolate(3);
   CHECK_FALSE(cli::choose_leader(health, std::nullopt));
+}
+
+TEST_CASE("a wait ends only when a member that is a little behind has caught up, but not with later commands") {
+  Health health{.condition = Condition::healthy};
+  const MemberInfo leader{NodeId{1}, "a", true};
+  for (const std::uint64_t committed : {100, 100, 90}) {
+    const Status status{.leader = leader, .commit_index = Index{committed}};
+    health.members.push_back({.info = leader, .status = status, .works = true});
+  }
+  cli::CatchingUp catching_up;
+  CHECK_FALSE(catching_up.is_complete(health));
+  health.members[0].status->commit_index = Index{200};
+  CHECK_FALSE(catching_up.is_complete(health));
+  health.members[2].status->commit_index = Index{100};
+  CHECK(catching_up.is_complete(health));
 }
 
 TEST_SUITE_END();
