@@ -244,7 +244,7 @@ int run_remove(const MemberWords& words) {
                           "The other voters cannot reach each other, so they could elect no leader. Nothing was "
                           "changed. `flotilla status` says more."));
     }
-    if (after.may_fail() < before.may_fail() || !member->works) {
+    if (after.may_fail() < before.may_fail() || (!member->works && health->voters % 2 == 1)) {
       say(fmt::format("Better, if you have another machine: flotilla replace {} NEW_ADDRESS", info.address));
     }
   } else {

@@ -6,7 +6,9 @@
 namespace flotilla::cli {
 namespace {
 
-constexpr auto restore_details = R"(It first checks the backup as `flotilla verify` does.
+constexpr auto restore_details =
+    R"(It first checks the backup as `flotilla verify` does. Run it on one machine only, because each
+restore makes a cluster of its own.
 
 Start that member with DIR as its data directory. Then start the others with empty directories, and with a
 --cluster list or --join that names it.
