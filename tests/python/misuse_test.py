@@ -72,6 +72,7 @@ class MisuseTest(Case):
         for number, source in enumerate([
             stores.format("late()") + "call()\ndef late(): return 'v'",
             stores.format("late") + "def init():\n  global late\n  late = 'v'\ncall()\ninit()",
+            stores.format("late") + "call()\ndef init():\n  global late\n  late = 'v'\ninit()",
             stores.format("itself.late") + "call()\nlate = 'v'",
             "def main():\n  global command\n  " + stores.format("late") + "  call()\n  late = 'v'\nmain()",
         ]):
@@ -81,6 +82,25 @@ class MisuseTest(Case):
                 self.assertEqual(module.result, "outcome_unknown")
                 with self.open(str(number)) as db:
                     self.assertEqual(db.get("t", "k", linearizable=True), b"v")
+
+    def test_a_replay_that_misses_a_name_is_refused_only_if_the_first_run_had_it(self):
+        program = textwrap.dedent("""
+            import os, sys, time, flotilla
+            flotilla._names.START_SECONDS = 0
+            commands = flotilla.Commands()
+            @commands.add
+            def uses(txn): txn.table("t")["k"] = late
+            db = flotilla.DB(sys.argv[1], commands)
+            if sys.argv[2] == "defined": late = "v"
+            db.submit("uses").exception()
+            for _ in range(3):
+                db.command("put", "t", "other", "v")
+            os._exit(0)""")
+        def run(name):
+            return subprocess.run([sys.executable, "-c", program, self.folder / name, name], capture_output=True, text=True)
+        self.assertEqual([run("never").returncode, run("never").returncode], [0, 0])
+        self.assertEqual(run("defined").returncode, 0)
+        self.assertIn("a command of the log needs the name 'late'", run("defined").stderr)
 
     def test_long_after_the_start_an_undefined_name_only_fails_the_command(self):
         with mock.patch("flotilla._names.START_SECONDS", 0):

@@ -51,7 +51,7 @@ class DB(_c.Uncopyable):
             try:
                 # Opening runs commands of the log again. Signals of the caller must not change them. On another
                 # thread, they would wait for an import that calls this.
-                with _signals_postponed(), _names.starting(id(self)):
+                with _signals_postponed(), _names.starting():
                     self._open({"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:

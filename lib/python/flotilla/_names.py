@@ -8,23 +8,35 @@ import functools
 import gc
 import math
 import sys
+import threading
 import time
 import traceback
 import types
 import warnings
 
+from ._c import Error
+
 START_SECONDS = 60  # after this, an undefined name is a bug that all members share, and must not stop them
-_start_ends = {}  # for each database that is being opened, and under None for the last one that was opened
+_start_ends = -math.inf
+_replays = {}  # for each thread that is in DB(): a name that a replayed command has missed, or None
 
 
 @contextlib.contextmanager
-def starting(db):
-    _start_ends[db] = math.inf
+def starting():
+    """A replayed command may have missed the name before too. So it just fails, and the replay check sees if that is new."""
+    global _start_ends
+    thread = threading.get_ident()
+    _replays[thread] = None
     try:
         yield
+    except Error as error:
+        if error.code != "diverged" or not _replays[thread]:
+            raise
+        raise Error(f"a command of the log needs the name '{_replays[thread]}', which is not defined yet. Nothing is lost. "
+                    "First define it before you call DB(), and do not set accept_changed_replay", "diverged") from error
     finally:
-        _start_ends[None] = time.monotonic() + START_SECONDS
-        del _start_ends[db]
+        _start_ends = time.monotonic() + START_SECONDS
+        del _replays[thread]
 
 
 def warn_of_undefined(command):
@@ -58,7 +70,11 @@ def warn_of_undefined(command):
 def not_defined_yet(exception):
     """Returns the name whose absence caused the exception, if the program may still define it. A typo gives None."""
     name = exception.name if isinstance(exception, (NameError, AttributeError)) else None
-    is_starting = any(time.monotonic() < end for end in list(_start_ends.values()))
+    if (thread := threading.get_ident()) in _replays:
+        if isinstance(exception, NameError) or (name and type(exception.obj) is types.ModuleType):
+            _replays[thread] = name or _replays[thread]
+        return None
+    is_starting = bool(_replays) or time.monotonic() < _start_ends
     return name if name and is_starting and _comes_later(name, exception) else None
 
 
@@ -75,22 +91,24 @@ def _may_get(module, name):
     """The other threads continue meanwhile, so the last test is whether one of them has defined the name."""
     if _is_ahead(name, "STORE_NAME", module):
         return True
-    functions = (one for one in gc.get_referrers(module) if type(one) is types.FunctionType)
-    return any(_has(function.__code__, name, "STORE_GLOBAL") for function in functions) or name in module
+    codes = [one.__code__ for one in gc.get_referrers(module) if type(one) is types.FunctionType]
+    steps = (step for code in codes + [frame.f_code for frame in _running(module)] for step in _instructions(code))
+    return any(step.opname == "STORE_GLOBAL" and step.argval == name for step in steps) or name in module
 
 
 def _is_ahead(name, operation, module):
     """Whether code of the module is running, and assigns the name further down. `except ... as name` also deletes it."""
-    for innermost in sys._current_frames().values():
-        for frame, _ in traceback.walk_stack(innermost):
-            if frame.f_globals is module and _has(frame.f_code, name, operation, frame.f_lasti):
-                return not _has(frame.f_code, name, operation.replace("STORE", "DELETE"), frame.f_lasti)
+    for frame in _running(module):
+        start = frame.f_lasti
+        ahead = {step.opname for step in dis.get_instructions(frame.f_code) if step.offset >= start and step.argval == name}
+        if operation in ahead:
+            return operation.replace("STORE", "DELETE") not in ahead
     return False
 
 
-def _has(code, name, operation, start=0):
-    return name in code.co_names + code.co_cellvars and any(
-        step.opname == operation and step.argval == name and step.offset >= start for step in dis.get_instructions(code))
+def _running(module):
+    stacks = sys._current_frames().values()
+    return [frame for innermost in stacks for frame, _ in traceback.walk_stack(innermost) if frame.f_globals is module]
 
 
 def _functions(value, attributes, seen):
