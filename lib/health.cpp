@@ -438,8 +438,8 @@ class Assessment {
           fmt::format("{} answers as the same member as {}. Either it runs a copy of that member's directory, or both "
                       "addresses lead to one process.",
                       info.address, successor->address),
-          leader_hears(info)
-              ? "The leader hears from the right member there, so check where that address leads from this machine."
+          leader_hears(info) || (best_.leader && best_.leader->id == info.id)
+              ? "The others hear from the right member there, so check where that address leads from this machine."
               : fmt::format("If it is one process, keep it running: flotilla remove {}. If it is a copy, stop it, and "
                             "keep its directory until the cluster is healthy. Start the member there with its own "
                             "directory, or with an empty one if that is lost.",

@@ -122,12 +122,17 @@ std::string json_of(const Survey::Result& survey) {
 /// Whether all members work, and none is far behind. A disk that fills up does not matter here.
 bool all_work(const Health& health) {
   return health.condition != Condition::unavailable &&
-         std::all_of(health.members.begin(), health.members.end(), [](const MemberHealth& member) {
+         std::all_of(health.members.begin(), health.members.end(), [&health](const MemberHealth& member) {
            constexpr std::uint64_t behind_max = 10'000;
            if (!member.works || member.info.joining || member.behind.value_or(0) > behind_max) return false;
            // Right after a restart, the leader still remembers the member's last run, so ask the member itself.
            const Status& status = *member.status;
+           // Voters that cannot reach each other could elect no leader if the leader were restarted next.
+           const auto is_missed = [&](const MemberHealth& other) {
+             return member.info.voter && other.info.voter && std::ranges::count(status.unreachable, other.info.id) > 0;
+           };
            return !status.fenced && status.leader && !status.cannot_forward &&
+                  std::ranges::none_of(health.members, is_missed) &&
                   std::count(status.unreachable.begin(), status.unreachable.end(), status.leader->id) == 0;
          });
 }
@@ -148,12 +153,12 @@ int run_status(const StatusWords& words) {
     const Survey::Result result = survey.ask();
     const bool waits = words.wait && !catching_up.is_complete(result.health);
     const bool again = words.watch || waits;
-    show(words.json ? json_of(result) : status_text(result), again);
+    const bool gives_up = waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline;
+    if (!words.json || words.watch || !waits || gives_up)
+      show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
     if (std::ferror(stdout) != 0) return Exit::output_failed;
-    if (waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline) {
-      return give_up(words.timeout_seconds);
-    }
+    if (gives_up) return give_up(words.timeout_seconds);
     std::this_thread::sleep_for(watch_interval);
   }
 }

@@ -48,6 +48,18 @@ TEST_CASE("a wait ends only when a member that is a little behind has caught up,
   CHECK(catching_up.is_complete(health));
 }
 
+TEST_CASE("a wait ends only when the followers have reached each other") {
+  Health health{.condition = Condition::healthy};
+  for (std::uint64_t id = 1; id <= 3; ++id) {
+    const Status status{.leader = MemberInfo{NodeId{1}, "a", true}};
+    health.members.push_back({.info = {NodeId{id}, "a", true}, .status = status, .works = true});
+  }
+  health.members[1].status->unreachable = {NodeId{3}};
+  CHECK_FALSE(cli::CatchingUp().is_complete(health));
+  health.members[2].info.voter = false;
+  CHECK(cli::CatchingUp().is_complete(health));
+}
+
 TEST_SUITE_END();
 
 }  // namespace quorum_test

@@ -221,6 +221,9 @@ TEST_CASE("a voter that works is not to be removed because its address leads els
   Cluster cluster;
   cluster[2] = cluster[0];
   says(assess(cluster.answers), "check where that address leads from this machine");
+  Cluster hidden_leader;
+  hidden_leader[0] = hidden_leader[1];
+  says(assess(hidden_leader.answers), "check where that address leads from this machine");
 }
 
 TEST_CASE("a member that was left behind by a recovery does not advise another one") {
