@@ -70,13 +70,12 @@ Result<ReadTxn> Databases::read() const {
     if (database != nullptr) ++mine.reads;
   }
   if (database == nullptr && why_not != Errc::closed) {
-    return fail(
-        why_not,
-        fmt::format("{}, so it cannot be read. The member is getting a copy from another member. Read there, or "
-                    "try again later",
-                    why_not == Errc::diverged ? "the data of this member is wrong"
-                                              : "the data of this member is old, because its program lacks a "
-                                                "command of the log"));
+    return fail(why_not,
+                fmt::format("{}, so it cannot be read. The member asks the others for a copy. Read there, or "
+                            "try again later. If this lasts, see `flotilla status`",
+                            why_not == Errc::diverged ? "the data of this member is wrong"
+                                                      : "the data of this member is old, because its program lacks a "
+                                                        "command of the log"));
   }
   if (database == nullptr) return fail(Errc::closed, "the database was closed; open it again to read from it");
   auto txn = Database::begin_read(std::move(database));
