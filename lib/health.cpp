@@ -440,10 +440,11 @@ class Assessment {
                       info.address, successor->address),
           leader_hears(info) || (best_.leader && best_.leader->id == info.id)
               ? "The others hear from the right member there, so check where that address leads from this machine."
-              : fmt::format("If it is one process, keep it running: flotilla remove {}. If it is a copy, stop it, and "
-                            "keep its directory until the cluster is healthy. Start the member there with its own "
-                            "directory, or with an empty one if that is lost.",
-                            info.address));
+              : fmt::format(
+                    "If it is one process, leave it up and run `flotilla remove {}`. If it is a copy, stop it, and "
+                    "keep its directory until the cluster is healthy. Start the member there with its own "
+                    "directory, or with an empty one if that is lost.",
+                    info.address));
     }
     if (successor != best_.members.end() && successor->joining) return;  // it is reported itself
     if (successor != best_.members.end() && info.joining) {
@@ -482,14 +483,15 @@ class Assessment {
     if (answer != nullptr && refuses_the_secret(*answer)) {
       return report(std::move(what), "It runs, so do not replace it. Correct its files or those of this program.");
     }
-    std::string if_gone = fmt::format(fmt::runtime(info.voter ? "replace {} NEW_ADDRESS" : "remove {}"), info.address);
+    const std::string if_gone =
+        info.voter ? fmt::format("replace {} NEW_ADDRESS", info.address) : fmt::format("remove {}", info.address);
     // An even number of voters suggests that its successor has joined as an additional one.
-    if (info.voter && health_.voters % 2 == 0)
-      if_gone += fmt::format(", or if a new voter has already taken over: flotilla remove {}", info.address);
-    report(std::move(what), fmt::format("Start it again. If it runs, check the network. If its disk is lost, "
-                                        "start it with an empty directory. If the machine is gone for good: "
-                                        "flotilla {}",
-                                        if_gone));
+    const bool is_spare = info.voter && health_.voters % 2 == 0;
+    report(
+        std::move(what),
+        fmt::format("Start it again. If it runs, check the network. If its disk is lost, start it with an empty "
+                    "directory. {}If the machine is gone for good: flotilla {}",
+                    is_spare ? "If a new voter has already taken over, `flotilla remove` is enough. " : "", if_gone));
   }
 
   const std::vector<MemberAnswer>& answers_;

@@ -27,15 +27,14 @@ std::int64_t microseconds(std::chrono::nanoseconds time) {
   return std::chrono::duration_cast<std::chrono::microseconds>(time).count();
 }
 
-/// The first command in `text` that cannot lose anything. A button copies it.
-std::string safe_command(std::string_view text) {
-  constexpr std::string_view program = "flotilla ";
-  const std::size_t begin = text.find(program);
-  if (begin == std::string_view::npos) return {};
-  std::string_view command = text.substr(begin);
-  command = command.substr(0, command.find_first_of("`,;\n"));
-  if (command.ends_with('.')) command.remove_suffix(1);
-  return command.starts_with("flotilla recover") ? std::string() : std::string(command);
+/// Removes the command with which `text` ends after a colon, if any, and returns it. A button copies it, so advice that can
+/// lose data must name its command in another way.
+std::string take_command(std::string& text) {
+  const std::size_t colon = text.rfind(": flotilla ");
+  if (colon == std::string::npos || text.find_first_of("`,;", colon) != std::string::npos) return {};
+  std::string command = text.substr(colon + 2);
+  text.erase(colon + 2);
+  return command;
 }
 
 /// `calls`: the commands whose latency counts, if there are any.
@@ -64,8 +63,7 @@ std::string verdict(const Health& health, std::uint64_t entries) {
       more += "," + json(health.problems[i].what + " " + health.problems[i].next);
     }
     next = health.problems.front().next;
-    command = safe_command(next);
-    if (!command.empty()) next.erase(next.find(command));
+    command = take_command(next);
   } else if (health.members.size() == 1) {
     sentence = "There is one member, so there is no second copy.";
     next = "To survive the loss of a machine, start two more members:";

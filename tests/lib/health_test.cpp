@@ -214,7 +214,7 @@ TEST_CASE("a copy of another member's directory is not called new") {
   cluster[1] = cluster[2] = cluster.status(cluster.members[0].id);
   cluster.lose_leader();
   says(assess(cluster.answers), "c answers as the same member as a. Either it runs a copy");
-  says(assess(cluster.answers), "If it is one process, keep it running: flotilla remove c.");
+  says(assess(cluster.answers), "If it is one process, leave it up and run `flotilla remove c`.");
 }
 
 TEST_CASE("a voter that works is not to be removed because its address leads elsewhere from here") {
@@ -589,5 +589,5 @@ TEST_CASE("a named address of another cluster is reported, even if the two never
 TEST_CASE("a silent voter among four may only need to be removed") {
   Cluster cluster(4);
   cluster.stop(3);
-  says(assess(cluster.answers), "if a new voter has already taken over: flotilla remove d");
+  says(assess(cluster.answers), "If a new voter has already taken over, `flotilla remove` is enough.");
 }
