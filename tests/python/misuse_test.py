@@ -10,7 +10,6 @@ import types
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
-from unittest import mock
 
 import flotilla
 from support import PATIENCE, Case
@@ -83,29 +82,23 @@ class MisuseTest(Case):
                 with self.open(str(number)) as db:
                     self.assertEqual(db.get("t", "k", linearizable=True), b"v")
 
-    def test_a_replay_that_misses_a_name_is_refused_only_if_the_first_run_had_it(self):
+    def test_restarts_of_the_same_program_do_not_lose_the_command_that_missed_a_name(self):
         program = textwrap.dedent("""
-            import os, sys, time, flotilla
-            flotilla._names.START_SECONDS = 0
+            import sys, flotilla
             commands = flotilla.Commands()
             @commands.add
             def uses(txn): txn.table("t")["k"] = late
-            db = flotilla.DB(sys.argv[1], commands)
-            if sys.argv[2] == "defined": late = "v"
-            db.submit("uses").exception()
-            for _ in range(3):
-                db.command("put", "t", "other", "v")
-            os._exit(0)""")
+            if sys.argv[2] == "corrected": late = "v"
+            with flotilla.DB(sys.argv[1], commands) as db:
+                if sys.argv[2] == "first": db.command("uses")
+                print(db.get("t", "k", linearizable=True))
+            late = "v"
+            """)
         def run(name):
-            return subprocess.run([sys.executable, "-c", program, self.folder / name, name], capture_output=True, text=True)
-        self.assertEqual([run("never").returncode, run("never").returncode], [0, 0])
-        self.assertEqual(run("defined").returncode, 0)
-        self.assertIn("a command of the log needs the name 'late'", run("defined").stderr)
-
-    def test_long_after_the_start_an_undefined_name_only_fails_the_command(self):
-        with mock.patch("flotilla._names.START_SECONDS", 0):
-            module = self.run_module("def command(txn): return audit\ndef enable():\n  global audit\n  audit = 1\ncall()", "data")
-        self.assertEqual((module.result, module.fault), ("command_failed", "None"))
+            return subprocess.run([sys.executable, "-c", program, self.folder / "data", name], capture_output=True, text=True)
+        for name in ["first", "again", "again"]:
+            self.assertIn("needs the name 'late'", run(name).stderr)
+        self.assertEqual(run("corrected").stdout, "b'v'\n")
 
     def test_a_name_that_will_never_be_defined_only_fails_the_command(self):
         for number, source in enumerate([

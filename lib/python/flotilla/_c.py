@@ -222,6 +222,6 @@ def integer(kind, value):
 def milliseconds(seconds):
     if seconds is None:
         return -1
-    if seconds < 0:
-        raise ValueError("a timeout must not be negative")
+    if not 0 <= float(seconds) < math.inf:
+        raise ValueError("a timeout is a finite number of seconds, and must not be negative")
     return integer(c_int64, math.ceil(seconds * 1000))

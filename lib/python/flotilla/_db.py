@@ -7,7 +7,7 @@ import threading
 from concurrent.futures import Future
 from ctypes import c_uint32
 
-from . import _c, _exit, _feed, _names
+from . import _c, _exit, _feed
 from ._c import Error, library
 from ._commands import Commands
 from ._txn import ReadLease, ReadTxn
@@ -51,7 +51,7 @@ class DB(_c.Uncopyable):
             try:
                 # Opening runs commands of the log again. Signals of the caller must not change them. On another
                 # thread, they would wait for an import that calls this.
-                with _signals_postponed(), _names.starting():
+                with _signals_postponed():
                     self._open({"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:

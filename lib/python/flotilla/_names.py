@@ -2,41 +2,13 @@
 
 Such a command works once the program is complete. But after a restart, it runs before that, and would fail on this member only.
 """
-import contextlib
 import dis
 import functools
 import gc
-import math
 import sys
-import threading
-import time
 import traceback
 import types
 import warnings
-
-from ._c import Error
-
-START_SECONDS = 60  # after this, an undefined name is a bug that all members share, and must not stop them
-_start_ends = -math.inf
-_replays = {}  # for each thread that is in DB(): a name that a replayed command has missed, or None
-
-
-@contextlib.contextmanager
-def starting():
-    """A replayed command may have missed the name before too. So it just fails, and the replay check sees if that is new."""
-    global _start_ends
-    thread = threading.get_ident()
-    _replays[thread] = None
-    try:
-        yield
-    except Error as error:
-        if error.code != "diverged" or not _replays[thread]:
-            raise
-        raise Error(f"a command of the log needs the name '{_replays[thread]}', which is not defined yet. Nothing is lost. "
-                    "First define it before you call DB(), and do not set accept_changed_replay", "diverged") from error
-    finally:
-        _start_ends = time.monotonic() + START_SECONDS
-        del _replays[thread]
 
 
 def warn_of_undefined(command):
@@ -68,14 +40,13 @@ def warn_of_undefined(command):
 
 
 def not_defined_yet(exception):
-    """Returns the name whose absence caused the exception, if the program may still define it. A typo gives None."""
+    """Returns the name whose absence caused the exception, if the program may still define it. A typo gives None.
+
+    The answer must not depend on the time since the start, or on whether this is a replay. Otherwise, a restart would turn a stop
+    into a failure and lose the command, or a failure into a stop that no program gets past.
+    """
     name = exception.name if isinstance(exception, (NameError, AttributeError)) else None
-    if (thread := threading.get_ident()) in _replays:
-        if isinstance(exception, NameError) or (name and type(exception.obj) is types.ModuleType):
-            _replays[thread] = name or _replays[thread]
-        return None
-    is_starting = bool(_replays) or time.monotonic() < _start_ends
-    return name if name and is_starting and _comes_later(name, exception) else None
+    return name if name and _comes_later(name, exception) else None
 
 
 def _comes_later(name, exception):
