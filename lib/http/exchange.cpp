@@ -54,6 +54,12 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
                  "POST takes no If-Match or If-None-Match, so nothing was changed. Use the steps "
                  "`match` and `no_match` of POST /batch");
   }
+  if (!reads() && request.count(beast::field::content_range) > 0)
+    return Error(Errc::invalid_argument,
+                 "a write cannot have a Content-Range, so nothing was changed. Send the whole value");
+  if (!reads() && request.count("Idempotency-Key") > 0 && header("Idempotency-Key").empty())
+    return Error(Errc::invalid_argument,
+                 "the Idempotency-Key is empty, so nothing was changed. Set it, or leave it out");
   for (const auto& [name, value] : target.query) {
     if (!name.empty() && fmt::format(" {},", known).find(fmt::format(" {},", name)) != std::string::npos) continue;
     return Error(Errc::invalid_argument, fmt::format("the parameter `{}` is not known here. There {}", name,

@@ -63,7 +63,8 @@ struct Exchange {
   bool has_condition() const {
     return request.count(beast::field::if_match) + request.count(beast::field::if_none_match) > 0;
   }
-  /// Returns an error if the target has other parameters than `known`, such as "from, to", or if a POST has a condition.
+  /// Returns an error if the target has other parameters than `known`, such as "from, to", or if a write has a
+  /// header that it cannot honor.
   std::optional<Error> check_parameters(std::string_view known) const;
 
   /// Adds a header with a log entry that includes what the request did.

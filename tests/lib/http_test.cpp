@@ -54,6 +54,13 @@ TEST_CASE("conditional writes take effect only if the condition holds") {
   CHECK(status_of(server.ask("PUT", "/tables/t/n", "2", once)) == 204);
 }
 
+TEST_CASE("a partial write and an empty request id are refused") {
+  Server server;
+  CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Content-Range: bytes 0-0/5\r\n")) == 400);
+  CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Idempotency-Key:\r\n")) == 400);
+  CHECK(status_of(server.ask("GET", "/tables/t/k")) == 404);
+}
+
 TEST_CASE("different values have different ETags, also if somebody has searched for equal ones") {
   CHECK(http::etag("8yn0iYCKYHlIj4-BwPqk") != http::etag("GReLUrM4wMqfg9yzV3KQ"));  // equal by 64 bits of FNV-1a
 }
