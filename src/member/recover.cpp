@@ -209,6 +209,17 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
     return rank_of(left) < rank_of(right);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
+  for (const Examination& other : survivors) {
+    const MemberInfo* const own = other.configuration.find(other.identity->node_id);
+    if (own == nullptr || chosen->configuration.contains(own->id)) continue;
+    const auto successor = std::ranges::find(chosen->configuration.members, own->address, &MemberInfo::address);
+    if (successor == chosen->configuration.members.end() || named.contains(successor->id)) continue;
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("another directory has replaced {} at {}, for example while its disk was not mounted; nothing "
+                    "was changed. That one has newer data, so name it instead. If it is lost, leave both out",
+                    other.directory.string(), own->address));
+  }
   if (!is_interrupted(*chosen) && can_repair(survivors, *chosen) && is_majority(survivors, chosen->configuration)) {
     return fail(Errc::invalid_argument, how_to_continue(survivors));
   }

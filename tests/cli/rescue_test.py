@@ -131,6 +131,20 @@ class Rescue(unittest.TestCase):
         self.assertIn('Stop all members first', self.refusal('recover', stale, self.member('running').directory))
         self.assertIn('does not exist', self.refusal('recover', stale, self.files / 'mistyped'))
 
+    def test_a_directory_that_another_has_replaced_points_to_that_one(self):
+        lost = self.member('lost')
+        moved, kept = (self.member(name, '--join', lost.address) for name in ('moved', 'kept'))
+        wait_until('all vote', lambda: [one['voter'] for one in lost.status()['members']] == [True] * 3)
+        old_id = moved.status()['node_id']
+        moved.close()
+        moved.directory.rename(self.files / 'unmounted')
+        moved.start(self.program)
+        wait_until('it is replaced', lambda: old_id not in [one['id'] for one in kept.status()['members']])
+        for member in (lost, moved, kept):
+            member.kill()
+        self.assertIn('another directory has replaced', self.refusal('recover', '--yes', self.files / 'unmounted', kept.directory))
+        self.recover(kept.directory)
+
     def test_an_old_copy_is_no_majority(self):
         member = self.member('one')
         member.close()
