@@ -19,6 +19,7 @@
 #include "member/formation_guard.hpp"
 #include "member/replay.hpp"
 #include "member/unfinished.hpp"
+#include "net/address.hpp"
 #include "state/environment.hpp"
 #include "state/loaded.hpp"
 #include "state/space.hpp"
@@ -468,6 +469,23 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   return true;
 }
 
+/// A member tells the others its new address. If that is only the default, they would lose the one that they can reach.
+Result<void> check_address(const Options& options, const Started& started) {
+  const Address& wanted = options.advertise.empty() ? options.listen : options.advertise;
+  const raft::Configuration members = newest_configuration(started);
+  const MemberInfo* const own = members.find(started.identity.node_id);
+  if (own == nullptr || !members.has_other_voters(own->id) || !net::is_loopback(wanted)) return {};
+  const auto is_neighbor = [&](const Address& other) { return other != wanted && net::is_loopback(other); };
+  if (std::ranges::any_of(members.members, net::is_loopback, &MemberInfo::address) ||
+      std::ranges::any_of(options.cluster, is_neighbor) || std::ranges::any_of(options.join, is_neighbor))
+    return {};
+  return fail(
+      Errc::invalid_argument,
+      fmt::format("the other members know this one as {}, and cannot reach {}. Nothing is lost: set Options::listen "
+                  "(--listen). If they are all on this machine now, name them in Options::cluster (--cluster)",
+                  own->address, wanted));
+}
+
 Result<Started> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
   if (auto made = make_durably(files, options.data_dir); !made) return fail(made.error());
@@ -553,6 +571,9 @@ Result<Started> start_with_room(const Surroundings& surroundings, const Options&
 
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   auto started = start_with_room(surroundings, options, commands);
+  if (started) {
+    if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
+  }
   if (!started && started.error() == Errc::map_full) {
     return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
                                             "Nothing is lost: start again with a larger map_size (--map-size)",

@@ -68,6 +68,17 @@ TEST_CASE("two of three members elect a leader, even if one of them restarted at
   CHECK(members.scheduler.run_until([&] { return members.leader() != nullptr; }, 20s));
 }
 
+TEST_CASE("a member does not move to a loopback address that the others cannot reach") {
+  Members members;
+  SimMember& member = *members.all[0];
+  const std::string host = member.host();
+  member.kill();
+  member.move_to("127.0.0.1");
+  CHECK(member.start().error() == Errc::invalid_argument);
+  member.move_to(host);
+  CHECK(member.start().has_value());
+}
+
 namespace {
 
 constexpr std::size_t large_bytes = 1u << 20;
