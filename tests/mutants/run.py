@@ -94,6 +94,7 @@ def checks(seeds):
         Check("files", "tests/files/test_files"),
         Check("log", "tests/log/test_log"),
         Check("state", "tests/state/test_state"),
+        Check("lib", "tests/lib/test_lib"),
         Check("views", "tests/state/test_views"),
         Check("content", "tests/state/test_content"),
         Check("state_typed", "tests/state/test_state_typed"),
