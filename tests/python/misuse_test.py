@@ -115,6 +115,13 @@ class MisuseTest(Case):
                 module = self.run_module(source, str(number))
                 self.assertEqual((module.result, module.fault), ("command_failed", "None"))
 
+    def test_a_command_that_submits_another_fails(self):
+        opened = []
+        self.commands.add(lambda txn: opened[0].submit("noop") and None, name="outer")
+        opened.append(self.open())
+        with self.fails("command_failed", "must not call into a database"):
+            opened[0].command("outer")
+
     def test_a_command_cannot_be_added_while_a_database_is_open(self):
         db = self.open()
         with self.fails("invalid_argument", "Add all commands before you call DB()"):

@@ -7,6 +7,8 @@ from . import _c, _exit, _names
 from ._c import library
 from ._txn import Lease, WriteTxn
 
+in_command = contextvars.ContextVar("in_command", default=False)
+
 
 class Commands:
     """The commands of an application. With `standard`, they include "put", "remove" and the others of standard.hpp."""
@@ -47,7 +49,9 @@ def _run(context, handle, args, count):
         lease = Lease(handle)
         try:
             # Settings such as the precision of decimal must come neither from the caller nor from an earlier command.
-            result = contextvars.Context().run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
+            variables = contextvars.Context()
+            variables.run(in_command.set, True)
+            result = variables.run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
         finally:
             lease.end()
         if not isinstance(result, (bytes, bytearray, memoryview, str, type(None))):
