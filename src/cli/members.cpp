@@ -51,11 +51,12 @@ Result<MemberHealth> find(const Health& health, const std::string& name) {
     if (one.info.address == name || (name.size() >= 4 && hex(one.info.id).starts_with(name))) found.push_back(one);
   }
   // While a member gets its data back, its lost self has the same address.
+  const bool is_unknown = found.empty();
   if (found.size() > 1) std::erase_if(found, [](const MemberHealth& one) { return !one.works; });
   if (found.size() == 1) return found.front();
-  return fail(Errc::not_found,
-              fmt::format("{} {}. `flotilla members` lists the members. Nothing was changed", name,
-                          found.empty() ? "is not a member of this cluster" : "names several members"));
+  return fail(Errc::not_found, fmt::format("{} {}. `flotilla members` lists the members. Nothing was changed", name,
+                                           is_unknown ? "is not a member of this cluster"
+                                                      : "names several members, so give the id of one"));
 }
 
 /// Asks all members, and fails if no change can succeed now.

@@ -568,9 +568,8 @@ TEST_CASE("another name for a member is no copy, and neither is a member that wa
   cluster.answers.push_back({"asked_before_it_joined", cluster[2]});
   cluster[4].members.clear();
   cluster.answers.push_back({"old", cluster.status(NodeId{9})});
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::healthy);
-  CHECK(health.outsiders.empty());
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  CHECK(assess(cluster.answers).outsiders.empty());
 }
 
 TEST_CASE("a named address of another cluster is reported, even if the two never call each other") {
@@ -590,4 +589,11 @@ TEST_CASE("a silent voter among four may only need to be removed") {
   Cluster cluster(4);
   cluster.stop(3);
   says(assess(cluster.answers), "If a new voter has already taken over, `flotilla remove` is enough.");
+}
+
+TEST_CASE("a directory that was replaced is not called empty") {
+  Cluster cluster;
+  cluster[2].node_id = cluster[2].members[2].id = NodeId{9};
+  cluster[2].commit_index = Index{50};
+  says(assess(cluster.answers), "c runs with an earlier directory, which another one has replaced.");
 }
