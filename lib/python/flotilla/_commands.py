@@ -1,13 +1,14 @@
 """Commands that are written in Python."""
 import contextvars
 import functools
+import threading
 from ctypes import c_uint32
 
 from . import _c, _exit, _names
 from ._c import library
 from ._txn import Lease, WriteTxn
 
-in_command = contextvars.ContextVar("in_command", default=False)
+threads_in_commands = set()
 
 
 class Commands:
@@ -48,11 +49,11 @@ def _run(context, handle, args, count):
     try:
         lease = Lease(handle)
         try:
+            threads_in_commands.add(threading.get_ident())
             # Settings such as the precision of decimal must come neither from the caller nor from an earlier command.
-            variables = contextvars.Context()
-            variables.run(in_command.set, True)
-            result = variables.run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
+            result = contextvars.Context().run(_c.contexts[context], WriteTxn(lease), *[args[i].copy() for i in range(count)])
         finally:
+            threads_in_commands.discard(threading.get_ident())
             lease.end()
         if not isinstance(result, (bytes, bytearray, memoryview, str, type(None))):
             raise TypeError(f"a command returns None, bytes or str, not {type(result).__name__}")

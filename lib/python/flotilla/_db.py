@@ -9,7 +9,7 @@ from ctypes import c_uint32
 
 from . import _c, _exit, _feed
 from ._c import Error, library
-from ._commands import Commands, in_command
+from ._commands import Commands, threads_in_commands
 from ._txn import ReadLease, ReadTxn
 
 
@@ -89,7 +89,7 @@ class DB(_c.Uncopyable):
         return future
 
     def _call(self, name, args, request_id, timeout):
-        if in_command.get():
+        if threading.get_ident() in threads_in_commands:
             raise Error("a command must not call into a database. Use its transaction, or call the other command's function",
                         "would_deadlock")
         return self._handle, _c.text(name), *_c.views(args), _c.text(request_id or ""), _c.milliseconds(timeout)
