@@ -164,8 +164,8 @@ TEST_CASE("a command gets the pages that the one before it has freed") {
   Commands commands;
   // With its reserve, the map has room for two copies of these values, but not for three.
   commands.add_removing("rewrite", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
-    const std::string value(4000, args[0].at(0));
-    for (int key = 0; key < 10'000; ++key) txn.table("t").put(std::to_string(key), value);
+    const std::string value(16'000, args[0].at(0));
+    for (int key = 0; key < 2'500; ++key) txn.table("t").put(std::to_string(key), value);
     return Bytes();
   });
   DB db = DB::open(options, commands).value();
