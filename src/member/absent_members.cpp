@@ -84,7 +84,8 @@ void AbsentMembers::refused(const Address& address, const Error& why) {
   log_line(
       context_.options.log_sink, LogLevel::warning,
       "{} belongs to another cluster than this member. Both have their own data, and two clusters never merge. Choose "
-      "one, and start the members of the other with empty directories",
+      "one, and start the members of the other with empty directories. Keep their old ones, which have the writes that "
+      "they accepted",
       address);
 }
 
