@@ -53,9 +53,8 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
               "{} no longer has the same effect as when it first ran: this program has changed the command {}, or the "
               "command depends on more than its arguments and its transaction. In rare cases, it had read a damaged "
               "value. None of the changed results was kept. If the command uses something that the program sets up "
-              "only after it "
-              "opens the database, set that up first. If it was changed, "
-              "start the program that ran here before. In the new one, keep the old function, and register the "
+              "only after it opens the database, set that up first. If it was changed, start the program that ran here "
+              "before. In the new one, keep the old function, and register the "
               "changed one as a new version (Commands::add). If that is impossible, the option accept_changed_replay "
               "accepts the new results. If a command fails now, that discards its acknowledged writes",
               exact ? fmt::format("entry {} of the log", range.first.value)

@@ -474,7 +474,8 @@ Result<void> check_address(const Options& options, const Started& started) {
   const Address& wanted = options.advertise.empty() ? options.listen : options.advertise;
   const raft::Configuration members = newest_configuration(started);
   const MemberInfo* const own = members.find(started.identity.node_id);
-  if (own == nullptr || !members.has_other_voters(own->id) || !net::is_loopback(wanted)) return {};
+  if (own == nullptr || own->address.empty() || !members.has_other_voters(own->id) || !net::is_loopback(wanted))
+    return {};
   const auto is_neighbor = [&](const Address& other) { return other != wanted && net::is_loopback(other); };
   if (std::ranges::any_of(members.members, net::is_loopback, &MemberInfo::address) ||
       std::ranges::any_of(options.cluster, is_neighbor) || std::ranges::any_of(options.join, is_neighbor))
