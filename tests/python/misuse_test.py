@@ -34,7 +34,7 @@ class MisuseTest(Case):
                     module.result = db.command("command")
                 except flotilla.Error as error:
                     module.result = error.code
-                module.fault = str(db.status()["fault"])
+                module.fault = db.status()["fault"]
         module = types.ModuleType("example")
         module.call, module.itself = call, module
         with warnings.catch_warnings(record=True) as caught:
@@ -77,7 +77,7 @@ class MisuseTest(Case):
         ]):
             with self.subTest(source):
                 module = self.run_module(source, str(number))
-                self.assertIn("needs the name 'late' (<string>:", module.fault)
+                self.assertIn("needs the name 'late' (<string>:", module.fault["message"])
                 self.assertEqual(module.result, "outcome_unknown")
                 with self.open(str(number)) as db:
                     self.assertEqual(db.get("t", "k", linearizable=True), b"v")
@@ -113,7 +113,7 @@ class MisuseTest(Case):
         ]):
             with self.subTest(source):
                 module = self.run_module(source, str(number))
-                self.assertEqual((module.result, module.fault), ("command_failed", "None"))
+                self.assertEqual((module.result, module.fault), ("command_failed", None))
 
     def test_a_command_that_submits_another_fails(self):
         opened = []
