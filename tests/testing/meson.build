@@ -1,2 +1,3 @@
+# One case has a limit of real time. A sanitizer uses up most of it, so nothing else may run beside it then.
 test('testing', executable('test_testing', 'testing_test.cpp', dependencies: [standard_dep, flotilla_testing_dep, test_dep]),
-  suite: 'unit', timeout: 120)
+  suite: 'unit', timeout: 120, is_parallel: not sanitized)

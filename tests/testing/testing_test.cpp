@@ -9,7 +9,6 @@
 #include <string>
 
 #include "flotilla/standard.hpp"
-#include "support/rounds.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -136,10 +135,9 @@ TEST_CASE("a simulated cluster runs commands in virtual time") {
   CHECK(cluster.command(1, "put", {"accounts", "alice", "90"}).has_value());
   CHECK(cluster.command(1, "put", {"accounts", "large", std::string(7u << 20, 'x')}).has_value());
   CHECK(cluster.get(1, "accounts", "alice").value() == "90");
-  const std::chrono::minutes span(test::rounds(60));
-  cluster.run_for(span);
+  cluster.run_for(1h);
   for (std::size_t i = 0; i < cluster.size(); ++i) CHECK(cluster.get(i, "accounts", "alice").value() == "90");
-  CHECK(cluster.now() > span);
+  CHECK(cluster.now() > 1h);
   CHECK(std::chrono::steady_clock::now() - begun < 1min);
 }
 
