@@ -43,7 +43,8 @@ def not_defined_yet(exception):
     """Returns the name whose absence caused the exception, if the program may still define it. A typo gives None.
 
     The answer must not depend on the time since the start, or on whether this is a replay. Otherwise, a restart would turn a stop
-    into a failure and lose the command, or a failure into a stop that no program gets past.
+    into a failure and lose the command, or a failure into a stop that no program gets past. The second can still happen
+    with an assignment that the program skips, and docs/python.md has the way out.
     """
     name = exception.name if isinstance(exception, (NameError, AttributeError)) else None
     return name if name and _comes_later(name, exception) else None
