@@ -495,8 +495,8 @@ class Assessment {
     const bool is_spare = info.voter && health_.voters % 2 == 0;
     report(
         std::move(what),
-        fmt::format("Start it again. If it runs, check the network. If its disk is lost, start it with an empty "
-                    "directory. {}If the machine is gone for good: flotilla {}",
+        fmt::format("Start it again. If it runs, check the network. If it does not start, its log says why. If its "
+                    "disk is lost, start it with an empty directory. {}If the machine is gone for good: flotilla {}",
                     is_spare ? "If a new voter has already taken over, `flotilla remove` is enough. " : "", if_gone));
   }
 

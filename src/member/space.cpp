@@ -24,11 +24,11 @@ constexpr std::uint64_t room_min = 64u << 10;
 constexpr std::uint64_t room_per_byte = 2;
 
 Error no_room(std::uint64_t contents, std::uint64_t contents_max) {
-  return {
-      Errc::map_full,
-      fmt::format("the database holds {} bytes, and Options::map_size is {}: the command was not written. Remove data "
-                  "(commands registered by Commands::add_removing are accepted), or restart with a larger map_size",
-                  contents, contents_max)};
+  return {Errc::map_full,
+          fmt::format(
+              "the database holds {} bytes, and Options::map_size is {}. A refused command has no effect. Remove data "
+              "(commands registered by Commands::add_removing are accepted), or restart with a larger map_size",
+              contents, contents_max)};
 }
 
 /// Returns nullopt for a shortage, which passes.
@@ -70,16 +70,16 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);
         !room && room.error() == Errc::disk_full) {
       found.disk = Error(Errc::disk_full, room.error().message() +
-                                              " (Options::disk_reserve_bytes). The command was not "
-                                              "written. Commands are accepted again once there is space");
+                                              " (Options::disk_reserve_bytes). A refused command has no effect. Make "
+                                              "room on the disk, and commands are accepted again");
     }
   }
   const std::uint64_t file_bytes = store.file_bytes();
   if (options.state_bytes_max > 0 && file_bytes > options.state_bytes_max) {
     found.database = Error(
         Errc::disk_full,
-        fmt::format("the database file has {} bytes, Options::state_bytes_max is {}: the command was not "
-                    "written. Call DB::compact() to make the file smaller, or restart with a larger limit. Read "
+        fmt::format("the database file has {} bytes, Options::state_bytes_max is {}. A refused command has no effect. "
+                    "Call DB::compact() to make the file smaller, or restart with a larger limit. Read "
                     "transactions that stay open make it grow (the oldest is {} ms old and keeps {} bytes)",
                     file_bytes, options.state_bytes_max, store.oldest_reader_age().count(), store.pinned_bytes()));
   }

@@ -89,7 +89,7 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
   }
   if (full.empty()) return std::nullopt;
   return Error(Errc::disk_full,
-               fmt::format("the leader cannot commit, and disk space is short at {}. The command was not written. "
+               fmt::format("the leader cannot commit, and disk space is short at {}. A refused command has no effect. "
                            "Commands are accepted again once a majority stores them",
                            fmt::join(full, " and ")));
 }
