@@ -316,6 +316,35 @@ TEST_CASE("a requested checkpoint includes everything applied so far, even if an
   CHECK(results[2]->error() == Errc::shutting_down);
 }
 
+TEST_CASE("a hastened checkpoint makes the pages available that the last command has freed") {
+  const test::TempDir dir;
+  Commands commands;
+  // With its reserve, the map has room for two copies of these values, but not for three.
+  commands.add_removing("rewrite", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    const std::string value(16'000, args[0].at(0));
+    for (int key = 0; key < 2'500; ++key) txn.table("t").put(std::to_string(key), value);
+    return Bytes();
+  });
+  const auto store =
+      state::Store::open({.directory = dir / "state", .map_size = 48u << 20, .sync = false}, commands).value();
+  const auto rewrite = [&](std::string_view letter) {
+    const raft::Entry entry = test::command_entry(store->applied_index().value + 1, "rewrite", {letter});
+    return store->apply({&entry, 1});
+  };
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop{scheduler};
+  const Options limits = never();
+  Checkpoints checkpoints(loop, loop, loop, *store, limits,
+                          {.sync_log = {}, .failed = [](const Error& error) { FAIL(error.message()); }});
+  REQUIRE(rewrite("a"));
+  REQUIRE(rewrite("b"));
+  REQUIRE(rewrite("c").error() == Errc::map_full);
+  checkpoints.hasten();
+  checkpoints.tick();
+  scheduler.run_for(1s);
+  CHECK(rewrite("c"));
+}
+
 TEST_CASE("a database grows less between two checkpoints if its disk has little room") {
   const test::TempDir dir;
   const auto store = test::open_store(dir / "state", files::posix_file_system());
