@@ -83,7 +83,13 @@ class Assessment {
     });
     health_.needed = health_.voters / 2 + 1;
     health_.may_fail = health_.working - std::min(health_.working, health_.needed);
+    // Commands also need a leader that accepts them.
+    health_.may_fail = std::min(health_.may_fail, std::max<std::size_t>(accepting_, 1) - 1);
     const bool available = judge_cluster();
+    if (available && accepting_ == 1 && health_.working > health_.needed) {
+      report("Only the leader has room for new commands.",
+             "Until another voter has room, do not restart or remove the leader, or transfer its leadership.");
+    }
     for (const MemberAnswer& answer : answers_) judge_outsider(answer);
     // What has stopped comes before what may become a problem.
     for (const bool works : {false, true}) {
@@ -167,6 +173,7 @@ class Assessment {
       ++health_.voters;
       health_.working += member.works ? 1 : 0;
       heard_ += leader_hears(info) && !(member.status && has_hanging_disk(*member.status)) ? 1 : 0;
+      accepting_ += member.works && !member.status->refusing ? 1 : 0;
       lost_ += member.lost ? 1 : 0;
     }
     health_.members.push_back(std::move(member));
@@ -346,7 +353,8 @@ class Assessment {
                                       : still_stores(member)
                                           ? "completes no calls, and will soon be unable to store new commands"
                                           : "cannot store new commands";
-      report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)));
+      report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)),
+             has_full_disk(status) ? "Make room on its disk." : "");
     }
     const bool has_joined = std::any_of(health_.members.begin(), health_.members.end(), [&](const MemberHealth& other) {
       return other.status && other.info.address == status.foreign_caller;
@@ -503,6 +511,7 @@ class Assessment {
   const std::vector<MemberAnswer>& answers_;
   const Status& best_;
   std::size_t heard_ = 0;              ///< voters from which the leader hears
+  std::size_t accepting_ = 0;          ///< working voters that would accept new commands as the leader
   std::size_t lost_ = 0;               ///< voters that have lost their data
   std::set<Address> second_clusters_;  ///< members of other clusters that were reported
   Health health_;
@@ -538,7 +547,7 @@ bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
 }
 
 std::string summary(const Health& health) {
-  if (health.members.empty()) return "UNAVAILABLE: no member that belongs to a cluster answers";
+  if (health.members.empty()) return "UNAVAILABLE: the members that were asked are silent, or not in a cluster yet";
   const std::string working = fmt::format("{} of {} {}", health.working, count(health.voters, "voter", "voters"),
                                           health.working == 1 ? "works" : "work");
   if (health.condition == Condition::unavailable) {

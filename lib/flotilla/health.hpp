@@ -63,7 +63,7 @@ struct Health {
   std::size_t voters = 0;             ///< of the configuration
   std::size_t working = 0;            ///< of the voters
   std::size_t needed = 0;             ///< this many voters are a majority
-  std::size_t may_fail = 0;           ///< so many more voters may fail before the cluster stops
+  std::size_t may_fail = 0;           ///< so many more voters may fail, whichever they are, and commands still succeed
   std::vector<MemberHealth> members;  ///< in the order of their addresses
   /// Addresses that were asked and are not in the configuration, where another cluster or a copy of a member answers.
   std::vector<Address> outsiders;

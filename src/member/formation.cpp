@@ -46,7 +46,8 @@ std::optional<FormationStep> enter_existing(const RollCall::Answers& others) {
   if (leader.empty()) {
     return wait_for(fmt::format(
         "{} holds data of cluster {}, which has no leader and so cannot admit this member, whose directory is new{}. "
-        "The cluster needs a majority of the members that hold its data: start them. If their disks are lost, use "
+        "The cluster needs a majority of the members that hold its data: start them. If they run with empty "
+        "directories, check that their disks are mounted. Only if their data is gone for good, use "
         "`flotilla recover` on those that are left, and no older copy of a directory",
         fmt::join(step.addresses, ", "), name_of(step.cluster_id),
         empty.empty() ? std::string() : fmt::format("; {} holds no data either", fmt::join(empty, ", "))));

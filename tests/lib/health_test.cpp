@@ -1,75 +1,9 @@
 // What assess() says about a cluster, for the situations of a bad day.
-#include <algorithm>
-#include <chrono>
-#include <string>
-#include <string_view>
-#include <vector>
-
-#include <doctest/doctest.h>
-#include <flotilla/health.hpp>
+#include "health_fixture.hpp"
 
 using namespace flotilla;
+using namespace flotilla::health_test;
 using namespace std::chrono_literals;
-
-namespace {
-
-/// Three voters at "a", "b" and "c", which all answer. The first one leads.
-struct Cluster {
-  std::vector<MemberInfo> members;
-  std::vector<MemberAnswer> answers;
-
-  explicit Cluster(std::size_t voters = 3) {
-    for (std::size_t i = 0; i < voters; ++i) {
-      members.push_back({.id = NodeId{i + 1}, .address = std::string(1, static_cast<char>('a' + i)), .voter = true});
-    }
-    for (const MemberInfo& info : members) answers.push_back({info.address, status(info.id)});
-    (*this)[0].role = Role::leader;
-    for (std::size_t i = 1; i < voters; ++i) (*this)[0].progress.push_back({.id = NodeId{i + 1}, .caught_up = true});
-  }
-  Status status(NodeId id) const {
-    Status status;
-    status.cluster_id = {1, 2};
-    status.node_id = id;
-    status.term = Term{3};
-    status.members = members;
-    status.leader = members[0];
-    status.commit_index = status.applied_index = Index{100};
-    return status;
-  }
-  Status& operator[](std::size_t i) { return *answers[i].status; }
-  void stop(std::size_t i, std::chrono::milliseconds before = 41s) {
-    answers[i].status = fail(Errc::io_error, "connection refused");
-    for (MemberProgress& one : (*this)[0].progress) {
-      if (one.id == members[i].id) one.silent = before;
-    }
-  }
-  /// The members that are left know no leader.
-  void lose_leader() {
-    for (MemberAnswer& answer : answers) {
-      if (!answer.status) continue;
-      answer.status->role = Role::follower;
-      answer.status->leader.reset();
-      answer.status->progress.clear();
-    }
-  }
-  /// A member runs with an empty directory.
-  void wipe(std::size_t i) {
-    Status empty;
-    empty.node_id = NodeId{100 + i};
-    answers[i].status = empty;
-  }
-};
-
-bool says(const Health& health, std::string_view text) {
-  std::string all = summary(health) + "\n";
-  for (const Problem& problem : health.problems) all += problem.what + " " + problem.next + "\n";
-  CAPTURE(all);
-  const bool found = all.find(text) != std::string::npos;
-  CHECK_MESSAGE(found, text);
-  return found;
-}
-
-}  // namespace
 
 TEST_SUITE_BEGIN("lib.health");
 
@@ -125,19 +59,6 @@ TEST_CASE("with one of three members down, the cluster is available, and no othe
   says(health, "degraded, 2 of 3 voters work, none may fail");
   says(health, "c does not answer: connection refused. The leader last heard from it 41 s ago. Start it again.");
   says(health, "flotilla replace c NEW_ADDRESS");
-}
-
-TEST_CASE("the leader must not fail while the followers have no room to apply commands") {
-  Cluster cluster;
-  for (const std::size_t follower : {1, 2}) {
-    cluster[follower].refusing = Error(Errc::map_full, "MDB_MAP_FULL");
-    cluster[follower].unwritten = Unwritten::database;
-  }
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::degraded);
-  CHECK(health.may_fail == 0);
-  CHECK(role_of(health.members[1]) == "map full");
-  says(health, "b applies no commands");
 }
 
 TEST_CASE("a learner that is gone can simply be removed") {
@@ -286,51 +207,6 @@ TEST_CASE("a majority without a leader is unavailable, and says why") {
   says(health, "b does not answer");
 }
 
-TEST_CASE("a leader without room for new commands is unavailable, and a follower without it is degraded") {
-  const Error full(Errc::disk_full, "only 12 MiB are free");
-  Cluster cluster;
-  cluster[1].refusing = full;
-  CHECK(assess(cluster.answers).condition == Condition::degraded);
-  cluster[0].refusing = full;
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::unavailable);
-  says(health, "The leader refuses new commands: only 12 MiB are free.");
-}
-
-TEST_CASE("if the disks of a majority are full, the cluster is unavailable, although the leader's is not") {
-  Cluster cluster;
-  cluster[1].refusing = cluster[2].refusing = Error(Errc::disk_full, "only 12 MiB are free");
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::unavailable);
-  says(health, "2 cannot store them, because their disks are full. Make room on these disks.");
-  CHECK(role_of(health.members[1]) == "disk full");
-}
-
-TEST_CASE("a disk that hangs is named, and its member does not count") {
-  Cluster cluster;
-  cluster[1].log_waiting = 5s;
-  Health health = assess(cluster.answers);
-  CHECK(summary(health) == "degraded, 2 of 3 voters work, none may fail");
-  says(health, "The disk of b has not finished a write for 5 s.");
-  cluster[2].log_waiting = 5s;
-  health = assess(cluster.answers);
-  CHECK(health.condition == Condition::unavailable);
-  says(health, "Check the disks that are named below.");
-  cluster.wipe(0);
-  cluster.wipe(2);
-  cluster.lose_leader();
-  says(assess(cluster.answers), "The others have lost their data");
-}
-
-TEST_CASE("followers that are only below their reserve still make a majority") {
-  Cluster cluster;
-  for (const std::size_t follower : {1, 2}) {
-    cluster[follower].refusing = Error(Errc::disk_full, "only 47 MiB are free");
-    cluster[follower].free_disk_bytes = 47u << 20;
-  }
-  CHECK(assess(cluster.answers).condition == Condition::degraded);
-}
-
 TEST_CASE("a recovered member does not count for its old cluster, although it has kept its id") {
   Cluster cluster;
   cluster[2].cluster_id = {7, 7};
@@ -428,31 +304,6 @@ TEST_CASE("a member that is far behind is a warning, one that is a little behind
   says(assess(cluster.answers), "b is 41000 entries behind.");
 }
 
-TEST_CASE("a disk without room for a copy of the database is a warning") {
-  Cluster cluster;
-  cluster[1].free_disk_bytes = std::uint64_t{3} << 30;
-  CHECK(assess(cluster.answers).condition == Condition::healthy);
-  cluster[1].state_bytes = std::uint64_t{4} << 30;
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::degraded);
-  says(health, "The disk of b has 3072 MiB left, and its database has 4096 MiB.");
-}
-
-TEST_CASE("a disk that fills is a warning hours before it is full") {
-  Cluster cluster;
-  cluster[1].free_disk_bytes = std::uint64_t{70} << 30;
-  cluster[1].disk_full_in = 24h;
-  CHECK(assess(cluster.answers).condition == Condition::healthy);
-  cluster[1].disk_full_in = 175min;
-  const Health health = assess(cluster.answers);
-  CHECK(health.condition == Condition::degraded);
-  says(health, "The disk of b is full in about 3 hours at this rate.");
-  cluster[1].disk_full_in = 20min;
-  says(assess(cluster.answers), "The disk of b is full in about 20 minutes at this rate.");
-  cluster[1].disk_full_in = 10s;
-  says(assess(cluster.answers), "The disk of b is full in about 1 minute at this rate.");
-}
-
 TEST_CASE("if no member of a cluster answers, each address says why") {
   Cluster cluster;
   for (std::size_t i = 1; i < 3; ++i) cluster.stop(i);
@@ -460,6 +311,7 @@ TEST_CASE("if no member of a cluster answers, each address says why") {
   cluster[0].no_leader = Error(Errc::no_leader, "the other members have not started");
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
+  says(health, "the members that were asked are silent, or not in a cluster yet");
   says(health, "a waits for its cluster: the other members have not started.");
   says(health, "b does not answer: connection refused.");
   CHECK(assess({}).condition == Condition::unavailable);
@@ -482,20 +334,6 @@ TEST_CASE("nobody is told to replace a member that only has another secret") {
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
   says(assess(cluster.answers), "It runs, so do not replace it.");
   says(assess({cluster.answers[2]}), "It runs, and its cluster may work.");
-}
-
-TEST_CASE("a member whose database is full still counts for the majority while it stores entries") {
-  Cluster cluster;
-  cluster.stop(1);
-  cluster[2].refusing = Error(Errc::disk_full, "no space");
-  cluster[2].unwritten = Unwritten::database;
-  CHECK(assess(cluster.answers).condition == Condition::degraded);
-  says(assess(cluster.answers), "c completes no calls, and will soon be unable to store new commands");
-  cluster[0].progress[1].stalled = 3s;
-  CHECK(assess(cluster.answers).condition == Condition::unavailable);
-  cluster[0].progress[1].stalled = 0s;
-  cluster[2].unwritten = Unwritten::log;
-  CHECK(assess(cluster.answers).condition == Condition::unavailable);
 }
 
 TEST_CASE("the summary explains a condition that the number of working voters contradicts") {

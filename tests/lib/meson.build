@@ -1,4 +1,4 @@
-test('lib', executable('test_lib', 'health_test.cpp', 'standard_test.cpp', 'standard_db_test.cpp',
+test('lib', executable('test_lib', 'health_test.cpp', 'health_disks_test.cpp', 'standard_test.cpp', 'standard_db_test.cpp',
   dependencies: [flotilla_dep, state_dep, flotilla_testing_dep, test_dep]), suite: 'unit')
 # Its coroutines are not instrumented (lib/meson.build), so the thread sanitizer would report races that are none.
 test('http', executable('test_http', 'http_test.cpp', 'http_api_test.cpp', dependencies: [flotilla_dep, json_dep, test_dep]),
