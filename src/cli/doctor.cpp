@@ -10,7 +10,7 @@ constexpr auto doctor_details = R"(It changes nothing. While it runs, no member 
 
 It verifies:
   - all checksums of the identity, the log and the checkpoint
-  - that log and database belong together
+  - that the log continues the database, and names the same members
   - the structure of every database page in use: its place, kind and bounds, the order of keys, and all counts
   - the checksum of every table, which shows a changed byte in a key or value
 
@@ -18,7 +18,7 @@ To find differences between members, compare their `hash` at the same entry.
 
 While a member is running in DIR, nothing is verified. The output then shows the member at one moment.
 
-Exit status: 0 sound; 1 do not start this member, PROBLEM says why; 64 wrong usage.)";
+Exit status: 0 sound; 1 not sound, and the last line says whether to start the member; 64 wrong usage.)";
 
 struct DoctorWords {
   std::string directory;

@@ -12,6 +12,7 @@
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
 #include "member/read_only_files.hpp"
+#include "member/replay.hpp"
 #include "member/salvage.hpp"
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
@@ -263,6 +264,7 @@ class Examiner {
       if (has_gap) found_.log_after_gap = found_.log;
       return problem(has_gap && !applied.index ? "database" : "log", checked.error());
     }
+    if (auto same = check_same_cluster(applied, *log_); !same) return problem("directory", same.error());
     replay(applied);
   }
 

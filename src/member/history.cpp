@@ -298,6 +298,9 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
                             options_.member_dir.string()));
   }
   if (!store) return store;
+  if (options_.backup.empty()) {  // make_base() and apply() check a backup
+    if (auto same = check_same_cluster((*store)->applied(), *log_); !same) return fail(same.error());
+  }
   const auto last = last_wanted((*store)->applied());
   if (!last) return fail(last.error());
   if (auto applied = apply(**store, *last); !applied) return fail(applied.error());

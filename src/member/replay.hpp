@@ -10,6 +10,10 @@
 
 namespace flotilla::member {
 
+/// Returns `invalid_argument` if the database names other members than the log does at the same entry. Indexes and terms
+/// of two young clusters often match, but the random ids of their members do not. Passes if the log lacks that entry.
+Result<void> check_same_cluster(const state::Applied& applied, log::Log& log);
+
 /// Applies the entries up to `last`, so that readers do not see an older state than before. Returns `diverged` if a
 /// command no longer has the same effect as when it first ran, and `unknown_command` if this program lacks a command.
 /// The checkpoint in force is then still from before that command.

@@ -521,6 +521,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
       !agree) {
     return fail(agree.error());
   }
+  if (auto same = check_same_cluster(started->store->applied(), *started->log); !same) return fail(same.error());
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;

@@ -391,6 +391,7 @@ struct Interrupted {
     std::vector<raft::Entry> entries;
     for (std::uint64_t i = first; i <= last; ++i) {
       entries.push_back({.term = Term{term}, .index = Index{i}, .type = raft::EntryType::noop});
+      if (i == 1) entries.back() = test::first_entry();  // as in the snapshot
       raft::seal(entries.back());
     }
     const log::Log::Write write{raft::HardState{Term{9}, NodeId{5}}, entries, Index{commit}};

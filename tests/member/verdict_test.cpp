@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "db_fixture.hpp"
+#include "flotilla/replay.hpp"
 #include "log/recovery.hpp"
 #include "member/doctor.hpp"
 #include "support/rounds.hpp"
@@ -228,6 +229,25 @@ TEST_CASE("a log that lost its newest entries is refused and not mistaken for th
   REQUIRE_FALSE(db);
   CHECK(db.error() == Errc::damaged);
   CHECK(db.error().message() == found.problems.front().error.message());
+}
+
+TEST_CASE("the database of another cluster is refused, although the log has the same term at its last entry") {
+  TempDir dir;
+  for (const std::string name : {"own", "other"}) {
+    auto db = DB::open(member_options(dir / name), test_commands()).value();
+    for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {"key", name}).get());
+  }
+  copy_directory(dir / "other" / "state" / "", dir / "own" / std::filesystem::read_symlink(dir / "own" / "state"));
+  const auto db = DB::open(member_options(dir / "own"), test_commands());
+  REQUIRE_FALSE(db);
+  CHECK(db.error().message().find("belong to different clusters") != std::string::npos);
+  const member::Examination found = member::examine(dir / "own", {});
+  REQUIRE_FALSE(found.sound());
+  CHECK(found.problems.front().error.message() == db.error().message());
+  const auto replayed =
+      replay({.member_dir = dir / "own", .new_dir = dir / "new", .map_size = 64u << 20}, test_commands());
+  REQUIRE_FALSE(replayed);
+  CHECK(replayed.error().message() == db.error().message());
 }
 
 TEST_SUITE_END();
