@@ -93,7 +93,8 @@ constexpr std::string_view describe_shape(char kind) {
     case 'u': return "an integer in the range of its type";
     case '{':
     case '#': return "a map with keys and values of the declared types";
-    case '<': return "a map of its named fields, with all that are not optional and no others";
+    case '<':
+      return "a map of its named fields, each of the declared type, with all that are not optional and no others";
     case '(': return "a list of its fields, in their order";
     default: return "a list with elements of the declared type and number";
   }

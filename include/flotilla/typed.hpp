@@ -140,8 +140,9 @@ V decode_row_value(std::string_view bytes) {
     V value{};
     if (decode_value(bytes, value)) return value;
     throw std::runtime_error(
-        "a stored value does not fit the type of its TableOf. If the structure has new fields, they must be "
-        "std::optional and at its end. An older program cannot read a row in which such a field is set");
+        "a stored value does not fit the type of its TableOf. A stored structure may only gain std::optional fields at "
+        "its end, and an older program cannot read a row in which one is set. Any other change, including one to "
+        "field_names, needs a new table");
   }
 }
 
