@@ -23,7 +23,7 @@
 // - a value has at most 64 MiB; in a table with sorted duplicates, 1 to 511 bytes
 // - the name of a table has 1 to 255 bytes, none of them zero, and does not begin with "__"
 // - a database has at most 1,000 tables
-// - the name and the arguments of a timer's command have at most 1 MiB
+// - the name and the arguments of a timer's command have at most 1 MiB, including a few bytes for each length
 // - the writes of one command have at most 1 GiB together, where each write counts as its key, its value and 256 bytes
 //
 // A read with a key that is too long finds nothing. If the name of a table is not allowed, a ReadTxn finds an empty

@@ -384,7 +384,7 @@ Result<std::string> import_all(const ImportWords& words) {
     said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)
     said += words.removes ? fmt::format("{} keys that only this cluster had were removed.\n", more)
-                          : fmt::format("{} keys are only in this cluster. --delete removes them.\n", more);
+                          : fmt::format("Keys that are only in this cluster: {}. --delete removes them.\n", more);
   const auto functions = import.copy_functions(words.removes);
   if (!functions) said += "However, " + functions.error().message() + "\n";
   if (import.refused_count() == 0) return functions ? Result<std::string>(said) : fail(Errc::command_failed, said);

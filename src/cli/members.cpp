@@ -156,11 +156,13 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
                             address));
   }
   if (status) return MemberInfo{.id = status->node_id, .address = address, .voter = true};
-  return fail(Errc::no_leader, fmt::format("No member answers at {}. First start it there, with a new directory:\n"
-                                           "  flotilla serve DIR --listen {} --join {} --learner{}\n"
-                                           "Nothing was changed.",
-                                           address, address, health.leader ? health.leader->address : "ADDRESS",
-                                           words.secret.empty() ? "" : " --secret FILE"));
+  return fail(
+      Errc::no_leader,
+      fmt::format("No member answers at {}. First start it there, with a new directory:\n"
+                  "  flotilla serve DIR --listen {} --join {} --learner{}\n"
+                  "If it runs already, read its log. It needs the same secret as the others. Nothing was changed.",
+                  address, address, health.leader ? health.leader->address : "ADDRESS",
+                  words.secret.empty() ? "" : " --secret FILE"));
 }
 
 /// Fails if this member lacks the commands or the space that a voter needs.

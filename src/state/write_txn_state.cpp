@@ -117,15 +117,15 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
   if (fault_) return fail(*fault_);
   const std::string content = state::encode_content(command, args);
   count_write(content.size());
-  if (command.empty() || command.size() > Commands::name_bytes_max || args.size() > state::args_max ||
-      content.size() > timer_bytes_max) {
-    return misused(
-        Errc::invalid_argument,
-        fmt::format("a timer was not started: the name of a command has 1 to {} bytes, not {}; it has at most "
-                    "{} arguments, not {}; and they need at most {} bytes, not {}",
-                    Commands::name_bytes_max, command.size(), state::args_max, args.size(), timer_bytes_max,
-                    content.size()));
-  }
+  const auto refuse = [this](std::string_view rule, std::size_t most, std::string_view unit, std::size_t found) {
+    return misused(Errc::invalid_argument,
+                   fmt::format("a timer was not started: {} {} {}, not {}", rule, most, unit, found));
+  };
+  if (command.empty() || command.size() > Commands::name_bytes_max)
+    return refuse("the name of a command has 1 to", Commands::name_bytes_max, "bytes", command.size());
+  if (args.size() > state::args_max) return refuse("a command has at most", state::args_max, "arguments", args.size());
+  if (content.size() > timer_bytes_max)
+    return refuse("its name and arguments, with their lengths, have at most", timer_bytes_max, "bytes", content.size());
   const std::string key = state::timer_key(due, index_, timers_++);
   const std::string_view id = std::string_view(key).substr(state::timer_prefix.size());
   before_write();

@@ -41,7 +41,7 @@ redis-cli -p $from setrange long 9000000 end >/dev/null
 library() { printf '#!lua name=%s\nredis.register_function("f", function() return %s end)' "$@"; }
 redis-cli -p $from function load "$(library old 1)" >/dev/null
 import | tee "$directory/said"
-grep -q '1 keys are only in this cluster' "$directory/said"
+grep -q 'only in this cluster: 1\.' "$directory/said"
 [ "$(redis-cli -p $to fcall f 0)" = 1 ]
 redis-cli -p $from function flush >/dev/null
 redis-cli -p $from function load "$(library new 2)" >/dev/null
