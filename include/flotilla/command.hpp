@@ -91,7 +91,9 @@ using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
 
 /// A command throws this if it cannot run in this process, but may run in others, for example because a plugin is not
 /// loaded. Any other exception would become its result, and the members would differ. The member stops instead, and runs
-/// the command after its next start. Never throw this because of the arguments or the data: all members would stop.
+/// the command after its next start. The call on this member ends with `outcome_unknown`. If a start replays the command and
+/// it throws this again, DB::open() fails with `stopped`. Never throw this because of the arguments or the data: all
+/// members would stop.
 class StopMember : public std::runtime_error {
  public:
   using std::runtime_error::runtime_error;

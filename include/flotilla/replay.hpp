@@ -92,7 +92,7 @@ struct Replayed {
 ///
 /// After an error, `new_dir` is empty except for its lock. Errors: in_use if a member runs in `member_dir`; not_found
 /// if the log lacks entries that are needed; invalid_argument if the backup is too new or belongs to another cluster,
-/// or if `new_dir` is not empty; diverged; unknown_command; damaged, disk_full, map_full, io_error.
+/// or if `new_dir` is not empty; diverged; unknown_command; stopped if a command throws StopMember; damaged, disk_full, map_full, io_error.
 [[nodiscard]] Result<Replayed> replay(const ReplayOptions& options, const Commands& commands);
 
 /// What a command did.

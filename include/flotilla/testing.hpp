@@ -119,7 +119,8 @@ class Cluster {
   Cluster& operator=(const Cluster&) = delete;
 
   std::size_t size() const;
-  /// Returns whether the member is running. If it is not, calls to it fail with `closed`.
+  /// Returns whether the member's process is running. If it is not, calls to it fail with `closed`. A member that has
+  /// stopped itself, for example with StopMember, counts as running until you close() it.
   bool is_running(std::size_t member) const;
   /// The member that leads, if any.
   std::optional<std::size_t> leader() const;
