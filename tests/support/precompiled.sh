@@ -3,6 +3,7 @@
 #
 # ./dev lets ccache run this for what is not in its cache. Meson would precompile the header again for each target, and
 # ccache could then share nothing between clones. Only unity builds by g++ use it, so the others find missing includes.
+export GLIBC_TUNABLES=glibc.malloc.hugetlb=1:glibc.malloc.top_pad=67108864  # huge pages make every compiler faster
 [[ $1 == */g++ && " $* " == *" -c "* && " $* " == *" -I../.. "* && $* == *-unity*.cpp* ]] || exec "$@"
 header=tests/support/precompiled.hpp
 libraries=(/usr/include/fmt/format.h /usr/include/tl/expected.hpp)
@@ -15,9 +16,10 @@ done
 folder=precompiled/$(cksum <<<"${flags[*]} $versions" | cut -d ' ' -f 1)
 made=$folder/$header.gch
 mkdir -p "${made%/*}"
+# While another compiler precompiles the header, this one reads it as text instead of waiting.
 (
-  flock 3
+  flock -n 3 || exit
   [ -f "$made" ] || { "$1" "${flags[@]}" -MD -MF /dev/null -x c++-header ../../$header -o "$made.new" && mv "$made.new" "$made"; }
 ) 3>"$folder/lock"
 # With a larger heap, the compiler collects its garbage less often.
-exec "$1" -I"$folder" -include $header -fpch-deps -pthread --param ggc-min-heapsize=524288 "${@:2}" -Wno-invalid-pch
+exec "$1" -I"$folder" -include $header -fpch-deps -pthread --param ggc-min-heapsize=1048576 "${@:2}" -Wno-invalid-pch
