@@ -86,7 +86,7 @@ class Assessment {
     // Commands also need a leader that accepts them.
     health_.may_fail = std::min(health_.may_fail, std::max<std::size_t>(accepting_, 1) - 1);
     const bool available = judge_cluster();
-    if (available && accepting_ == 1 && health_.working > health_.needed) {
+    if (available && leads(best_) && accepting_ == 1 && health_.working > health_.needed) {
       report("Only the leader has room for new commands.",
              "Until another voter has room, do not restart or remove the leader, or transfer its leadership.");
     }
@@ -163,6 +163,7 @@ class Assessment {
       member.status = *answer->status;
       member.works = !member.status->fault && !has_full_disk(*member.status) && !has_hanging_disk(*member.status) &&
                      !has_full_map(*member.status) && cut_off(*member.status).empty();
+      member.has_room = member.works && !member.status->refusing;
       const Index applied = member.status->applied_index;
       member.behind = best_.commit_index - std::min(applied, best_.commit_index);
     } else {
@@ -173,7 +174,7 @@ class Assessment {
       ++health_.voters;
       health_.working += member.works ? 1 : 0;
       heard_ += leader_hears(info) && !(member.status && has_hanging_disk(*member.status)) ? 1 : 0;
-      accepting_ += member.works && !member.status->refusing ? 1 : 0;
+      accepting_ += member.has_room ? 1 : 0;
       lost_ += member.lost ? 1 : 0;
     }
     health_.members.push_back(std::move(member));
@@ -195,10 +196,15 @@ class Assessment {
     constexpr std::string_view recovery =
         "stop the members that are left, collect their data directories on one machine, and name them all in one "
         "`flotilla recover DIR...`. It first says what may be lost.";
-    if (health_.voters - lost_ < health_.needed)
+    if (health_.voters - lost_ < health_.needed) {
+      const auto is_silent = [](const MemberHealth& one) { return !one.status && !one.lost; };
       return fmt::format(
-          "The others have lost their data, or their disks are not mounted: check that first. If the data is gone, {}",
+          "{} have lost their data, or their disks are not mounted: check that first. If the data is gone, {}",
+          std::ranges::any_of(health_.members, is_silent)
+              ? "A member that does not answer may have the newest data, so find its directory. Others"
+              : "The others",
           recovery);
+    }
     const std::size_t missing = health_.needed - health_.working;
     const auto hangs = [](const MemberHealth& one) {
       return one.info.voter && one.status && has_hanging_disk(*one.status);
@@ -252,9 +258,10 @@ class Assessment {
         [this](const MemberHealth& member) { return member.info.voter && (member.works || still_stores(member)); });
     if (static_cast<std::size_t>(storing) < health_.needed &&
         health_.working + static_cast<std::size_t>(full) >= health_.needed) {
-      report(fmt::format("Commands need {} of the {} voters, and {} cannot store them, because {} full.",
-                         health_.needed, health_.voters, full, full == 1 ? "its disk is" : "their disks are"),
-             "Make room on these disks. Local reads still work, and the members then continue by themselves.");
+      report(fmt::format("Commands need {} of the {} voters, and {} cannot store them.", health_.needed, health_.voters,
+                         full),
+             "Give them what they lack, as described below. Local reads still work, and the members then continue by "
+             "themselves.");
       return false;
     }
     if (!majority) {
@@ -354,7 +361,7 @@ class Assessment {
                                           ? "completes no calls, and will soon be unable to store new commands"
                                           : "cannot store new commands";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)),
-             has_full_disk(status) ? "Make room on its disk." : "");
+             has_full_disk(status) ? std::string(shortage_of(status).advice) : "");
     }
     const bool has_joined = std::any_of(health_.members.begin(), health_.members.end(), [&](const MemberHealth& other) {
       return other.status && other.info.address == status.foreign_caller;
@@ -565,7 +572,7 @@ std::string_view role_of(const MemberHealth& member) noexcept {
   if (member.lost) return member.foreign ? "other cluster" : "data lost";
   if (!member.status) return "no answer";
   if (member.status->fault) return "stopped";
-  if (!member.works && has_full_disk(*member.status)) return "disk full";
+  if (!member.works && has_full_disk(*member.status)) return shortage_of(*member.status).role;
   if (has_full_map(*member.status)) return "map full";
   if (has_hanging_disk(*member.status)) return "disk hangs";
   if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";

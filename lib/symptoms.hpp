@@ -2,7 +2,11 @@
 #pragma once
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
+#include <cstring>
+#include <string>
+#include <string_view>
 
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
@@ -18,6 +22,21 @@ inline bool leads(const Status& status) {
 inline bool has_full_disk(const Status& status) {
   if (!status.refusing || *status.refusing != Errc::disk_full) return false;
   return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
+}
+
+/// What a member lacks that refuses commands with disk_full, which stands for several shortages.
+struct Shortage {
+  std::string_view role;
+  std::string_view advice;
+};
+
+/// Only the message tells them apart. Requires: status.refusing.
+inline Shortage shortage_of(const Status& status) {
+  const auto says = [&](std::string_view text) { return status.refusing->message().find(text) != std::string::npos; };
+  if (says("too little memory") || says(std::strerror(ENOMEM))) return {"low memory", "Give it more memory."};
+  if (says(std::strerror(EMFILE)) || says(std::strerror(ENFILE)))
+    return {"file limit", "Raise its limit of open files."};
+  return {"disk full", "Make room on its disk."};
 }
 
 /// Such a member still stores commands, but applies none. If it leads, no command completes.

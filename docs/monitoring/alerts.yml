@@ -15,7 +15,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} leads, and refuses new commands."
-          description: Its disk or its database is full. Make room. Reads still work.
+          description: Its disk or its database is full, or it lacks memory or file descriptors. `flotilla status` says which. Reads still work.
       - alert: FlotillaDiskHangs
         expr: flotilla_log_waiting_seconds > 10
         labels: {severity: critical}

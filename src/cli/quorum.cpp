@@ -4,6 +4,11 @@
 
 namespace flotilla::cli {
 
+Quorum Quorum::of(const Health& health) {
+  const auto counts = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
+  return {health.voters, health.working, static_cast<std::size_t>(std::ranges::count_if(health.members, counts))};
+}
+
 bool Quorum::can_win(const Health& health, const MemberHealth& candidate, NodeId gone) const {
   const auto counts = [gone](const MemberHealth& one) { return one.works && one.info.voter && one.info.id != gone; };
   const auto reached = std::count_if(health.members.begin(), health.members.end(), [&](const MemberHealth& other) {
@@ -30,7 +35,7 @@ Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<
   if (std::ranges::none_of(health.members, lacks_link)) return wanted;
   for (const MemberHealth& one : health.members) {
     const bool is_candidate = wanted ? one.info.id == wanted : one.info.id != health.leader->id;
-    if (is_candidate && Quorum{health.voters, health.working}.can_win(health, one)) return one.info.id;
+    if (is_candidate && Quorum::of(health).can_win(health, one)) return one.info.id;
   }
   return fail(Errc::invalid_argument,
               fmt::format("{} reach a majority of the voters, so a transfer would stop the cluster. Nothing was "

@@ -37,7 +37,7 @@ TEST_CASE("if the disks of a majority are full, the cluster is unavailable, alth
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
   says(health, "b cannot store new commands: only 12 MiB are free. Make room on its disk.");
-  says(health, "2 cannot store them, because their disks are full. Make room on these disks.");
+  says(health, "2 cannot store them. Give them what they lack");
   CHECK(role_of(health.members[1]) == "disk full");
 }
 
@@ -116,6 +116,16 @@ TEST_CASE("the last voter that would accept commands as the leader must not fail
     says(assess(cluster.answers), "voters work, none may fail");
     says(assess(cluster.answers), "do not restart or remove the leader");
   }
+}
+
+TEST_CASE("a lack of memory or of file descriptors is not called a full disk") {
+  Cluster cluster;
+  cluster[1].refusing = Error(Errc::disk_full, "this member has too little memory for the command put of entry 8");
+  cluster[2].refusing = Error(Errc::disk_full, "open log/2.seg: Too many open files");
+  const Health health = assess(cluster.answers);
+  CHECK(role_of(health.members[1]) == "low memory");
+  CHECK(role_of(health.members[2]) == "file limit");
+  for (const Problem& problem : health.problems) CHECK((problem.what + problem.next).find("disk") == std::string::npos);
 }
 
 TEST_SUITE_END();

@@ -121,6 +121,14 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   says(health, "b runs with an empty directory, so its disk is lost or not mounted.");
 }
 
+TEST_CASE("a silent member is not counted among those that have lost their data") {
+  Cluster cluster(5);
+  cluster.stop(1);
+  for (const std::size_t member : {2, 3, 4}) cluster.wipe(member);
+  cluster.lose_leader();
+  says(assess(cluster.answers), "A member that does not answer may have the newest data");
+}
+
 TEST_CASE("a new directory that has received the data is not called empty") {
   Cluster cluster;
   cluster.wipe(1);
