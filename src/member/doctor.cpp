@@ -259,12 +259,12 @@ class Examiner {
         return finish_without_entries(applied);
       }
     }
+    if (auto same = check_same_cluster(applied, *log_); !same) return problem("mixed", same.error());
     if (auto checked = check_against_log(applied, *found_.log, term_at); !checked) {
       const bool has_gap = applied.index.next() < found_.log->first_index;
       if (has_gap) found_.log_after_gap = found_.log;
       return problem(has_gap && !applied.index ? "database" : "log", checked.error());
     }
-    if (auto same = check_same_cluster(applied, *log_); !same) return problem("directory", same.error());
     replay(applied);
   }
 

@@ -79,7 +79,7 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
       text += ". " + advice_without_database(found, survivors);
     } else if (has_others) {
       text += ". To recover without it, leave it out. That loses the commands that only it has";
-    } else if (error == Errc::damaged) {
+    } else if (error == Errc::damaged && found.problems.front().part != "mixed") {
       text += ". Use another member, or a backup with `flotilla restore FILE DIR`";
     }
     if (error == Errc::rolled_back) {
@@ -143,7 +143,9 @@ auto rank_of(const Examination& found) {
 /// Says how a cluster that has not lost its majority continues.
 std::string how_to_continue(const std::vector<Examination>& survivors) {
   if (survivors.size() == 1)
-    return "this member is the only voter of its cluster and needs no recovery, so nothing was changed. Start it";
+    return "this member is the only voter of its cluster and needs no recovery, so nothing was changed. Start it. If "
+           "it stops with rolled_back, its file `node` is an old copy: remove `node` and `rolled_back`, and repeat "
+           "this";
   std::string unable;
   for (const Examination& one : survivors) {
     if (!can_start(one)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
@@ -228,7 +230,7 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
 
 bool lacks_database(const Examination& found) {
   const auto is_of_database = [](const Examination::Problem& one) {
-    return one.part != "log" && (one.error == Errc::damaged || one.error == Errc::not_found);
+    return one.part != "log" && one.part != "mixed" && (one.error == Errc::damaged || one.error == Errc::not_found);
   };
   return !is_usable(found) && found.log && std::ranges::all_of(found.problems, is_of_database);
 }

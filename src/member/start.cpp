@@ -517,11 +517,11 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   if (!started) return started;
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
+  if (auto same = check_same_cluster(started->store->applied(), *started->log); !same) return fail(same.error());
   if (auto agree = check_against_log(started->store->applied(), started->log->recovered(), terms_of(*started->log));
       !agree) {
     return fail(agree.error());
   }
-  if (auto same = check_same_cluster(started->store->applied(), *started->log); !same) return fail(same.error());
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;

@@ -248,7 +248,7 @@ TEST_CASE("doctor reports a log that belongs to another member") {
   std::filesystem::remove_all(closed.directory / "log");
   std::filesystem::copy(dir / "other" / "log", closed.directory / "log");
   const Examination found = examined(closed.directory);
-  CHECK(problem_of(found).part == "log");
+  CHECK(problem_of(found).part == "mixed");
   CHECK(DB::open(closed.options, test_commands()).error().message() == problem_of(found).error.message());
 }
 

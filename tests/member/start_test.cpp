@@ -194,11 +194,17 @@ TEST_CASE("an only voter applies its whole log at its start, even entries above 
 
 TEST_CASE("a database is refused if the log has another term at the applied index") {
   const TempDir directory;
+  written(directory / "member", 1);
+  // A copy has the same members, so only the terms can tell the two apart.
+  using std::filesystem::copy_options;
+  std::filesystem::copy(directory / "member", directory / "other",
+                        copy_options::recursive | copy_options::copy_symlinks);
   const Options options = written(directory / "member", 3);
   written(directory / "other", 1);
   std::filesystem::remove_all(directory / "member" / "state.1");
   std::filesystem::copy(directory / "other" / "state.1", directory / "member" / "state.1");
   CHECK(refusal_of(options) == Errc::damaged);
+  CHECK(DB::open(options, test_commands()).error().message().find("the log has term") != std::string::npos);
 }
 
 TEST_CASE("a member whose log was deleted does not start, even if it had applied nothing yet (A2)") {

@@ -11,6 +11,7 @@
 #include "flotilla/replay.hpp"
 #include "log/recovery.hpp"
 #include "member/doctor.hpp"
+#include "member/recover.hpp"
 #include "support/rounds.hpp"
 
 using namespace flotilla;
@@ -231,11 +232,16 @@ TEST_CASE("a log that lost its newest entries is refused and not mistaken for th
   CHECK(db.error().message() == found.problems.front().error.message());
 }
 
-TEST_CASE("the database of another cluster is refused, although the log has the same term at its last entry") {
+TEST_CASE("the database of another cluster is refused, whether it fits the log or is ahead of it") {
+  int more = 0;
+  SUBCASE("it fits") {}
+  SUBCASE("it is ahead") {
+    more = 20;
+  }
   TempDir dir;
   for (const std::string name : {"own", "other"}) {
     auto db = DB::open(member_options(dir / name), test_commands()).value();
-    for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {"key", name}).get());
+    for (int i = 0; i < 10 + (name == "own" ? 0 : more); ++i) REQUIRE(db.command("put", {"key", name}).get());
   }
   copy_directory(dir / "other" / "state" / "", dir / "own" / std::filesystem::read_symlink(dir / "own" / "state"));
   const auto db = DB::open(member_options(dir / "own"), test_commands());
@@ -244,10 +250,12 @@ TEST_CASE("the database of another cluster is refused, although the log has the 
   const member::Examination found = member::examine(dir / "own", {});
   REQUIRE_FALSE(found.sound());
   CHECK(found.problems.front().error.message() == db.error().message());
+  CHECK_FALSE(member::examine(dir / "own", {.for_recovery = true}).needs_salvage);  // the log is sound
+  CHECK_FALSE(member::lacks_database(found));                                       // the log may be the foreign part
   const auto replayed =
       replay({.member_dir = dir / "own", .new_dir = dir / "new", .map_size = 64u << 20}, test_commands());
   REQUIRE_FALSE(replayed);
-  CHECK(replayed.error().message() == db.error().message());
+  if (more == 0) CHECK(replayed.error().message() == db.error().message());
 }
 
 TEST_SUITE_END();
