@@ -82,7 +82,8 @@ constexpr decltype(auto) with_fields(T& value, F&& function) {
 
 /// A structure may name its fields, so that programs in other languages see names instead of positions:
 /// `static constexpr std::array field_names{"customer", "cents"};`
-/// The names are stored with each value. If you add, change or remove them later, stored rows can no longer be read.
+/// The names are stored with each value. If an existing field gains, changes or loses its name, stored rows can no
+/// longer be read.
 template <class T>
 concept HasFieldNames = requires {
   T::field_names.size();
