@@ -60,7 +60,7 @@ class Server {
   void remove(std::uint64_t id);
   std::vector<Client> clients() const;
   std::optional<Client> client(std::uint64_t id) const;
-  /// Returns the rules of a user, as this member knows them. Refuses if the database cannot be read.
+  /// Returns the row of a user, as this member knows it. Refuses if the database cannot be read.
   std::optional<std::string> rules_of(std::string_view user) const;
   /// Finds a command that the application has registered in the database itself. `name` is in small letters.
   const CommandInfo* other_command(std::string_view name) const;

@@ -46,7 +46,12 @@ void refuse_rule(std::string_view rule, std::string_view why) {
   refuse(fmt::format("ERR Error in ACL SETUSER modifier '{}': {}", rule.substr(0, 128), why));
 }
 
+std::string_view User::origin_of(std::string_view row) {
+  return row.substr(0, row.find_first_not_of("0123456789 "));
+}
+
 User::User(std::string_view rules) {
+  rules.remove_prefix(origin_of(rules).size());
   if (rules.size() > rules_bytes_max) refuse("ERR the row of this user is malformed: its rules are too long");
   for (const std::string_view rule : split(rules)) apply(rule);
 }
@@ -231,12 +236,13 @@ Result<Bytes> User::change(WriteTxn& txn, const Args& args) {
   try {
     if (!is_one_word(args[0])) refuse("ERR Usernames can't contain spaces or null characters");
     WriteTable users = txn.table(users_table);
-    User user(users.get(args[0]).value_or(""));
+    const std::string row(users.get(args[0]).value_or(fmt::format("{} ", txn.index().value)));
+    User user(row);
     const bool few = args.size() < rules_bytes_max / 2;
     for (std::size_t i = 1; few && i < args.size(); ++i) user.apply(args[i]);
     if (!few || user.rules().size() > rules_bytes_max)
       refuse("ERR the rules of a user have at most 16 KiB. The user is unchanged");
-    users.put(args[0], user.rules());
+    users.put(args[0], std::string(origin_of(row)) + user.rules());
     out.status("OK");
   } catch (const Refusal& refusal) {
     out.error(refusal.text);

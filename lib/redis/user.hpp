@@ -24,8 +24,10 @@ class User {
   static constexpr std::string_view change_command = "redis_set_user";
   static constexpr std::string_view remove_command = "redis_remove_users";
 
-  /// `rules`: what rules() has returned. Without rules, the user may do nothing.
+  /// `rules`: what rules() has returned, or a row of users_table. Without rules, the user may do nothing.
   explicit User(std::string_view rules);
+  /// Returns the start of a row, which tells a user from an earlier one with the same name.
+  static std::string_view origin_of(std::string_view row);
   /// `args`: a name, and rules that without_password() has returned. Both return a reply as Writer::take() does.
   static Result<Bytes> change(WriteTxn& txn, const Args& args);
   /// `args`: names.

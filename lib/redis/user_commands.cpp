@@ -59,7 +59,7 @@ void list_users(const Server& server, bool with_rules, Writer& out) {
   };
   out.array(1 + users.size());
   write(default_user, *server.rules_of(default_user));
-  for (auto [name, rules] : users.all()) write(name, rules);
+  for (auto [name, row] : users.all()) write(name, row.substr(User::origin_of(row).size()));
 }
 
 void describe_users(const Server& server, const std::string& what, const Words& words, Writer& out) {
@@ -129,8 +129,9 @@ bool Session::refresh_user() {
   try {
     const std::optional<std::string> rules = server_->rules_of(user_->name);
     if (rules == user_->rules) return true;
-    if (rules) user_ = SignedIn{user_->name, *rules, User(*rules)};
-    if (rules && may_keep_subscriptions()) return true;
+    const bool still_exists = rules && User::origin_of(*rules) == User::origin_of(user_->rules);
+    if (still_exists) user_ = SignedIn{user_->name, *rules, User(*rules)};
+    if (still_exists && may_keep_subscriptions()) return true;
   } catch (const Refusal&) {  // the rights are not known, so the client has none
   }
   open_ = false;

@@ -132,6 +132,13 @@ class AcrossMembers(unittest.TestCase):
             self.there.ask('PUBLISH', 'secret', 1)
             self.assertRaises((EOFError, ConnectionError), self.here.read)
 
+    def test_a_connection_of_a_deleted_user_does_not_become_that_of_a_new_one_with_its_name(self):
+        self.sign_in('+get ~ann:*')
+        self.there.ask('ACL', 'DELUSER', 'ann')
+        self.there.ask('ACL', 'SETUSER', 'ann', 'on', '>other', '+@all', '~*')
+        self.assertEqual(self.connect(0).ask('AUTH', 'ann', 'other'), b'+OK')  # so this member knows the new user
+        self.assertRaises((EOFError, ConnectionError), self.here.ask, 'GET', 'bob')
+
     def test_passwords_appear_neither_in_the_slow_log_nor_in_monitors(self):
         monitor = self.connect(0)
         monitor.ask('MONITOR')
