@@ -251,6 +251,7 @@ class Examiner {
     } else {
       then("creates a new database, because there is none");
     }
+    if (auto same = check_same_cluster(applied, *log_); !same) return problem("mixed", same.error());
     if (found_.checkpoint && found_.checkpoint->installed) {
       const auto anew = must_reset_log(applied, *found_.log, term_at);
       if (!anew) return problem("log", anew.error());
@@ -259,7 +260,6 @@ class Examiner {
         return finish_without_entries(applied);
       }
     }
-    if (auto same = check_same_cluster(applied, *log_); !same) return problem("mixed", same.error());
     if (auto checked = check_against_log(applied, *found_.log, term_at); !checked) {
       const bool has_gap = applied.index.next() < found_.log->first_index;
       if (has_gap) found_.log_after_gap = found_.log;

@@ -144,8 +144,8 @@ auto rank_of(const Examination& found) {
 std::string how_to_continue(const std::vector<Examination>& survivors) {
   if (survivors.size() == 1)
     return "this member is the only voter of its cluster and needs no recovery, so nothing was changed. Start it. If "
-           "it stops with rolled_back, its file `node` is an old copy: remove `node` and `rolled_back`, and repeat "
-           "this";
+           "it then stops with rolled_back, and no other member has the data, remove the files `node` and "
+           "`rolled_back`, and repeat this";
   std::string unable;
   for (const Examination& one : survivors) {
     if (!can_start(one)) unable += (unable.empty() ? "" : ", ") + one.directory.string();

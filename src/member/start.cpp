@@ -202,6 +202,7 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   if (!store) return fail(store.error());
   started.store = std::move(*store);
 
+  if (auto same = check_same_cluster(started.store->applied(), *started.log); !same) return fail(same.error());
   if (auto followed = follow_snapshot(surroundings, options, started.store->last_checkpoint(), started.log);
       !followed) {
     return fail(followed.error());
@@ -517,7 +518,6 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   if (!started) return started;
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
-  if (auto same = check_same_cluster(started->store->applied(), *started->log); !same) return fail(same.error());
   if (auto agree = check_against_log(started->store->applied(), started->log->recovered(), terms_of(*started->log));
       !agree) {
     return fail(agree.error());

@@ -449,6 +449,21 @@ TEST_CASE("a start after an interrupted installation keeps a log that contains t
   CHECK(started->restored.entries.size() == 10);
 }
 
+TEST_CASE("a snapshot that contradicts a committed entry of the log does not replace that log") {
+  Interrupted member;
+  {
+    raft::Entry first{.term = Term{1}, .index = Index{1}, .type = raft::EntryType::noop};
+    raft::seal(first);
+    const log::Log::Write write{raft::HardState{Term{9}, NodeId{5}}, {&first, 1}, Index{1}};
+    REQUIRE(member.open_log()->append({&write, 1}));
+  }
+  member.install(50, 3);
+  const auto started = member.start();
+  REQUIRE_FALSE(started);
+  CHECK(started.error() == Errc::damaged);
+  CHECK(member.open_log()->last_index() == Index{1});
+}
+
 TEST_CASE("a log behind the snapshot is damage unless the checkpoint is marked installed") {
   Interrupted member;
   member.write_log(1, 10, 2);
