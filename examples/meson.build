@@ -16,7 +16,7 @@ foreach name, parts : {
   'chat': ['chat.cpp', asio_dep],
   'protocol': ['protocol.cpp', []],
   'redis_bank': ['redis/bank.cpp', []],
-  'web': ['web.cpp', boost_dep],
+  'web': ['web.cpp', asio_dep],
 }
   ladder += {name: executable(name, parts[0], dependencies: [flotilla_dep, parts[1]], cpp_args: '-O0')}
   ladder_programs += ladder[name]
