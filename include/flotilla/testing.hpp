@@ -26,7 +26,8 @@
 //
 // Both classes compare what a command does each time that it runs: its result, and its writes in their order. They find
 // commands that use a clock, random numbers, global variables or addresses in memory. They cannot find everything: for
-// example, the order of an unordered container may only change with another standard library.
+// example, the order of an unordered container may only change with another standard library. Only
+// Scratch::run_again() waits long enough to find a clock that counts whole seconds.
 //
 // The members and your commands are the real ones; the threads, the network, the disks and the time are simulated. One
 // thread runs everything, so the same seed always gives the same run if the commands are deterministic. LMDB's files

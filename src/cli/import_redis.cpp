@@ -383,7 +383,7 @@ Result<std::string> import_all(const ImportWords& words) {
   if (import.left_out() > 0)
     said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)
-    said += words.removes ? fmt::format("{} keys that only this cluster had were removed.\n", more)
+    said += words.removes ? fmt::format("Keys that only this cluster had, and that were removed: {}.\n", more)
                           : fmt::format("Keys that are only in this cluster: {}. --delete removes them.\n", more);
   const auto functions = import.copy_functions(words.removes);
   if (!functions) said += "However, " + functions.error().message() + "\n";

@@ -15,7 +15,7 @@ Start that member with DIR as its data directory. Then start the others with emp
 
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
-Exit status: 0 restored; 1 refused or damaged, and DIR holds at most its lock; 64 wrong usage.)";
+Exit status: 0 restored; 1 refused or damaged, and nothing was restored; 64 wrong usage.)";
 
 struct RestoreWords {
   std::string file;

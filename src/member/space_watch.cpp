@@ -88,10 +88,10 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
     if (member.voter && !has_space(member.id)) full.push_back(member.address);
   }
   if (full.empty()) return std::nullopt;
-  return Error(Errc::disk_full,
-               fmt::format("the leader cannot commit, and disk space is short at {}. A refused command has no effect. "
-                           "Commands are accepted again once a majority stores them",
-                           fmt::join(full, " and ")));
+  return Error(Errc::disk_full, fmt::format("the leader cannot commit, and disk space, memory or file descriptors are "
+                                            "short at {}. A refused command has no effect. "
+                                            "Commands are accepted again once a majority stores them",
+                                            fmt::join(full, " and ")));
 }
 
 void SpaceWatch::tick() {
