@@ -82,11 +82,11 @@ class Assessment {
       return std::tuple(a.info.address, !a.info.voter) < std::tuple(b.info.address, !b.info.voter);
     });
     health_.needed = health_.voters / 2 + 1;
-    health_.may_fail = health_.working - std::min(health_.working, health_.needed);
-    // Commands also need a leader that accepts them.
-    health_.may_fail = std::min(health_.may_fail, std::max<std::size_t>(accepting_, 1) - 1);
+    health_.may_fail = failures_tolerated(health_.members);
     const bool available = judge_cluster();
-    if (available && leads(best_) && accepting_ == 1 && health_.working > health_.needed) {
+    const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
+    if (available && leads(best_) && std::ranges::count_if(health_.members, could_lead) == 1 &&
+        health_.working > health_.needed) {
       report("Only the leader has room for new commands.",
              "Until another voter has room, do not restart or remove the leader, or transfer its leadership.");
     }
@@ -174,7 +174,6 @@ class Assessment {
       ++health_.voters;
       health_.working += member.works ? 1 : 0;
       heard_ += leader_hears(info) && !(member.status && has_hanging_disk(*member.status)) ? 1 : 0;
-      accepting_ += member.has_room ? 1 : 0;
       lost_ += member.lost ? 1 : 0;
     }
     health_.members.push_back(std::move(member));
@@ -518,7 +517,6 @@ class Assessment {
   const std::vector<MemberAnswer>& answers_;
   const Status& best_;
   std::size_t heard_ = 0;              ///< voters from which the leader hears
-  std::size_t accepting_ = 0;          ///< working voters that would accept new commands as the leader
   std::size_t lost_ = 0;               ///< voters that have lost their data
   std::set<Address> second_clusters_;  ///< members of other clusters that were reported
   Health health_;
@@ -542,15 +540,6 @@ Health assess(const std::vector<MemberAnswer>& answers) {
     }
   }
   return health;
-}
-
-bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
-  // A member that has just started is still connecting.
-  const auto is_settled = [](const MemberHealth& one) {
-    return one.works && one.info.voter && one.status && !leads(*one.status) && one.status->uptime >= stall_max;
-  };
-  return is_settled(from) && is_settled(to) &&
-         std::count(from.status->unreachable.begin(), from.status->unreachable.end(), to.info.id) > 0;
 }
 
 std::string summary(const Health& health) {

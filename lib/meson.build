@@ -1,6 +1,6 @@
 # Ready-made parts: written on the public headers alone, linked into the one library for convenience.
 lib_include = include_directories('.')
-standard_lib = static_library('standard', 'access.cpp', 'health.cpp', 'http/etag.cpp', 'standard.cpp', 'standard_db.cpp', 'survey.cpp',
+standard_lib = static_library('standard', 'access.cpp', 'health.cpp', 'health_voters.cpp', 'http/etag.cpp', 'standard.cpp', 'standard_db.cpp', 'survey.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, openssl_dep])
 # The status page is served as one file: its style sheet and its script replace the comments that name them.
 page_text = import('fs').read('http/page.html')

@@ -121,7 +121,9 @@ int run_compare(const CompareWords& words) {
   }
   if (health.members.size() == 1 && members.size() == 1) return verify_alone(members);
   if (health.condition == Condition::unavailable || members.size() < 2) {
-    return refuse(Error(Errc::no_leader, fmt::format("There is nothing to compare. {}", summary(health))));
+    return refuse(Error(Errc::no_leader,
+                        fmt::format("A comparison needs a cluster that accepts commands, and two members that work. {}",
+                                    summary(health))));
   }
   for (std::uint64_t distance = 0;; distance = std::max(first_distance, distance * 10)) {
     Index newest;

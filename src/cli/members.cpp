@@ -191,8 +191,8 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
     return Exit::done;
   }
   if (auto able = check_fitness(health, member); !able) return refuse(able.error());
-  const Quorum before = Quorum::of(health);
-  const Quorum after{before.voters + 1, before.working + 1, before.with_room + 1};
+  const Quorum before = Quorum::of(health.members);
+  const Quorum after = before.with_another();
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
                   after.may_fail() > before.may_fail() ? "" : " That is not more than now: an odd number is best."));
   if (!confirmed("Make it a voter?", words.yes)) return not_confirmed();
@@ -226,15 +226,15 @@ int run_remove(const MemberWords& words) {
   if (!member) return refuse(member.error());
   const MemberInfo& info = member->info;
   if (info.voter) {
-    const Quorum before = Quorum::of(*health);
-    const Quorum after = before.without(*member);
+    const Quorum before = Quorum::of(health->members);
+    const Quorum after = before.without(info.id);
     say(fmt::format("{} is a voter{}. Without it, the cluster has {}.", name_of(info),
                     member->works ? "" : " that does not work", after.text()));
     if (after.working < after.needed()) {
       return refuse(Error(Errc::invalid_argument,
                           "The cluster would stop, so nothing was changed. First start or add other members."));
     }
-    if (member->has_room && after.with_room == 0) {
+    if (member->has_room && !after.has_room()) {
       return refuse(
           Error(Errc::invalid_argument,
                 "No other voter has room for new commands, so nothing was changed. `flotilla status` says more."));

@@ -4,9 +4,27 @@
 
 namespace flotilla::cli {
 
-Quorum Quorum::of(const Health& health) {
-  const auto counts = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
-  return {health.voters, health.working, static_cast<std::size_t>(std::ranges::count_if(health.members, counts))};
+Quorum Quorum::of(const std::vector<MemberHealth>& members) {
+  Quorum quorum;
+  for (const MemberHealth& one : members) {
+    if (!one.info.voter) continue;
+    ++quorum.voters;
+    quorum.working += one.works ? 1 : 0;
+    quorum.members.push_back(one);
+  }
+  return quorum;
+}
+
+Quorum Quorum::without(NodeId voter) const {
+  std::vector<MemberHealth> rest = members;
+  std::erase_if(rest, [voter](const MemberHealth& one) { return one.info.id == voter; });
+  return of(rest);
+}
+
+Quorum Quorum::with_another() const {
+  std::vector<MemberHealth> more = members;
+  more.push_back({.info = {.voter = true}, .works = true, .has_room = true});
+  return of(more);
 }
 
 bool Quorum::can_win(const Health& health, const MemberHealth& candidate, NodeId gone) const {
@@ -35,7 +53,7 @@ Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<
   if (std::ranges::none_of(health.members, lacks_link)) return wanted;
   for (const MemberHealth& one : health.members) {
     const bool is_candidate = wanted ? one.info.id == wanted : one.info.id != health.leader->id;
-    if (is_candidate && Quorum::of(health).can_win(health, one)) return one.info.id;
+    if (is_candidate && Quorum::of(health.members).can_win(health, one)) return one.info.id;
   }
   return fail(Errc::invalid_argument,
               fmt::format("{} reach a majority of the voters, so a transfer would stop the cluster. Nothing was "

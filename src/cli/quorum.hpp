@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "flotilla/health.hpp"
 
@@ -13,17 +14,16 @@ namespace flotilla::cli {
 struct Quorum {
   std::size_t voters = 0;
   std::size_t working = 0;
-  std::size_t with_room = working;  ///< working voters that would accept new commands as the leader
+  std::vector<MemberHealth> members;  ///< the voters
 
-  static Quorum of(const Health& health);
-  Quorum without(const MemberHealth& voter) const {
-    return {voters - 1, working - (voter.works ? 1 : 0), with_room - (voter.has_room ? 1 : 0)};
-  }
+  static Quorum of(const std::vector<MemberHealth>& members);
+  Quorum without(NodeId voter) const;
+  /// With one more voter, which works and has room.
+  Quorum with_another() const;
 
   std::size_t needed() const { return voters / 2 + 1; }
-  std::size_t may_fail() const {
-    return std::min(working - std::min(working, needed()), std::max<std::size_t>(with_room, 1) - 1);
-  }
+  std::size_t may_fail() const { return failures_tolerated(members); }
+  bool has_room() const { return std::ranges::any_of(members, &MemberHealth::has_room); }
   /// Whether `candidate` reaches enough voters other than `gone`.
   bool can_win(const Health& health, const MemberHealth& candidate, NodeId gone = {}) const;
   bool can_elect(const Health& health, NodeId gone) const;

@@ -37,11 +37,12 @@ TEST_CASE("without the only voter that has room, no voter may fail") {
   Health health{.voters = 5, .working = 5};
   for (std::uint64_t id = 1; id <= 5; ++id)
     health.members.push_back({.info = {NodeId{id}, "a", true}, .works = true, .has_room = id <= 2});
-  const cli::Quorum all = cli::Quorum::of(health);
+  const cli::Quorum all = cli::Quorum::of(health.members);
   CHECK(all.may_fail() == 1);
-  CHECK(all.without(health.members[4]).may_fail() == 1);
-  CHECK(all.without(health.members[0]).text() == "4 voters, and none may fail");
-  CHECK(all.without(health.members[0]).without(health.members[1]).with_room == 0);
+  CHECK(all.without(NodeId{5}).may_fail() == 1);
+  CHECK(all.without(NodeId{1}).text() == "4 voters, and none may fail");
+  CHECK_FALSE(all.without(NodeId{1}).without(NodeId{2}).has_room());
+  CHECK(all.with_another().with_another().may_fail() == 3);
 }
 
 TEST_CASE("a wait ends only when a member that is a little behind has caught up, but not with later commands") {

@@ -1,0 +1,39 @@
+// Which voters could elect a leader, and how many of them may fail.
+#include <algorithm>
+#include <chrono>
+#include <functional>
+
+#include "flotilla/health.hpp"
+#include "symptoms.hpp"
+
+namespace flotilla {
+
+bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
+  // A member that has just started is still connecting.
+  const auto is_settled = [](const MemberHealth& one) {
+    return one.works && one.info.voter && one.status && !symptoms::leads(*one.status) &&
+           one.status->uptime >= std::chrono::seconds(10);
+  };
+  return is_settled(from) && is_settled(to) &&
+         std::count(from.status->unreachable.begin(), from.status->unreachable.end(), to.info.id) > 0;
+}
+
+std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
+  const std::ptrdiff_t needed =
+      std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter; }) / 2 + 1;
+  // For each voter that could lead: how many more votes it can get than it needs.
+  std::vector<std::ptrdiff_t> spare;
+  for (const MemberHealth& one : members) {
+    const auto is_reached = [&one](const MemberHealth& other) {
+      return other.info.voter && other.works && !is_link_broken(one, other) && !is_link_broken(other, one);
+    };
+    if (one.info.voter && one.has_room) spare.push_back(std::ranges::count_if(members, is_reached) - needed);
+  }
+  // After N failures, one of the N + 1 best candidates is left, and it has lost at most N votes.
+  std::ranges::sort(spare, std::greater());
+  std::ptrdiff_t failures = 0;
+  while (failures + 1 < std::ssize(spare) && spare[failures + 1] >= failures + 1) ++failures;
+  return static_cast<std::size_t>(failures);
+}
+
+}  // namespace flotilla
