@@ -65,9 +65,11 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
     return std::optional<Result<Bytes>>(fail(Errc::timeout, "the command reached the log too late, and did not run"));
   }
   if ((*before)->content != hash_of(command)) {
-    return std::optional<Result<Bytes>>(fail(Errc::invalid_argument,
-                                             "this request id was already used for another command or other arguments; "
-                                             "nothing was changed. Use a new id for each request"));
+    return std::optional<Result<Bytes>>(
+        fail(Errc::invalid_argument,
+             "this request id was already used for another command or other arguments; "
+             "nothing was changed. If this is a retry, the earlier call has run, so do not use a new id. To get its "
+             "result, send exactly the same bytes, through the same interface. Any other request needs a new id"));
   }
   return std::optional((*before)->result.result());
 }
