@@ -407,8 +407,9 @@ Result<void> Log::read_newest_mark() {
   return impl_->open_applied_position(recovered_, files::FileSystem::Mode::read);
 }
 
-void Log::applied(const DigestAt& mark) {
-  if (mark.index > impl_->end.applied.index && mark.index <= last_index()) impl_->end.applied = mark;
+void Log::applied(Term term, const DigestAt& mark) {
+  if (mark.index <= impl_->end.applied.index || mark.index > last_index()) return;
+  if (mark.index < first_index() || impl_->map.term_at(mark.index) == term) impl_->end.applied = mark;
 }
 
 Result<void> Log::note_applied(Term term, const DigestAt& mark) {

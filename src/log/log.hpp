@@ -60,9 +60,9 @@ class Log {
 
   const Recovered& recovered() const { return recovered_; }
   /// Remembers what this member has applied. Every later block has the newest mark, so that the next start can check
-  /// that its commands still do the same (Recovered::marks). Ignores a mark that is beyond the end of the log, because
-  /// the log was not reset yet after a snapshot.
-  void applied(const DigestAt& mark);
+  /// that its commands still do the same (Recovered::marks). A mark also says that its entry is committed. So this
+  /// ignores it if the log ends before that entry or has another term there, as between a snapshot and the reset of the log.
+  void applied(Term term, const DigestAt& mark);
   /// Writes the newest mark beside the segments, without a sync. So the next start knows it even if the process is
   /// killed before another block. Thread: apply, while other functions may run.
   [[nodiscard]] Result<void> note_applied(Term term, const DigestAt& mark);

@@ -156,6 +156,7 @@ Result<void> Applier::apply() {
   apply_.add(applied - begun);
   progress_.clear();
   progress_.applied_index = store_.applied().index;
+  progress_.applied_term = store_.applied().term;
   progress_.digest = store_.applied().digest;
   progress_.milestones = store_.milestones();
   auto rest = batch_.begin();
@@ -271,6 +272,7 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   if (fenced || paused_) go_on();
   Report progress;
   progress.applied_index = received.index;
+  progress.applied_term = received.term;
   progress.digest = store_.applied().digest;
   // The snapshot includes entries that this member never applied. The session table has the results of their calls.
   auto remembered = store_.remembered(calls_.session());
@@ -287,6 +289,7 @@ void Applier::tell() {
   {
     const std::lock_guard lock(mutex_);
     unreported_.applied_index = progress_.applied_index;
+    unreported_.applied_term = progress_.applied_term;
     unreported_.digest = progress_.digest;
     unreported_.milestones.insert(unreported_.milestones.end(), progress_.milestones.begin(),
                                   progress_.milestones.end());

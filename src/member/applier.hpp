@@ -26,6 +26,7 @@ class Applier {
  public:
   struct Report {
     Index applied_index;
+    Term applied_term;
     std::uint64_t digest = 0;                     ///< see state::Applied
     std::vector<DigestAt> milestones;             ///< see state::Store
     std::uint64_t bytes = 0;                      ///< size of the applied entries in the log

@@ -432,7 +432,7 @@ void Assembly::applied(const Applier::Report& progress) {
   checkpoints_.applied(progress.bytes);
   if (stopped_) return;
   const DigestAt newest{progress.applied_index, progress.digest};
-  driver_.log_writer().applied(newest);
+  driver_.log_writer().applied(progress.applied_term, newest);
   agreement_.applied(newest, progress.milestones);
   // After an installed snapshot, the store may be ahead of the core, because `snapshots_` tells the core later.
   driver_.core().applied(std::min(storage_.started.store->applied_index(), driver_.core().facts().delivered_index));

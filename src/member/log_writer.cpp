@@ -36,9 +36,10 @@ void LogWriter::submit(Write write) {
   if (schedule) executor_.post([this] { drain(); });
 }
 
-void LogWriter::applied(const DigestAt& mark) {
+void LogWriter::applied(Term term, const DigestAt& mark) {
   const std::lock_guard lock(mutex_);
   applied_ = mark;
+  applied_term_ = term;
 }
 
 void LogWriter::drain() {
@@ -48,7 +49,7 @@ void LogWriter::drain() {
     const std::lock_guard lock(mutex_);
     scheduled_ = false;
     group_.swap(queued_);
-    log_.applied(applied_);
+    log_.applied(applied_term_, applied_);
   }
   if (group_.empty()) return;
   wait_.add(loop_.now() - group_.front().submitted);
@@ -187,7 +188,7 @@ void LogWriter::protect(Index commit_index) {
     if (!group_.empty()) return;  // the group that waits for space will follow the last one instead
     {
       const std::lock_guard lock(mutex_);
-      log_.applied(applied_);
+      log_.applied(applied_term_, applied_);
     }
     const log::Log::Write nothing{std::nullopt, {}, commit_index};
     const auto written = guarded([&] { return log_.append({&nothing, 1}); });

@@ -41,7 +41,7 @@ class LogWriter {
 
   void submit(Write write);
   /// Records what this member has applied. The next block stores the newest mark (log::Log::applied()).
-  void applied(const DigestAt& mark);
+  void applied(Term term, const DigestAt& mark);
   /// Tries again to write the group that waits for space.
   void retry();
   /// Syncs the log, then runs `done` on the loop. All writes that Events::durable has reported survive a power loss
@@ -89,6 +89,7 @@ class LogWriter {
   std::mutex mutex_;
   std::vector<Write> queued_;  // guarded by mutex_
   bool scheduled_ = false;     // guarded by mutex_
+  Term applied_term_;          // guarded by mutex_
   DigestAt applied_;           // guarded by mutex_
   // Used on the log executor only:
   std::vector<Write> group_;    ///< being written; between two tasks it is empty unless the disk is full

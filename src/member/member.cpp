@@ -92,7 +92,7 @@ Member::Last Member::close() {
 /// a crash.
 void Member::protect_log() {
   const state::Applied& applied = started_.store->applied();
-  started_.log->applied({applied.index, applied.digest});
+  started_.log->applied(applied.term, {applied.index, applied.digest});
   const log::Log::Write nothing{std::nullopt, {}, started_.log->recovered().commit_index};
   static_cast<void>(started_.log->append({&nothing, 1}));
 }

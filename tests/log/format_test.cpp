@@ -83,7 +83,7 @@ TEST_CASE("the log writes the golden bytes") {
   MemoryFileSystem files;
   const auto log = must_open(files, golden_options());
   REQUIRE(append(*log, golden_entries(), vote(2, 7), 1));
-  log->applied({Index{1}, 0x0123456789abcdef});
+  log->applied(golden_entries().front().term, {Index{1}, 0x0123456789abcdef});
   REQUIRE(log->reset(Index{9}, Term{2}));
   REQUIRE(log->note_durable());
   CHECK(segment_paths(files) == std::vector<std::string>{"log/0000000000000001.seg"});

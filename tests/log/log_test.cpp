@@ -162,15 +162,29 @@ TEST_CASE("every block has the newest mark, but not one beyond the end of the lo
   MemoryFileSystem files;
   auto log = must_open(files, small_options());
   REQUIRE(append(*log, entries(1, 4, 1), vote(1), 1));
-  log->applied({Index{2}, 20});
-  log->applied({Index{1}, 10});
+  log->applied(Term{1}, {Index{2}, 20});
+  log->applied(Term{1}, {Index{1}, 10});
   REQUIRE(append(*log, {}));
   // The database got a snapshot, and the member stops before the log is reset.
-  log->applied({Index{9}, 90});
+  log->applied(Term{1}, {Index{9}, 90});
   REQUIRE(append(*log, {}));
   log = must_open(files, small_options());
   CHECK(log->recovered().marks == std::vector<DigestAt>{{Index{2}, 20}});
   CHECK(log->recovered().commit_index == Index{2});
+}
+
+TEST_CASE("the mark of a snapshot does not commit the entries of another term that the log still has") {
+  MemoryFileSystem files;
+  auto log = must_open(files, small_options());
+  REQUIRE(append(*log, entries(1, 4, 1), vote(1), 1));
+  log->applied(Term{2}, {Index{3}, 30});
+  REQUIRE(append(*log, {}));
+  log = must_open(files, small_options());
+  CHECK(log->recovered().known_committed() == Index{1});
+  REQUIRE(log->reset(Index{3}, Term{2}));
+  log->applied(Term{2}, {Index{3}, 30});
+  REQUIRE(append(*log, {}));
+  CHECK(must_open(files, small_options())->recovered().marks == std::vector<DigestAt>{{Index{3}, 30}});
 }
 
 TEST_CASE("read() returns at least one entry, and otherwise at most bytes_max") {
