@@ -178,11 +178,16 @@ void add_data(Program& program) {
   };
 
   const Part call = add_writer("call", "run a command, and print its result", run_call);
-  call.verb
-      .add_option("NAME", call.words.key,
-                  "the command, followed by its arguments. Words such as --json or -cat count as options of this verb")
-      ->required();
-  call.verb.prefix_command();
+  CLI::Option* const name = call.verb.add_option(
+      "NAME", call.words.key,
+      "the command, followed by its arguments. Put options before it, because every word after the first argument is "
+      "an argument too. A first argument such as --json or -cat counts as an option");
+  // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
+  name->required()->check([call, name](const std::string&) {
+    if (name->count() == 0 && call.verb.remaining_size() > 0) throw CLI::ExtrasError(call.verb.remaining());
+    return std::string();
+  });
+  call.verb.validate_positionals()->prefix_command();
   call.verb.parse_complete_callback([call] { call.words.arguments = call.verb.remaining(); });
   add_output(call);
 

@@ -29,6 +29,7 @@ TEST_CASE("data goes in and comes out, also bytes that are no text") {
   // All words after the name of a command are its arguments, even those that look like options or lists.
   CHECK(cluster.run("call", "cas users carol --json").output == "--json\n");
   CHECK(cluster.run("call", "cas users dave '[1,2]'").output == "[1,2]\n");
+  CHECK(cluster.run("call", "--dry-run put k v").status == 64);  // not a put into the table "--dry-run"
   CHECK(cluster.run("del", "users alice").status == 0);
   CHECK(has(cluster.run("del", "users alice"), "has no key \"alice\""));
   CHECK(cluster.run("call", "no_such_command").status == 1);
