@@ -287,8 +287,9 @@ class Assessment {
     if (!second_clusters_.insert(other).second) return;
     report(fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", ours, other),
            "Find out which one has the data that you need. A cluster that was formed on empty disks lacks the earlier "
-           "data, and one that `flotilla recover` has replaced lacks the later data. Stop the members of the other "
-           "cluster, move their directories away, and start them with --join (Options::join). Keep the directories: "
+           "data, and one that `flotilla recover` has replaced lacks the later data. Stop all members of the cluster "
+           "that you do not need. Then move their directories away, and start them with --join (Options::join). Keep "
+           "the directories: "
            "writes that they have accepted are only there.");
   }
 

@@ -1,7 +1,6 @@
 // Which voters could elect a leader, and how many of them may fail.
 #include <algorithm>
 #include <chrono>
-#include <functional>
 
 #include "flotilla/health.hpp"
 #include "symptoms.hpp"
@@ -21,19 +20,17 @@ bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
 std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
   const std::ptrdiff_t needed =
       std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter; }) / 2 + 1;
-  // For each voter that could lead: how many more votes it can get than it needs.
-  std::vector<std::ptrdiff_t> spare;
+  // One voter with room must be left.
+  std::ptrdiff_t failures =
+      std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter && one.has_room; }) - 1;
+  // Any voter may have the longest log, and then votes for no other. So each must be able to win.
   for (const MemberHealth& one : members) {
     const auto is_reached = [&one](const MemberHealth& other) {
       return other.info.voter && other.works && !is_link_broken(one, other) && !is_link_broken(other, one);
     };
-    if (one.info.voter && one.has_room) spare.push_back(std::ranges::count_if(members, is_reached) - needed);
+    if (one.info.voter && one.works) failures = std::min(failures, std::ranges::count_if(members, is_reached) - needed);
   }
-  // After N failures, one of the N + 1 best candidates is left, and it has lost at most N votes.
-  std::ranges::sort(spare, std::greater());
-  std::ptrdiff_t failures = 0;
-  while (failures + 1 < std::ssize(spare) && spare[failures + 1] >= failures + 1) ++failures;
-  return static_cast<std::size_t>(failures);
+  return static_cast<std::size_t>(std::max<std::ptrdiff_t>(failures, 0));
 }
 
 }  // namespace flotilla

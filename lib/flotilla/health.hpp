@@ -76,7 +76,7 @@ Health assess(const std::vector<MemberAnswer>& answers);
 
 /// Whether both members are working followers that vote, and `from` cannot connect to `to`.
 bool is_link_broken(const MemberHealth& from, const MemberHealth& to);
-/// How many voters may fail, whichever they are, so that one with room for new commands still reaches a majority.
+/// How many voters may fail, whichever they are, so that each one left reaches a majority, and one has room for commands.
 std::size_t failures_tolerated(const std::vector<MemberHealth>& members);
 
 /// One sentence, such as "healthy, 3 of 3 voters work, 1 may fail".

@@ -302,13 +302,13 @@ TEST_CASE("a broken link between two followers is reported once, unless one of t
   says(health, "b cannot connect to c");
 }
 
-TEST_CASE("a broken link lowers the number of voters that may fail only if an election could need it") {
-  for (const std::size_t voters : {3, 5}) {
+TEST_CASE("a broken link lowers the number of voters that may fail") {
+  for (const std::size_t voters : {3, 4, 5}) {
     Cluster cluster(voters);
     for (std::size_t i = 0; i < voters; ++i) cluster[i].uptime = 1h;
     cluster[1].unreachable = {NodeId{3}};
-    CHECK(assess(cluster.answers).may_fail == (voters == 3 ? 0 : 2));
-    if (voters == 3) continue;
+    CHECK(assess(cluster.answers).may_fail == (voters < 5 ? 0 : 1));  // b or c may have the longest log
+    if (voters < 5) continue;
     cluster[1].unreachable = {NodeId{3}, NodeId{4}, NodeId{5}};
     cluster[2].unreachable = {NodeId{4}, NodeId{5}};
     cluster[3].unreachable = {NodeId{5}};
