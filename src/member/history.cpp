@@ -229,7 +229,15 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   if (!checkpoint) return fail(checkpoint.error());
   const state::Checkpoint base = checkpoint->value_or(state::Checkpoint());
   const std::string name = fmt::format("the database of {}", options_.member_dir.string());
-  if (auto continues = check_continues(base.index, base.term, name); !continues) return continues;
+  if (auto continues = check_continues(base.index, base.term, name); !continues) {
+    // The database is then as it should be, but the log is still the one from before the snapshot.
+    const TermAt term_at = [this](Index index) { return log_->term_at(index); };
+    const state::Applied applied{.index = base.index, .term = base.term};
+    if (!base.installed || !must_reset_log(applied, log_->recovered(), term_at).value_or(false)) return continues;
+    return fail(Errc::invalid_argument, fmt::format("the member of {} stopped while it installed a snapshot, so its "
+                                                    "log is out of date. Use another member, or start this one first",
+                                                    options_.member_dir.string()));
+  }
   return copy_checkpoint(database, base, directory);
 }
 
