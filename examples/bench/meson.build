@@ -1,7 +1,7 @@
 bench_restart = executable('restart', 'restart.cpp', dependencies: standard_dep)
 bench_checkpoints = executable('checkpoints', 'checkpoints.cpp', dependencies: standard_dep)
 executable('timers', 'timers.cpp', dependencies: standard_dep)
-executable('port', 'port.cpp', dependencies: [standard_dep, boost_dep])
+executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 
 # Workers of compare.py, which run the same workloads on Flotilla and other databases.
 workload = static_library('workload', 'workload.cpp', dependencies: fmt_dep)
