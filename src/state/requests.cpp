@@ -69,7 +69,8 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
         fail(Errc::invalid_argument,
              "this request id was already used for another command or other arguments; "
              "nothing was changed. If this is a retry, the earlier call has run, so do not use a new id. To get its "
-             "result, send exactly the same bytes, through the same interface. Any other request needs a new id"));
+             "result, send exactly the same bytes, through the same interface. A different or corrected request needs "
+             "a new id"));
   }
   return std::optional((*before)->result.result());
 }

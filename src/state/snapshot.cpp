@@ -73,7 +73,8 @@ Result<void> SnapshotCopy::verify() const {
 
 Result<Applied> SnapshotWriter::finish() {
   if (written_ != options_.bytes) return fail(Errc::damaged, "the snapshot is shorter than announced");
-  if (hasher_.hash() != options_.hash) return fail(Errc::damaged, "the snapshot's bytes are not those that were sent");
+  if (hasher_.hash() != options_.hash)
+    return fail(Errc::damaged, "the copy of the database does not match its checksum");
   if (auto sound = check_data_file(*file_); !sound) return fail(sound.error());
   auto meta = read_meta_page(*file_);
   if (!meta) return fail(meta.error());
