@@ -454,7 +454,8 @@ TEST_CASE("a leader refuses commands while full followers keep it from committin
   eventually([&] {
     const auto done = cluster[1].command("put", {std::to_string(++puts), value}, CallOptions{.timeout = 300ms}).get();
     return !done && done.error() == Errc::disk_full &&
-           done.error().message().find("are short at " + cluster.options(0).listen) != std::string::npos;
+           done.error().message().find("disk space, memory or file descriptors are short at " +
+                                       cluster.options(0).listen) != std::string::npos;
   });
   eventually([&] { return cluster[1].status().refusing.has_value(); });  // the alert for refused commands needs this
   ballast.release();
