@@ -10,9 +10,9 @@
 
 namespace flotilla::member {
 
-/// Returns `damaged` if the database names other members than the log does at the same entry. Indexes and terms
-/// of two young clusters often match, but the random ids of their members do not. Passes unless the log has that entry, and
-/// knows that it is committed.
+/// Returns `damaged` if the database and the log name different members at the same entry. Two young clusters often have
+/// the same indexes and terms, but their members have different ids. The check is skipped if the log lacks that entry, or
+/// does not know that it is committed.
 Result<void> check_same_cluster(const state::Applied& applied, log::Log& log);
 
 /// Applies the entries up to `last`, so that readers do not see an older state than before. Returns `diverged` if a

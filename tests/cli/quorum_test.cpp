@@ -33,7 +33,7 @@ TEST_CASE("leadership goes only to a voter that reaches a majority") {
   CHECK_FALSE(cli::choose_leader(health, std::nullopt));
 }
 
-TEST_CASE("without the only voter that has room, no voter may fail") {
+TEST_CASE("no voter may fail if only one has room for new commands") {
   Health health{.voters = 5, .working = 5};
   for (std::uint64_t id = 1; id <= 5; ++id)
     health.members.push_back({.info = {NodeId{id}, "a", true}, .works = true, .has_room = id <= 2});
