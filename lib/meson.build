@@ -40,8 +40,8 @@ redis_scripts_lib = static_library('redis_scripts', lua_dep.found() ? script_sou
 flotilla_parts += redis_scripts_lib
 # The Redis server, also on the public headers alone.
 redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp', 'redis/client_commands.cpp', 'redis/config.cpp',
-  'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/server.cpp', 'redis/session.cpp', 'redis/shared_calls.cpp',
-  'redis/subscriptions.cpp', 'redis/transactions.cpp', 'redis/user_commands.cpp',
+  'redis/connection_commands.cpp', 'redis/member_commands.cpp', 'redis/other_commands.cpp', 'redis/server.cpp', 'redis/session.cpp',
+  'redis/shared_calls.cpp', 'redis/subscriptions.cpp', 'redis/transactions.cpp', 'redis/user_commands.cpp',
   'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/mailbox.cpp', 'redis/parser.cpp', 'redis/statistics.cpp',
   'redis/tracking.cpp', 'redis/user.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],

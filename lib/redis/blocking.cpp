@@ -155,6 +155,7 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
   // A log entry needs no barrier before it, but a reply from the local database does.
   if (command.kind < Command::writes || first_look(db_, database_, command, words, wait)) {
     const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
+    if (!may_still_run(words)) co_return refuse(rights_lost);
     reply = reached ? first_look(db_, database_, command, words, wait) : error_reply(text_of(reached.error()));
   }
   if (!reply) reply = co_await run_attempt(command, words);
@@ -193,7 +194,7 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
       resting_ = false;
       continue;
     }
-    if (!refresh_user() || (user_ && user_->rights.objection(asked))) {
+    if (!may_still_run(asked)) {
       reply = error_reply("NOPERM the rights of this user have changed while it waited. The command took no effect");
       break;
     }

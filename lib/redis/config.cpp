@@ -46,7 +46,10 @@ asio::awaitable<void> Session::config(const Words& words) {
   if (is(words[1], "SET")) {
     Server::check_settings(rest);
     const Words shared = settings_of_cluster(rest);
-    if (!shared.empty()) co_await run_or_refuse(Settings::command, shared);
+    if (!shared.empty()) {
+      co_await confirm_rights(words);
+      co_await run_or_refuse(Settings::command, shared);
+    }
     for (std::size_t i = 0; i < rest.size(); i += 2) server_->set(rest[i], rest[i + 1]);
   }
   status("OK");

@@ -5,7 +5,6 @@
 #include <stdexcept>
 
 #include "redis/text.hpp"
-#include "redis/user.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -41,6 +40,10 @@ class Reader {
     return value;
   }
   std::string_view word() { return take(number()); }
+  void command(Words& words) {
+    words.clear();
+    for (std::uint64_t left = number(); left > 0; --left) words.push_back(word());
+  }
 
  private:
   std::string_view take(std::size_t bytes) {
@@ -64,19 +67,37 @@ bool is_unchanged(Space& space, Reader& in) {
   return unchanged;
 }
 
+bool allow_all(const CurrentRights& rights, Reader in) {
+  for (Words words; rights.user() != nullptr && in.more();) {
+    in.command(words);
+    if (!words.empty() && !rights.allow(words)) return false;
+  }
+  return true;
+}
+
 }  // namespace
 
 std::string Caller::encode() const {
   std::string bytes;
   if (user.empty() && mark.empty() && !monitored) return bytes;
   append_word(bytes, user);
+  append_word(bytes, origin);
+  bytes += sortable(hash);
   append_word(bytes, mark);
   return bytes + static_cast<char>(monitored);
 }
 
 Caller Caller::decode(std::string_view bytes) {
+  if (bytes.empty()) return {};
   Reader in(bytes);
-  return {in.word(), in.word(), in.number(1) != 0};
+  return {in.word(), in.word(), in.number(8), in.word(), in.number(1) != 0};
+}
+
+CurrentRights::CurrentRights(WriteTxn& txn, const Caller& caller) {
+  if (caller.user.empty()) return;
+  const std::string_view row = txn.table(users_table).get(caller.user).value_or("");
+  changed_ = User::hash_of(row) != caller.hash;
+  user_.emplace(User::origin_of(row) == caller.origin ? row : "");
 }
 
 Entry::Entry(unsigned database, std::span<const Watched> watched) : Entry(database) {
@@ -103,7 +124,13 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   Space space(txn, database);
   Writer out(replies_max);
   const bool exec = digits < head.size();
+  const Caller caller = Caller::decode(args.size() > 2 ? args[2] : "");
+  const CurrentRights rights(txn, caller);
   if (exec) {
+    if (!allow_all(rights, Reader(args[1]))) {
+      out.error(rights_lost_since_multi);
+      return out.take();
+    }
     Reader watched(head.substr(digits + transaction.size()));
     const bool unchanged = is_unchanged(space, watched);
     space.select(database);
@@ -115,17 +142,17 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   const std::size_t begin = out.size();
   std::size_t count = 0;
   Words words;
-  const Caller caller = args.size() > 2 ? Caller::decode(args[2]) : Caller();
   if (!caller.mark.empty()) txn.notify(marks_topic, caller.mark);
-  std::optional<User> user;
-  if (!caller.user.empty()) user.emplace(txn.table(users_table).get(caller.user).value_or(""));
-  Context context{.table = table, .user = user ? &*user : nullptr, .monitored = caller.monitored};
+  Context context{.table = table, .user = rights.user(), .monitored = caller.monitored};
   for (Reader in(args[1]); in.more(); ++count) {
-    words.clear();
-    for (std::uint64_t left = in.number(); left > 0; --left) words.push_back(in.word());
+    in.command(words);
     const Command* command = words.empty() ? nullptr : table.find(words[0]);
     if (command == nullptr || !command->accepts(words.size()))
       return tl::unexpected(Error(Errc::invalid_argument, "this member lacks a Redis command"));
+    if (!exec && !rights.allow(words)) {
+      out.error(rights_lost);
+      continue;
+    }
     const Args rest(std::span<const std::string_view>(words).subspan(1));
     Call call{.space = space, .args = rest, .out = out, .txn = &txn, .context = &context};
     run(*command, call);

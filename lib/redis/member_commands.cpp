@@ -264,6 +264,7 @@ asio::awaitable<void> Session::raft(const Words& words) {
     if (member == status.members.end()) {
       out.error("ERR no member has this address");
     } else {
+      co_await confirm_rights(words);
       const Result<void> done = co_await remove_member(member->id);
       done ? out.status("OK") : out.error("ERR " + done.error().message());
     }

@@ -7,8 +7,6 @@
 #include <fmt/format.h>
 
 #include "access.hpp"
-#include "flotilla/call_json.hpp"
-#include "flotilla/schema.hpp"
 #include "redis/catalogue.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
@@ -382,6 +380,7 @@ asio::awaitable<void> Session::run_group() {
   // This member has everything that was acknowledged before the client sent its own writes.
   if (group_.writes() < group_.size()) co_await run_reads(group_.writes(), group_.size(), wrote);
   group_.clear();
+  rights_changed_ = false;
 }
 
 /// Runs the commands of the group from `first` to before `last`. `seen`: the database is new enough.
@@ -393,8 +392,7 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
       co_return;
     }
   }
-  for (std::size_t next = first; next < last && !broken_;) {
-    const bool waited = next > first;
+  for (std::size_t next = first; next < last && !broken_ && refresh_user();) {
     bool met_due = false;
     bool yields = false;
     if (const ReadResult txn = db_.read(); !txn) {
@@ -406,7 +404,8 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
       for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && out_.size() <= out_bytes_max;
            ++next) {
         // The user's rights may have changed while the group waited.
-        if (const auto objection = waited && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
+        if (const auto objection =
+                rights_changed_ && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
           refuse("NOPERM " + *objection);
           continue;
         }
@@ -430,7 +429,6 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
       }
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
-    if (next < last && !refresh_user()) co_return;
     if (yields) co_await sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
@@ -477,66 +475,6 @@ asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::strin
   Result<Bytes> result = co_await async_run(db_, command, arguments);
   if (result) result = whole_replies(db_, std::move(*result));
   co_return result;
-}
-
-namespace {
-
-/// A word for a string parameter stays as it is. The others are JSON.
-std::vector<std::string> typed_arguments(const Words& words, const CommandTypes& types) {
-  static const std::string text = schema_of<std::string>();
-  std::vector<std::string> typed;
-  for (const std::string_view word : words) {
-    const bool is_text = typed.size() < types.parameters.size() && types.parameters[typed.size()] == text;
-    typed.push_back(is_text ? encode_value(word) : typed_argument(word));
-  }
-  return typed;
-}
-
-/// Writes the next value of a typed result as the reply of the same type.
-bool write_value(ValueReader& in, Writer& out) {
-  if (in.nothing()) return out.null(), true;
-  if (bool value = false; in.boolean(value)) return out.boolean(value), true;
-  if (std::int64_t value = 0; in.integer(value)) return out.integer(value), true;
-  if (std::uint64_t value = 0; in.natural(value)) return out.big_number(std::to_string(value)), true;
-  if (double value = 0; in.number(value)) return out.number(value), true;
-  if (std::string_view value; in.text(value)) return out.bulk(value), true;
-  std::size_t size = 0;
-  const bool is_list = in.list(size);
-  if (!is_list && !in.map(size)) return false;
-  is_list ? out.array(size) : out.map(size);
-  for (std::size_t left = is_list ? size : 2 * size; left > 0; --left) {
-    if (!write_value(in, out)) return false;
-  }
-  in.leave();
-  return true;
-}
-
-}  // namespace
-
-/// Calls a command that the application has registered in the database itself.
-asio::awaitable<void> Session::call_other(const Words& words) {
-  const CommandInfo* const known = server_->other_command(lower(words[0]));
-  std::vector<std::string> typed;
-  Words arguments(words.begin() + 1, words.end());
-  if (known->types) {
-    typed = typed_arguments(arguments, *known->types);
-    arguments.assign(typed.begin(), typed.end());
-  }
-  const Result<Bytes> result = co_await async_run(db_, known->name, arguments);
-  if (!result) {
-    refuse(text_of(result.error()));
-    co_return;
-  }
-  Writer out;
-  if (!known->types) {
-    out.bulk(*result);
-  } else if (ValueReader in(*result); in.at_end()) {
-    out.status("OK");
-  } else if (!write_value(in, out)) {
-    out = Writer();
-    out.error("ERR the command took effect, but its result has too many levels for a reply");
-  }
-  append(out);
 }
 
 namespace {

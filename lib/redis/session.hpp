@@ -178,6 +178,10 @@ class Session : public std::enable_shared_from_this<Session> {
   /// Reads the rights of the user again. Returns false and disconnects the client if it has lost what it uses.
   bool refresh_user();
   bool may_keep_subscriptions() const;
+  /// Checks a command again, with the rights that this member knows now.
+  bool may_still_run(const Words& words);
+  /// The same with the cluster's newest rights, for a change whose log entry does not name the user. Throws a Refusal.
+  asio::awaitable<void> confirm_rights(const Words& words);
 
   // Others.
   asio::awaitable<void> hello(const Words& words);
@@ -214,6 +218,7 @@ class Session : public std::enable_shared_from_this<Session> {
     User rights;
   };
   std::optional<SignedIn> user_;  ///< nullopt: the default user
+  bool rights_changed_ = false;   ///< since the commands of `group_` were checked
   std::string name_;
   enum class Replies { on, off, skip_next, skip } replies_ = Replies::on;
   bool failed_ = false;  ///< the newest reply is an error

@@ -97,8 +97,7 @@ asio::awaitable<void> Session::exec(const Words&) {
   std::vector<Words> commands;
   for (const auto& command : queued) {
     commands.emplace_back(command.begin(), command.end());
-    if (user_ && user_->rights.objection(commands.back()))
-      throw Refusal{"NOPERM the rights of this user have changed since MULTI. The transaction took no effect"};
+    if (user_ && user_->rights.objection(commands.back())) throw Refusal{std::string(rights_lost_since_multi)};
   }
   in_exec_ = true;
   co_await run_transaction(commands, watched);
@@ -125,7 +124,7 @@ asio::awaitable<void> Session::run_transaction(const std::vector<Words>& command
   const Result<Bytes> replies = co_await run_entry(entry, entry_command);
   if (!replies) co_return refuse(text_of(replies.error()));
   std::string_view rest = std::string_view(*replies).substr(1);
-  if (rest == "*-1\r\n") co_return append(*replies);  // a watched key has changed
+  if (rest == "*-1\r\n" || rest.starts_with('-')) co_return append(*replies);  // a watched key or the user has changed
   const Clock::duration time = Clock::now() - begin;
   rest.remove_prefix(rest.find('\n') + 1);
   Writer head;

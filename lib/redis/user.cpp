@@ -1,6 +1,7 @@
 #include "redis/user.hpp"
 
 #include <openssl/sha.h>
+#include <xxhash.h>
 
 #include <algorithm>
 
@@ -9,6 +10,7 @@
 #include "access.hpp"
 #include "redis/call.hpp"
 #include "redis/catalogue.hpp"
+#include "redis/entry.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -40,6 +42,10 @@ void move_to_end(std::vector<Rule>& rules, Rule rule) {
   rules.push_back(std::move(rule));
 }
 
+bool may_still_run(WriteTxn& txn, std::string_view caller, std::string_view subcommand) {
+  return CurrentRights(txn, Caller::decode(caller)).allow(Words{"acl", subcommand});
+}
+
 }  // namespace
 
 void refuse_rule(std::string_view rule, std::string_view why) {
@@ -48,6 +54,10 @@ void refuse_rule(std::string_view rule, std::string_view why) {
 
 std::string_view User::origin_of(std::string_view row) {
   return row.substr(0, row.find_first_not_of("0123456789 "));
+}
+
+std::uint64_t User::hash_of(std::string_view row) {
+  return XXH3_64bits(row.data(), row.size());
 }
 
 User::User(std::string_view rules) {
@@ -234,15 +244,16 @@ std::optional<std::string> User::objection(std::span<const std::string_view> wor
 Result<Bytes> User::change(WriteTxn& txn, const Args& args) {
   Writer out;
   try {
-    if (!is_one_word(args[0])) refuse("ERR Usernames can't contain spaces or null characters");
+    if (!may_still_run(txn, args[0], "setuser")) refuse(rights_lost);
+    if (!is_one_word(args[1])) refuse("ERR Usernames can't contain spaces or null characters");
     WriteTable users = txn.table(users_table);
-    const std::string row(users.get(args[0]).value_or(fmt::format("{} ", txn.index().value)));
+    const std::string row(users.get(args[1]).value_or(fmt::format("{} ", txn.index().value)));
     User user(row);
     const bool few = args.size() < rules_bytes_max / 2;
-    for (std::size_t i = 1; few && i < args.size(); ++i) user.apply(args[i]);
+    for (std::size_t i = 2; few && i < args.size(); ++i) user.apply(args[i]);
     if (!few || user.rules().size() > rules_bytes_max)
       refuse("ERR the rules of a user have at most 16 KiB. The user is unchanged");
-    users.put(args[0], std::string(origin_of(row)) + user.rules());
+    users.put(args[1], std::string(origin_of(row)) + user.rules());
     out.status("OK");
   } catch (const Refusal& refusal) {
     out.error(refusal.text);
@@ -251,9 +262,13 @@ Result<Bytes> User::change(WriteTxn& txn, const Args& args) {
 }
 
 Result<Bytes> User::remove(WriteTxn& txn, const Args& args) {
-  WriteTable users = txn.table(users_table);
   Writer out;
-  out.integer(std::count_if(args.begin(), args.end(),
+  if (!may_still_run(txn, args[0], "deluser")) {
+    out.error(rights_lost);
+    return out.take();
+  }
+  WriteTable users = txn.table(users_table);
+  out.integer(std::count_if(std::next(args.begin()), args.end(),
                             [&users](std::string_view name) { return users.contains(name) && users.remove(name); }));
   return out.take();
 }

@@ -1,6 +1,7 @@
 // The users of ACL. They are in the database, so all members know the same ones.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 #include <set>
 #include <span>
@@ -18,6 +19,11 @@ inline constexpr std::string_view users_table = "redis:users";
 /// This user may do everything. Its password is redis::Options::password.
 inline constexpr std::string_view default_user = "default";
 
+inline constexpr std::string_view rights_lost =
+    "NOPERM the rights of this user have changed. The command took no effect";
+inline constexpr std::string_view rights_lost_since_multi =
+    "NOPERM the rights of this user have changed since MULTI. The transaction took no effect";
+
 class User {
  public:
   /// The commands of the database that run change() and remove().
@@ -28,9 +34,11 @@ class User {
   explicit User(std::string_view rules);
   /// Returns the start of a row, which tells a user from an earlier one with the same name.
   static std::string_view origin_of(std::string_view row);
-  /// `args`: a name, and rules that without_password() has returned. Both return a reply as Writer::take() does.
+  static std::uint64_t hash_of(std::string_view row);
+  /// `args`: an encoded Caller, a name, and rules that without_password() has returned. Both return a reply as
+  /// Writer::take() does.
   static Result<Bytes> change(WriteTxn& txn, const Args& args);
-  /// `args`: names.
+  /// `args`: an encoded Caller, and names.
   static Result<Bytes> remove(WriteTxn& txn, const Args& args);
   /// Replaces the password in a rule by its hash, so that it does not get into the log.
   static std::string without_password(std::string_view rule);

@@ -130,6 +130,7 @@ bool Session::refresh_user() {
     const std::optional<std::string> rules = server_->rules_of(user_->name);
     if (rules == user_->rules) return true;
     const bool still_exists = rules && User::origin_of(*rules) == User::origin_of(user_->rules);
+    rights_changed_ = true;
     if (still_exists) user_ = SignedIn{user_->name, *rules, User(*rules)};
     if (still_exists && may_keep_subscriptions()) return true;
   } catch (const Refusal&) {  // the rights are not known, so the client has none
@@ -139,6 +140,16 @@ bool Session::refresh_user() {
   return false;
 }
 
+bool Session::may_still_run(const Words& words) {
+  return refresh_user() && !(user_ && user_->rights.objection(words));
+}
+
+asio::awaitable<void> Session::confirm_rights(const Words& words) {
+  if (!user_) co_return;
+  co_await see_all_writes();
+  if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
+}
+
 asio::awaitable<void> Session::acl(const Words& words) {
   const std::string what = lower(words[1]);
   Writer out;
@@ -146,10 +157,11 @@ asio::awaitable<void> Session::acl(const Words& words) {
     out.bulk(user_ ? user_->name : default_user);
   } else if (what != "setuser" && what != "deluser") {
     co_await see_all_writes();
+    if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
     describe_users(*server_, what, words, out);
   } else {
     const bool sets = what == "setuser";
-    std::vector<std::string> arguments;
+    std::vector<std::string> arguments = {caller()};
     for (std::size_t i = 2; i < words.size(); ++i) {
       if (words[i] == default_user)
         throw Refusal{"ERR The 'default' user cannot be changed or removed. Its password is an option of the member"};

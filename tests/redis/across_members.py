@@ -3,6 +3,8 @@
 
 usage: across_members.py FLOTILLA [ARGUMENT OF unittest...]
 """
+import contextlib
+import signal
 import sys
 import tempfile
 import time
@@ -138,6 +140,40 @@ class AcrossMembers(unittest.TestCase):
         self.there.ask('ACL', 'SETUSER', 'ann', 'on', '>other', '+@all', '~*')
         self.assertEqual(self.connect(0).ask('AUTH', 'ann', 'other'), b'+OK')  # so this member knows the new user
         self.assertRaises((EOFError, ConnectionError), self.here.ask, 'GET', 'bob')
+
+    def test_revoked_rights_do_not_work_through_a_follower_that_is_behind(self):
+        leader = self.cluster.leader()
+        admin = self.connect(self.cluster.members.index(leader))
+        number, follower = next((n, member) for n, member in enumerate(self.cluster.members) if member is not leader)
+        admin.ask('SET', 'secret', 'hidden')
+        admin.ask('XADD', 'secrets', '*', 'is', 'hidden')
+        admin.ask('RPUSH', 'queue', 'hidden')
+        admin.ask('ACL', 'SETUSER', 'bystander', 'on')
+        attempts = ['SET stolen 1', 'MULTI\r\nSET allowed 1\r\nSET stolen 1\r\nEXEC', 'GET secret', 'XREAD BLOCK 1 STREAMS secrets 0',
+                    'BLPOP queue 1', 'ACL SETUSER intruder on', 'ACL DELUSER bystander', 'put loot stolen 1',
+                    'CONFIG SET stream-node-max-entries 7']
+        for changes in (['DELUSER ann'], ['SETUSER ann -@all +set +multi +exec resetkeys ~allowed'],
+                        ['DELUSER ann', 'SETUSER ann on >other +@all ~*']):
+            admin.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', '>sesame-7', '+@all', '~*')
+            clients = [self.connect(number) for _ in attempts]
+            for client in clients:
+                self.assertEqual(client.ask('AUTH', 'ann', 'sesame-7'), b'+OK')
+            follower.process.send_signal(signal.SIGSTOP)
+            try:
+                for change in changes:
+                    self.assertIn(admin.ask('ACL', *change.split()), [b'+OK', b':1'])
+                for client, attempt in zip(clients, attempts):
+                    client.socket.sendall(attempt.encode() + b'\r\nQUIT\r\n')
+            finally:
+                follower.process.send_signal(signal.SIGCONT)
+            for client, attempt in zip(clients, attempts):
+                with self.subTest(changes=changes, attempt=attempt), contextlib.suppress(ConnectionError):
+                    replies = client.file.read()
+                    self.assertNotIn(b'hidden', replies)
+                    self.assertRegex(replies, b'-NOPERM|^$|^\\+OK\r\n(\\+QUEUED\r\n)*$')  # a deleted user is disconnected
+            self.assertEqual(admin.ask('EXISTS', 'stolen', 'allowed'), b':0')
+            self.assertEqual(admin.ask('LLEN', 'queue'), b':1')
+            self.assertEqual([name for name in admin.ask('ACL', 'USERS') if name not in (b'ann', b'default')], [b'bystander'])
 
     def test_passwords_appear_neither_in_the_slow_log_nor_in_monitors(self):
         monitor = self.connect(0)
