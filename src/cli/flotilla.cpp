@@ -129,8 +129,9 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (path.empty()) return std::string();
   const auto text = read_small_file(path);
   if (!text) return text;
-  const std::string secret = text->substr(0, text->find('\n'));
-  if (secret.empty()) return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
+  const std::string secret = text->substr(0, text->find_first_of("\r\n"));
+  if (secret.find_first_not_of(" \t") == std::string::npos)
+    return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
   return secret;
 }
 

@@ -421,6 +421,12 @@ class Repairs(unittest.TestCase):
         for option in '--config', '--http-token', '--redis-password':
             self.assertIn('more than 1 MiB', self.program.attempt('serve', self.files / 'data', option, self.files / 'huge').stderr)
 
+    def test_serve_refuses_a_blank_password(self):
+        for text in b' \n', b'\r\n':
+            (self.files / 'blank').write_bytes(text)
+            for option in '--http-token', '--redis-password':
+                self.assertIn('in its first line', self.program.attempt('serve', self.files / 'data', option, self.files / 'blank').stderr)
+
     def test_serve_does_not_write_through_a_linked_lock(self):
         (self.files / 'other').write_text('precious')
         (self.files / 'data').mkdir()
