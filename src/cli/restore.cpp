@@ -30,7 +30,7 @@ int run_restore(const RestoreWords& words) {
   const auto backup = member::restore(surroundings(), file, directory, ReadProgress(found->bytes));
   if (!backup) return refuse(backup.error());
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
-                            "Start this member first.\n{}",
+                            "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
                             directory.string(), time_text(backup->time), backup->index.value, others_join));
   return Exit::done;
 }

@@ -549,9 +549,9 @@ void Assembly::rolled_back(const Error& why) {
   if (stopped_) return;
   const std::string reason = fmt::format(
       "the data directory of this member is an older or incomplete copy of itself, or a copy of it runs elsewhere "
-      "({}). It lacks entries that this member acknowledged, so the member can no longer take part. Move the directory "
-      "away and start again with an empty one: the member then joins as a new one. If no other member has the data, "
-      "run `flotilla recover DIR` instead",
+      "({}). It lacks entries that this member acknowledged, so it can no longer take part. If a majority of the "
+      "voters works, move the directory away and start again with an empty one: the member then joins as a new one. "
+      "If the majority is lost for good, keep the directory and read `flotilla recover --help`",
       why.message());
   if (auto kept = keep_rolled_back(storage_.files, options_.data_dir, reason); !kept) {
     log_line(options_.log_sink, LogLevel::error,
