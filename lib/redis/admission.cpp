@@ -128,7 +128,7 @@ std::string Session::caller() const {
   const std::string mark = marked ? server_->tracking.mark_of(id_) : "";
   const bool monitored = server_->channels.is_monitored();
   if (!user_) return Caller{.mark = mark, .monitored = monitored}.encode();
-  return Caller{user_->name, User::origin_of(user_->rules), User::hash_of(user_->rules), mark, monitored}.encode();
+  return Caller{user_->name, User::origin_of(user_->rules), mark, monitored}.encode();
 }
 
 void Session::record(std::string_view name, std::span<const std::string_view> words, Clock::duration time,

@@ -82,7 +82,6 @@ std::string Caller::encode() const {
   if (user.empty() && mark.empty() && !monitored) return bytes;
   append_word(bytes, user);
   append_word(bytes, origin);
-  bytes += sortable(hash);
   append_word(bytes, mark);
   return bytes + static_cast<char>(monitored);
 }
@@ -90,13 +89,12 @@ std::string Caller::encode() const {
 Caller Caller::decode(std::string_view bytes) {
   if (bytes.empty()) return {};
   Reader in(bytes);
-  return {in.word(), in.word(), in.number(8), in.word(), in.number(1) != 0};
+  return {in.word(), in.word(), in.word(), in.number(1) != 0};
 }
 
 CurrentRights::CurrentRights(WriteTxn& txn, const Caller& caller) {
   if (caller.user.empty()) return;
   const std::string_view row = txn.table(users_table).get(caller.user).value_or("");
-  changed_ = User::hash_of(row) != caller.hash;
   user_.emplace(User::origin_of(row) == caller.origin ? row : "");
 }
 

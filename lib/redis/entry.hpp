@@ -33,8 +33,7 @@ inline constexpr std::string_view marks_topic = "redis:marks";
 /// What an entry must know about the client that sent its commands.
 struct Caller {
   std::string_view user;    ///< empty: the default user
-  std::string_view origin;  ///< User::origin_of() the row with which the client's member has checked the commands
-  std::uint64_t hash = 0;   ///< User::hash_of() that row
+  std::string_view origin;  ///< see User::origin_of()
   std::string_view mark;    ///< the entry first sends it on marks_topic, so that tracking with NOLOOP knows who wrote
   bool monitored = false;   ///< scripts show their commands to MONITOR
 
@@ -50,11 +49,10 @@ class CurrentRights {
   /// Returns nullptr for the default user.
   const User* user() const { return user_ ? &*user_ : nullptr; }
   /// Returns false if the user has lost the right to run this command.
-  bool allow(std::span<const std::string_view> words) const { return !changed_ || !user_->objection(words); }
+  bool allow(std::span<const std::string_view> words) const { return !user_ || !user_->objection(words); }
 
  private:
   std::optional<User> user_;
-  bool changed_ = false;  ///< the user was changed or deleted after the check
 };
 
 /// Collects the arguments of the entry: a head, and all commands as one string.

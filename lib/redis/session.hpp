@@ -178,9 +178,12 @@ class Session : public std::enable_shared_from_this<Session> {
   /// Reads the rights of the user again. Returns false and disconnects the client if it has lost what it uses.
   bool refresh_user();
   bool may_keep_subscriptions() const;
+  void disconnect();
   /// Checks a command again, with the rights that this member knows now.
   bool may_still_run(const Words& words);
-  /// The same with the cluster's newest rights, for a change whose log entry does not name the user. Throws a Refusal.
+  /// The same, but throws a Refusal.
+  void require_rights(const Words& words);
+  /// Like require_rights(), with the cluster's newest rights. For changes whose log entries do not name the user.
   asio::awaitable<void> confirm_rights(const Words& words);
 
   // Others.

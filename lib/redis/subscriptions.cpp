@@ -96,6 +96,7 @@ void Session::confirm(const std::string& what, std::optional<std::string_view> n
 
 asio::awaitable<void> Session::subscribe(const Words& words) {
   co_await begin_feed(server_->channels.feed());
+  require_rights(words);
   const std::string what = lower(words[0]);
   const Index since = newest_index(db_);
   for (std::size_t i = 1; i < words.size() && !mailbox_->is_expelled(); ++i) {
@@ -104,8 +105,9 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
   }
 }
 
-asio::awaitable<void> Session::monitor(const Words&) {
+asio::awaitable<void> Session::monitor(const Words& words) {
   co_await begin_feed(server_->channels.feed());
+  require_rights(words);
   join(Channels::monitor, "", newest_index(db_));
   status("OK");
 }

@@ -1,7 +1,6 @@
 #include "redis/user.hpp"
 
 #include <openssl/sha.h>
-#include <xxhash.h>
 
 #include <algorithm>
 
@@ -54,10 +53,6 @@ void refuse_rule(std::string_view rule, std::string_view why) {
 
 std::string_view User::origin_of(std::string_view row) {
   return row.substr(0, row.find_first_not_of("0123456789 "));
-}
-
-std::uint64_t User::hash_of(std::string_view row) {
-  return XXH3_64bits(row.data(), row.size());
 }
 
 User::User(std::string_view rules) {

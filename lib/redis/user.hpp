@@ -1,7 +1,6 @@
 // The users of ACL. They are in the database, so all members know the same ones.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <set>
 #include <span>
@@ -34,7 +33,6 @@ class User {
   explicit User(std::string_view rules);
   /// Returns the start of a row, which tells a user from an earlier one with the same name.
   static std::string_view origin_of(std::string_view row);
-  static std::uint64_t hash_of(std::string_view row);
   /// `args`: an encoded Caller, a name, and rules that without_password() has returned. Both return a reply as
   /// Writer::take() does.
   static Result<Bytes> change(WriteTxn& txn, const Args& args);

@@ -95,6 +95,7 @@ asio::awaitable<void> Session::sign_in(std::string_view name, std::string_view p
     throw Refusal{"WRONGPASS invalid username-password pair or user is disabled."};
   }
   user_ = std::move(user);
+  if (user_ && !may_keep_subscriptions()) disconnect();
   authenticated_ = true;
   detail::set_stranger(client_.stream(), false);
   if (tracking_) server_->tracking.set_user(id_, name);
@@ -135,19 +136,27 @@ bool Session::refresh_user() {
     if (still_exists && may_keep_subscriptions()) return true;
   } catch (const Refusal&) {  // the rights are not known, so the client has none
   }
+  disconnect();
+  return false;
+}
+
+void Session::disconnect() {
   open_ = false;
   mailbox_->expel();
-  return false;
 }
 
 bool Session::may_still_run(const Words& words) {
   return refresh_user() && !(user_ && user_->rights.objection(words));
 }
 
+void Session::require_rights(const Words& words) {
+  if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
+}
+
 asio::awaitable<void> Session::confirm_rights(const Words& words) {
   if (!user_) co_return;
   co_await see_all_writes();
-  if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
+  require_rights(words);
 }
 
 asio::awaitable<void> Session::acl(const Words& words) {
@@ -157,7 +166,7 @@ asio::awaitable<void> Session::acl(const Words& words) {
     out.bulk(user_ ? user_->name : default_user);
   } else if (what != "setuser" && what != "deluser") {
     co_await see_all_writes();
-    if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
+    require_rights(words);
     describe_users(*server_, what, words, out);
   } else {
     const bool sets = what == "setuser";

@@ -151,8 +151,11 @@ class AcrossMembers(unittest.TestCase):
         admin.ask('ACL', 'SETUSER', 'bystander', 'on')
         attempts = ['SET stolen 1', 'MULTI\r\nSET allowed 1\r\nSET stolen 1\r\nEXEC', 'GET secret', 'XREAD BLOCK 1 STREAMS secrets 0',
                     'BLPOP queue 1', 'ACL SETUSER intruder on', 'ACL DELUSER bystander', 'put loot stolen 1',
-                    'CONFIG SET stream-node-max-entries 7']
-        for changes in (['DELUSER ann'], ['SETUSER ann -@all +set +multi +exec resetkeys ~allowed'],
+                    'CONFIG SET stream-node-max-entries 7', 'MULTI\r\nACL CAT\r\nACL SETUSER intruder on\r\nEXEC']
+        # The script needs too much memory. So its entry fails, and the commands run again one by one.
+        attempts += ['EVAL "local t = {} for i = 1, 999 do t[i] = string.rep(i, 2^20) end" 0\r\nPING\r\nSET stolen 1']
+        for changes in (['SETUSER ann -@all +eval +ping +set resetkeys'], ['DELUSER ann'],
+                        ['SETUSER ann -@all +set +multi +exec resetkeys ~allowed'],
                         ['DELUSER ann', 'SETUSER ann on >other +@all ~*']):
             admin.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', '>sesame-7', '+@all', '~*')
             clients = [self.connect(number) for _ in attempts]
@@ -174,6 +177,12 @@ class AcrossMembers(unittest.TestCase):
             self.assertEqual(admin.ask('EXISTS', 'stolen', 'allowed'), b':0')
             self.assertEqual(admin.ask('LLEN', 'queue'), b':1')
             self.assertEqual([name for name in admin.ask('ACL', 'USERS') if name not in (b'ann', b'default')], [b'bystander'])
+
+    def test_signing_in_does_not_keep_a_subscription_that_the_user_may_not_have(self):
+        self.there.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', '>sesame-7', '+@all')
+        self.here.socket.sendall(b'HELLO 3\r\nSUBSCRIBE secret\r\nAUTH ann sesame-7\r\nECHO still-open\r\nQUIT\r\n')
+        with contextlib.suppress(ConnectionError):
+            self.assertNotIn(b'still-open', self.here.file.read())
 
     def test_passwords_appear_neither_in_the_slow_log_nor_in_monitors(self):
         monitor = self.connect(0)
