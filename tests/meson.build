@@ -29,6 +29,11 @@ test_dep = declare_dependency(link_with: test_main, compile_args: doctest_args, 
 # For the test programs with the most sources, in the builds that compile each source of the library alone.
 as_one = ['unity=on', 'unity_size=8']
 
+# The linker keeps the first copy of each inline function. Tests that compute much in such functions list these `objects`,
+# which come before their own. So they run the optimised copies, and take half of the time.
+memory_files = files_testing_lib.extract_all_objects(recursive: false)
+simulator = [memory_files, testing_lib.extract_all_objects(recursive: false)]
+
 beside = find_program('support/beside.sh')
 
 layers = find_program('layers.sh')
