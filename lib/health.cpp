@@ -324,9 +324,11 @@ class Assessment {
     const std::string& name = member.info.address;
     if (status.fault) {
       const bool keeps_directory = !(*status.fault == Errc::removed || *status.fault == Errc::rolled_back);
-      return report(fmt::format("{} has stopped: {}", name, sentence(*status.fault)),
-                    keeps_directory ? "Repair the cause, then start it again."
-                                    : "Move its data directory away, and start it again with an empty one.");
+      const std::string advice =
+          keeps_directory ? "Repair the cause, then start it again."
+          : available     ? "Move its data directory away, and start it again with an empty one."
+                          : "Keep its data directory. With an empty one, it can only join once a majority works again.";
+      return report(fmt::format("{} has stopped: {}", name, sentence(*status.fault)), advice);
     }
     if (has_hanging_disk(status)) {
       return report(fmt::format("The disk of {} has not finished a write for {} s.", name,

@@ -73,8 +73,8 @@ class Category final : public std::error_category {
         return "this request took effect before, but its result was too large to be remembered. Read the tables "
                "instead";
       case Errc::rolled_back:
-        return "this member's directory is an older or incomplete copy of itself, or a copy of it runs elsewhere. Move "
-               "it away and start the member with an empty one";
+        return "this member's directory is an older or incomplete copy of itself, or a copy of it runs elsewhere. If a "
+               "majority of the voters works, move it away and start the member with an empty one";
       case Errc::diverged:
         return "the data of this member is wrong, because a command had a different effect than before, or than on "
                "the other members";

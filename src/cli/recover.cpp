@@ -31,7 +31,8 @@ follow it up to the damage. If a table has a wrong checksum, --salvage keeps the
 cluster of one member. Data that differed from that of a majority also needs --salvage.
 
 If the newest log has no usable database, it prints the `flotilla replay` command that rebuilds it. A lost or damaged
-file `node` only causes a warning.
+file `node` only causes a warning. A directory whose member stopped with rolled_back is an old copy: use it only if no
+better one is left.
 
 It refuses if something still answers at the address of a lost member.
 
@@ -83,19 +84,27 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
   print(stdout, lines.take());
 }
 
-/// Returns the address of a member that is not among the survivors, but at whose address something answers.
-std::optional<Address> answering(const std::vector<member::Examination>& survivors,
-                                 const raft::Configuration& members) {
-  constexpr std::chrono::seconds patience{1};
-  auto dialler = StreamMux::open({});
-  if (!dialler) return std::nullopt;
+/// Returns the addresses of the members that are not among the survivors.
+std::vector<Address> unnamed(const std::vector<member::Examination>& survivors, const raft::Configuration& members) {
+  std::vector<Address> addresses;
   for (const MemberInfo& one : members.members) {
     const bool survives = std::any_of(survivors.begin(), survivors.end(), [&](const member::Examination& found) {
       return found.identity && found.identity->node_id == one.id;
     });
+    if (!survives) addresses.push_back(one.address);
+  }
+  return addresses;
+}
+
+/// Returns an address at which something answers.
+std::optional<Address> answering(const std::vector<Address>& addresses) {
+  constexpr std::chrono::seconds patience{1};
+  auto dialler = StreamMux::open({});
+  if (!dialler) return std::nullopt;
+  for (const Address& address : addresses) {
     // No service has this tag, so a member only closes the connection.
     constexpr Tag unused = 0x15;
-    if (!survives && dialler->dial(one.address, unused, patience)) return one.address;
+    if (dialler->dial(address, unused, patience)) return address;
   }
   return std::nullopt;
 }
@@ -169,15 +178,15 @@ int run_recover(const RecoverWords& words) {
   if (!chosen) return refuse(chosen.error());
   const member::Examination& found = survivors[*chosen];
   const std::string directory = found.directory.string();
-  const auto answers = words.ignore_answers ? std::nullopt : answering(survivors, found.configuration);
+  const std::vector<Address> lost = unnamed(survivors, found.configuration);
+  const auto answers = words.ignore_answers ? std::nullopt : answering(lost);
   if (answers) {
     return refuse(Error(
         Errc::invalid_argument,
         fmt::format(
             "something answers at {}, the address of a member that you did not name. Nothing was "
-            "changed. If that member still has its data, nothing is lost: start the others, too. If it "
-            "was started with an empty directory, it may have received data: stop it, and name its directory too, "
-            "unless that is still empty. "
+            "changed. If a majority of the voters can still start with their data, start them: you need no recovery. "
+            "Otherwise, stop that member, and name its directory too, unless it is empty. "
             "If it belongs to another cluster, first find out whether that has replaced this one. If something else "
             "uses that address, repeat this with --ignore-answers",
             *answers)));
@@ -186,6 +195,11 @@ int run_recover(const RecoverWords& words) {
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
+  if (found.needs_salvage && !lost.empty()) {
+    print(stdout, fmt::format("You named no directory for {}.\nIf one of these members still has data, answer no, and "
+                              "name its directory too.\n",
+                              fmt::join(lost, ", ")));
+  }
   for (const member::Examination& other : survivors) {
     if (&other != &found && other.needs_salvage) {
       print(stdout, fmt::format("Commands that only the log of {} has, but that a recovery cannot use, are lost too.\n",

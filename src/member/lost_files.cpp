@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "log/recovery.hpp"
 #include "state/checkpoint.hpp"
@@ -105,10 +106,8 @@ Error log_fault(const Error& error) {
   return {Errc::damaged,
           fmt::format(
               "the log has lost a file while this member was running: {}. The database still has all applied commands. "
-              "If the file was moved, move it back. Otherwise, if a majority of the voters still works, start this "
-              "member with an empty directory. "
-              "If not, run `flotilla recover --salvage DIR`",
-              error.message())};
+              "If the file was moved, move it back. If it is gone, {}",
+              error.message(), replace_directory)};
 }
 
 Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const state::Store& store,

@@ -120,6 +120,7 @@ class Repairs(unittest.TestCase):
                     keys.append('late')
             wait_until('the member stops', lambda: member.process.poll() is not None)
             self.assertIn(b'the log has lost a file', member.log.read_bytes()[member.log_begin:])
+            self.assertIn(b'run `flotilla recover` with their directories', member.log.read_bytes()[member.log_begin:])
             for segment in member.directory.glob('log/*.seg'):  # a copy may happen to be complete
                 segment.unlink()
             self.salvage(member)

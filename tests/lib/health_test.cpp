@@ -245,6 +245,9 @@ TEST_CASE("a stopped member does not count, and its fault decides what to do wit
   says(health, "b has stopped: a sync has failed. Repair the cause, then start it again.");
   cluster[1].fault = Error(Errc::rolled_back);
   says(assess(cluster.answers), "Move its data directory away");
+  cluster.stop(2);
+  cluster.lose_leader();
+  says(assess(cluster.answers), "Keep its data directory");
 }
 
 TEST_CASE("members that this program cannot reach, but the leader can, do not make the cluster unavailable") {
