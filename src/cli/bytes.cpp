@@ -3,14 +3,20 @@
 #include <algorithm>
 
 #include "base/printable.hpp"
+#include "cli/report.hpp"
 
 namespace flotilla::cli {
 
 std::string text_or_escaped(std::string_view bytes) {
-  const auto is_text = [](char byte) {
-    return (byte >= ' ' && byte != '\x7f') || byte < 0 || byte == '\n' || byte == '\t';
+  const auto is_ascii_control = [](unsigned char byte) {
+    return (byte < ' ' && byte != '\n' && byte != '\t') || byte == 0x7f;
   };
-  if (std::all_of(bytes.begin(), bytes.end(), is_text)) return std::string(bytes);
+  const auto is_other_control = [](unsigned char first, unsigned char second) {
+    return first == 0xc2 && second < 0xa0;
+  };
+  const bool has_control = std::ranges::any_of(bytes, is_ascii_control) ||
+                           std::ranges::adjacent_find(bytes, is_other_control) != bytes.end();
+  if (!has_control && is_utf8(bytes)) return std::string(bytes);
   const std::string quoted = in_quotes(bytes, std::string_view::npos);
   return quoted.substr(1, quoted.size() - 2);
 }

@@ -17,7 +17,7 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto data_details =
-    R"(Bytes that are no printable text are shown as \xHH. With --raw, the output has exactly the bytes of the value.
+    R"(Bytes that are no printable text are shown as \xHH. `get --raw` and `call --raw` print them as they are.
 In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
@@ -143,6 +143,18 @@ int run_ls(const DataWords& words) {
   return Exit::done;
 }
 
+/// The parser leaves an unknown option after the name of a command among its arguments, and also the "--" before them.
+std::vector<std::string> without_options(std::vector<std::string> words) {
+  if (words.empty()) return words;
+  const std::string& first = words.front();
+  if (first == "--") return {words.begin() + 1, words.end()};
+  if (first.size() > 1 && first[0] == '-' && (first[1] < '0' || first[1] > '9')) {
+    throw CLI::ValidationError(first,
+                               "there is no such option. If it is an argument of the command, put -- before NAME");
+  }
+  return words;
+}
+
 }  // namespace
 
 void add_data(Program& program) {
@@ -181,14 +193,14 @@ void add_data(Program& program) {
   CLI::Option* const name = call.verb.add_option(
       "NAME", call.words.key,
       "the command, followed by its arguments. Put options before it, because every word after the first argument is "
-      "an argument too. A first argument such as --json or -cat counts as an option");
+      "an argument too. If the first argument looks like an option, put -- before NAME");
   // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
   name->required()->check([call, name](const std::string&) {
     if (name->count() == 0 && call.verb.remaining_size() > 0) throw CLI::ExtrasError(call.verb.remaining());
     return std::string();
   });
   call.verb.validate_positionals()->prefix_command();
-  call.verb.parse_complete_callback([call] { call.words.arguments = call.verb.remaining(); });
+  call.verb.parse_complete_callback([call] { call.words.arguments = without_options(call.verb.remaining()); });
   add_output(call);
 
   const Part get = add("get", "print the value of a key", run_get);
@@ -208,7 +220,7 @@ void add_data(Program& program) {
   ls.words.count_max = 1000;
   ls.verb.add_option("--count", ls.words.count_max, "largest number of keys. Default: 1000")
       ->option_text("N")
-      ->check(CLI::PositiveNumber);
+      ->check(at_least_one());
   add_local(ls);
   ls.verb.add_flag("--json", ls.words.json, "print one JSON object per line");
 }

@@ -95,7 +95,7 @@ void add_explain(Program& program) {
   const auto run = [&commands = program.commands](const ExplainWords& words) { return run_explain(words, commands); };
   auto [verb, words] = program.add<ExplainWords>("explain", "say what an entry of the log did", explain_details, run);
   add_path(verb, "DIR", words.directory, "the data directory of a member that does not run, or a copy of it");
-  verb.add_option("INDEX", words.index, "the entry")->required()->check(CLI::PositiveNumber);
+  verb.add_option("INDEX", words.index, "the entry")->required()->check(at_least_one());
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the entry. Default: begin with the last checkpoint "
                   "in DIR or with the first entry of the log")

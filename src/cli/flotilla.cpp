@@ -129,10 +129,18 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (path.empty()) return std::string();
   const auto text = read_small_file(path);
   if (!text) return text;
-  const std::string secret = text->substr(0, text->find_first_of("\r\n"));
+  std::string secret = text->substr(0, text->find('\n'));
+  if (secret.ends_with('\r')) secret.pop_back();
   if (secret.find_first_not_of(" \t") == std::string::npos)
     return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
   return secret;
+}
+
+CLI::Validator at_least_one() {
+  const auto objection = [](const std::string& text) {
+    return CLI::PositiveNumber(text).empty() ? "" : fmt::format("it must be a number above 0, not '{}'", text);
+  };
+  return {objection, ""};
 }
 
 bool confirmed(std::string_view question, bool yes) {

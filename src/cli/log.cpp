@@ -102,7 +102,7 @@ void add_log(Program& program) {
   verb.add_option("--command", words.command, "only calls of this command")->option_text("NAME");
   verb.add_option("--last", words.last, "only the last N entries (default: 100, or the first 100 if you use --from)")
       ->option_text("N")
-      ->check(CLI::PositiveNumber);
+      ->check(at_least_one());
 }
 
 }  // namespace flotilla::cli

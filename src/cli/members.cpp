@@ -107,6 +107,11 @@ int finish(const ConnectionWords& words, const std::string& member, Direction di
                                 one->snapshot_failure));
       continue;
     }
+    if (direction == Direction::leaves) {
+      print(stderr,
+            fmt::format("waiting for the members that stay: {}. `flotilla status` says more\n", summary(health)));
+      continue;
+    }
     const bool known = one != health.members.end() && one->behind.has_value();
     print(stderr, known ? fmt::format("waiting for {}, which is {} entries behind\n", member, *one->behind)
                         : fmt::format("waiting for {}. {}\n", member, summary(health)));

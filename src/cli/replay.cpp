@@ -79,7 +79,7 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   }
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "{}\n"
-                            "Start this member first.\n{}",
+                            "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
                             options.new_dir.string(), exact_time_text(replayed->time), replayed->index.value,
                             replayed->next_time ? fmt::format("The next entry, which was left out, is of {}.",
                                                               exact_time_text(*replayed->next_time))
@@ -99,7 +99,7 @@ void add_replay(Program& program) {
   verb.add_option("--index", words.index,
                   "include the entries of the log up to N. `flotilla explain` says what each did")
       ->option_text("N")
-      ->check(CLI::PositiveNumber);
+      ->check(at_least_one());
   const auto is_time = [](const std::string& text) {
     return parse_time(text) ? "" : "\"" + text + "\" is not a time such as \"2026-12-18 17:23:50\"";
   };

@@ -77,9 +77,12 @@ std::string json_bytes(std::string_view bytes) {
   return json_result(Bytes(bytes), false);
 }
 
+bool is_utf8(std::string_view bytes) {
+  return json_bytes(bytes).starts_with('"');
+}
+
 std::string json_text(std::string_view text) {
-  const std::string json = json_bytes(text);
-  return json.starts_with('"') ? json : client::json_string(text);
+  return is_utf8(text) ? json_bytes(text) : client::json_string(text);
 }
 
 std::string object(std::initializer_list<std::pair<std::string_view, std::string>> fields) {

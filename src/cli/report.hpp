@@ -36,6 +36,7 @@ std::string exact_time_text(LogTime time);
 std::string json_text(std::string_view text);
 /// Returns a string, or {"base64": "..."} if the bytes are not UTF-8.
 std::string json_bytes(std::string_view bytes);
+bool is_utf8(std::string_view bytes);
 inline std::string json(bool value) {
   return value ? "true" : "false";
 }

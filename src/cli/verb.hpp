@@ -75,6 +75,9 @@ Result<std::string> read_small_file(const std::string& path);
 /// Returns the first line of such a file, or an empty text if `path` is empty. `kind` names the secret in errors.
 Result<std::string> read_secret(const std::string& path, std::string_view kind);
 
+/// Checks a count or an index.
+CLI::Validator at_least_one();
+
 /// How a new cluster of one member gets its other members.
 inline constexpr std::string_view others_join =
     "Then start the others with empty directories, and with a --cluster list or --join that names it.\n"

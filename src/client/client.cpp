@@ -292,11 +292,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const bool others = call.sent > (answered ? 1u : 0u);
     const bool is_command = call.kind == Ask::command;
     if ((is_command || call.kind == Ask::change) && !result && others && (!answered || was_refused(result.error()))) {
+      std::string why = result.error().message();
+      constexpr std::string_view unsent = "the command was not sent";
+      if (const auto at = why.find(unsent); at != why.npos)
+        why.replace(at, unsent.size(), "that copy was not passed on");
       result = fail(Errc::outcome_unknown,
                     fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
                                 "Repeat the call {}to learn its outcome",
                                 is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "",
-                                result.error().message(), is_command ? "under the same CallOptions::request_id " : ""));
+                                why, is_command ? "under the same CallOptions::request_id " : ""));
     }
     call.done(std::move(result));
   }

@@ -239,8 +239,8 @@ void Mux::Impl::refuse(Unclassified& stranger) {
   log_refusal(*stranger.connection, "it wanted to talk to this member without the secret of the cluster");
   const Error why(
       Errc::wrong_cluster,
-      "this cluster has a secret or certificates, which the connection did not use: set Options::secret_file, or the "
-      "options for a certificate");
+      "this cluster has a secret or certificates, which the connection did not use: set Options::secret_file "
+      "(--secret), or the options for a certificate");
   stranger.connection->send(SharedBytes(encode_refusal(why)));
   stranger.connection->finish();
 }

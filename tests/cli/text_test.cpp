@@ -15,6 +15,8 @@ TEST_SUITE_BEGIN("cli.text");
 
 TEST_CASE("a value is printed as it is only if it is text") {
   CHECK(text_or_escaped("90 \xe2\x82\xac\n") == "90 \xe2\x82\xac\n");
+  CHECK(text_or_escaped("\xcc\xc8") == R"(\xcc\xc8)");
+  CHECK(text_or_escaped("\xc2\x9bJ") == R"(\xc2\x9bJ)");  // valid UTF-8, but it clears a terminal
   CHECK(text_or_escaped(std::string("\0\x1b[J\"", 5)) == R"(\x00\x1b[J\")");
 }
 

@@ -30,6 +30,11 @@ TEST_CASE("data goes in and comes out, also bytes that are no text") {
   CHECK(cluster.run("call", "cas users carol --json").output == "--json\n");
   CHECK(cluster.run("call", "cas users dave '[1,2]'").output == "[1,2]\n");
   CHECK(cluster.run("call", "--dry-run put k v").status == 64);  // not a put into the table "--dry-run"
+  CHECK(cluster.run("call", "put --dry-run k v").status == 64);
+  CHECK(cluster.run("call", "-- put users erin 5").status == 0);
+  CHECK(cluster.run("get", "users erin").output == "5\n");
+  CHECK(cluster.run("call", "-- put --json k v").status == 0);
+  CHECK(cluster.run("call", "-- cas --json k w").output == "v\n");
   CHECK(cluster.run("del", "users alice").status == 0);
   CHECK(has(cluster.run("del", "users alice"), "has no key \"alice\""));
   CHECK(cluster.run("call", "no_such_command").status == 1);
