@@ -126,9 +126,7 @@ void Session::track(std::span<const std::string_view> words) {
 std::string Session::caller() const {
   const bool marked = tracking_ && tracking_->no_loop;
   const std::string mark = marked ? server_->tracking.mark_of(id_) : "";
-  const bool monitored = server_->channels.is_monitored();
-  if (!user_) return Caller{.mark = mark, .monitored = monitored}.encode();
-  return Caller{user_->name, User::origin_of(user_->rules), mark, monitored}.encode();
+  return Caller{user_id(), mark, server_->channels.is_monitored()}.encode();
 }
 
 void Session::record(std::string_view name, std::span<const std::string_view> words, Clock::duration time,

@@ -146,7 +146,7 @@ void Session::set_tracking(const Words& words) {
   const TrackingOptions options{std::span(words).subspan(3), tracking_ ? &*tracking_ : nullptr};
   const auto target = server_->client(options.redirect != 0 ? options.redirect : id_);
   if (!target) throw Refusal{"ERR The client ID you want redirect to does not exist"};
-  server_->tracking.turn_on(id_, user_ ? user_->name : default_user, options, mailbox_, target->mailbox);
+  server_->tracking.turn_on(id_, user_id(), options, mailbox_, target->mailbox);
   tracking_ = options;
 }
 

@@ -79,9 +79,9 @@ bool allow_all(const CurrentRights& rights, Reader in) {
 
 std::string Caller::encode() const {
   std::string bytes;
-  if (user.empty() && mark.empty() && !monitored) return bytes;
-  append_word(bytes, user);
-  append_word(bytes, origin);
+  if (user.name.empty() && mark.empty() && !monitored) return bytes;
+  append_word(bytes, user.name);
+  append_word(bytes, user.origin);
   append_word(bytes, mark);
   return bytes + static_cast<char>(monitored);
 }
@@ -89,13 +89,11 @@ std::string Caller::encode() const {
 Caller Caller::decode(std::string_view bytes) {
   if (bytes.empty()) return {};
   Reader in(bytes);
-  return {in.word(), in.word(), in.word(), in.number(1) != 0};
+  return {{std::string(in.word()), std::string(in.word())}, in.word(), in.number(1) != 0};
 }
 
 CurrentRights::CurrentRights(WriteTxn& txn, const Caller& caller) {
-  if (caller.user.empty()) return;
-  const std::string_view row = txn.table(users_table).get(caller.user).value_or("");
-  user_.emplace(User::origin_of(row) == caller.origin ? row : "");
+  if (!caller.user.name.empty()) user_ = caller.user.rights(txn.table(users_table).get(caller.user.name));
 }
 
 Entry::Entry(unsigned database, std::span<const Watched> watched) : Entry(database) {

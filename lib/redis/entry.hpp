@@ -32,10 +32,9 @@ inline constexpr std::string_view marks_topic = "redis:marks";
 
 /// What an entry must know about the client that sent its commands.
 struct Caller {
-  std::string_view user;    ///< empty: the default user
-  std::string_view origin;  ///< see User::origin_of()
-  std::string_view mark;    ///< the entry first sends it on marks_topic, so that tracking with NOLOOP knows who wrote
-  bool monitored = false;   ///< scripts show their commands to MONITOR
+  UserId user;
+  std::string_view mark;   ///< the entry first sends it on marks_topic, so that tracking with NOLOOP knows who wrote
+  bool monitored = false;  ///< scripts show their commands to MONITOR
 
   /// Returns nothing for an ordinary client.
   std::string encode() const;

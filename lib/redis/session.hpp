@@ -177,6 +177,7 @@ class Session : public std::enable_shared_from_this<Session> {
   asio::awaitable<void> sign_in(std::string_view name, std::string_view password);
   /// Reads the rights of the user again. Returns false and disconnects the client if it has lost what it uses.
   bool refresh_user();
+  UserId user_id() const;
   bool may_keep_subscriptions() const;
   void disconnect();
   /// Checks a command again, with the rights that this member knows now.

@@ -7,7 +7,6 @@
 
 #include "redis/entry.hpp"
 #include "redis/text.hpp"
-#include "redis/user.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -75,20 +74,20 @@ Tracking::Tracking(DB& db)
             invalidate_all();
           }) {}
 
-void Tracking::turn_on(std::uint64_t id, std::string_view user, const TrackingOptions& options,
-                       std::shared_ptr<Mailbox> own, std::shared_ptr<Mailbox> target) {
+void Tracking::turn_on(std::uint64_t id, UserId user, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
+                       std::shared_ptr<Mailbox> target) {
   const std::lock_guard lock(mutex_);
   Client& client = clients_.try_emplace(id, Client{options}).first->second;
   client = Client{options, std::move(own), std::move(target), std::move(client.rows)};
-  client.user = user;
+  client.user = std::move(user);
   client.own->hold(Held::prefixes, 0);
   for (const std::string& prefix : options.prefixes) client.own->hold_more(Held::prefixes, indexed_bytes(prefix));
   if (options.mode == TrackingOptions::broadcast) broadcast_ids_.insert(id);
 }
 
-void Tracking::set_user(std::uint64_t id, std::string_view user) {
+void Tracking::set_user(std::uint64_t id, UserId user) {
   const std::lock_guard lock(mutex_);
-  clients_.at(id).user = user;
+  clients_.at(id).user = std::move(user);
 }
 
 void Tracking::turn_off(std::uint64_t id) {
@@ -209,11 +208,11 @@ void Tracking::invalidate_all() {
   keys_.clear();
 }
 
-bool Tracking::keep_readable(std::string_view user, std::vector<std::string_view>& keys) const {
-  if (keys.empty() || user == default_user) return true;
+bool Tracking::keep_readable(const UserId& user, std::vector<std::string_view>& keys) const {
+  if (keys.empty() || user.name.empty()) return true;
   const ReadResult txn = db_.read();
   if (!txn) return false;
-  const User rights(txn->table(users_table).get(user).value_or(""));
+  const User rights = user.rights(txn->table(users_table).get(user.name));
   Matcher matcher;
   bool decided = true;
   std::erase_if(keys, [&](std::string_view key) {

@@ -14,6 +14,7 @@
 
 #include "redis/lazy_feed.hpp"
 #include "redis/mailbox.hpp"
+#include "redis/user.hpp"
 #include "redis/writer.hpp"
 
 namespace flotilla::redis {
@@ -35,10 +36,10 @@ class Tracking {
  public:
   explicit Tracking(DB& db);
 
-  void turn_on(std::uint64_t id, std::string_view user, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
+  void turn_on(std::uint64_t id, UserId user, const TrackingOptions& options, std::shared_ptr<Mailbox> own,
                std::shared_ptr<Mailbox> target);
   /// Broadcasts name only the keys that this user may read. Requires: tracking is on.
-  void set_user(std::uint64_t id, std::string_view user);
+  void set_user(std::uint64_t id, UserId user);
   void turn_off(std::uint64_t id);
   /// To be called before the key is read. Otherwise a change right after the read could be missed.
   void remember(std::uint64_t id, std::string_view key);
@@ -60,7 +61,7 @@ class Tracking {
     std::shared_ptr<Mailbox> target = {};
     std::set<std::string_view> rows = {};  ///< views of the names in `keys_`
     bool broken = false;
-    std::string user = {};
+    UserId user = {};
   };
   struct Key {
     std::string name;
@@ -76,7 +77,7 @@ class Tracking {
   void invalidate_all();
   void shrink();
   /// Removes the keys that the user may not read. Returns false if that cannot be decided.
-  bool keep_readable(std::string_view user, std::vector<std::string_view>& keys) const;
+  bool keep_readable(const UserId& user, std::vector<std::string_view>& keys) const;
   void broadcast(Client& client, const std::string& prefix, const Changed& changed);
   /// No keys: all keys.
   static void tell(Client& client, const std::vector<std::string_view>& keys);

@@ -157,6 +157,7 @@ asio::awaitable<void> Session::watch(const Words& words) {
     refuse(text_of(reached ? txn.error() : reached.error()));
     co_return;
   }
+  require_rights(words);
   Space space(*txn, database_);
   for (std::size_t i = 1; i < words.size(); ++i) {
     const auto row = space.find(words[i]);

@@ -79,6 +79,17 @@ class User {
   std::vector<std::string> commands_ = {"-@all"};  ///< the last one that concerns a command decides
 };
 
+/// Tells a user from an earlier or later one with the same name.
+struct UserId {
+  std::string name;    ///< empty: the default user
+  std::string origin;  ///< see User::origin_of()
+
+  /// `row`: what users_table has for the name. A user that was deleted may do nothing.
+  User rights(std::optional<std::string_view> row) const {
+    return User(row && User::origin_of(*row) == origin ? *row : "");
+  }
+};
+
 [[noreturn]] void refuse_rule(std::string_view rule, std::string_view why);
 
 }  // namespace flotilla::redis

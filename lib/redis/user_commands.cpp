@@ -98,7 +98,7 @@ asio::awaitable<void> Session::sign_in(std::string_view name, std::string_view p
   if (user_ && !may_keep_subscriptions()) disconnect();
   authenticated_ = true;
   detail::set_stranger(client_.stream(), false);
-  if (tracking_) server_->tracking.set_user(id_, name);
+  if (tracking_) server_->tracking.set_user(id_, user_id());
   server_->change(id_, [name](Server::Client& client) { client.user = name; });
 }
 
@@ -112,6 +112,10 @@ asio::awaitable<void> Session::auth(const Words& words) {
   const std::string_view name = words.size() == 3 ? words[1] : default_user;
   co_await sign_in(name, words.back());
   status("OK");
+}
+
+UserId Session::user_id() const {
+  return user_ ? UserId{user_->name, std::string(User::origin_of(user_->rules))} : UserId();
 }
 
 bool Session::may_keep_subscriptions() const {

@@ -150,7 +150,7 @@ class AcrossMembers(unittest.TestCase):
         admin.ask('RPUSH', 'queue', 'hidden')
         admin.ask('ACL', 'SETUSER', 'bystander', 'on')
         attempts = ['SET stolen 1', 'MULTI\r\nSET allowed 1\r\nSET stolen 1\r\nEXEC', 'GET secret', 'XREAD BLOCK 1 STREAMS secrets 0',
-                    'BLPOP queue 1', 'ACL SETUSER intruder on', 'ACL DELUSER bystander', 'put loot stolen 1',
+                    'BLPOP queue 1', 'WATCH secret', 'ACL SETUSER intruder on', 'ACL DELUSER bystander', 'put loot stolen 1',
                     'CONFIG SET stream-node-max-entries 7', 'MULTI\r\nACL CAT\r\nACL SETUSER intruder on\r\nEXEC']
         # The script needs too much memory. So its entry fails, and the commands run again one by one.
         attempts += ['EVAL "local t = {} for i = 1, 999 do t[i] = string.rep(i, 2^20) end" 0\r\nPING\r\nSET stolen 1']
@@ -177,6 +177,15 @@ class AcrossMembers(unittest.TestCase):
             self.assertEqual(admin.ask('EXISTS', 'stolen', 'allowed'), b':0')
             self.assertEqual(admin.ask('LLEN', 'queue'), b':1')
             self.assertEqual([name for name in admin.ask('ACL', 'USERS') if name not in (b'ann', b'default')], [b'bystander'])
+
+    def test_the_tracking_of_a_deleted_user_does_not_get_the_rights_of_a_new_one_with_its_name(self):
+        self.sign_in('+@all ~ann:*')
+        invalidated = self.track('BCAST')
+        self.there.ask('ACL', 'DELUSER', 'ann')
+        self.there.ask('ACL', 'SETUSER', 'ann', 'on', '~*')
+        self.there.ask('SET', 'bob', 1)
+        self.there.ask('SWAPDB', 1, 2)  # invalidates all keys for everyone
+        self.assertIsNone(invalidated())
 
     def test_signing_in_does_not_keep_a_subscription_that_the_user_may_not_have(self):
         self.there.ask('ACL', 'SETUSER', 'ann', 'reset', 'on', '>sesame-7', '+@all')
