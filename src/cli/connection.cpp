@@ -17,7 +17,7 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
       ->allow_extra_args(false)
       ->envname("FLOTILLA");
   verb.add_option("--secret", words.secret,
-                  "file with the secret of the cluster. Default: the variable FLOTILLA_SECRET")
+                  "file with the secret of the cluster. Default: the file that FLOTILLA_SECRET names")
       ->option_text("FILE")
       ->envname("FLOTILLA_SECRET");
   const auto file = [&verb](const char* name, std::string& path, std::string_view what, const char* variable) {

@@ -88,6 +88,12 @@ Result<std::string> read_private(const std::filesystem::path& path) {
 Result<Secrets> read_secrets(const std::filesystem::path& path) {
   auto secrets = read_private(path).and_then(parse_secrets);
   if (secrets) return secrets;
+  if (std::error_code error; parse_secrets(path.filename().string()) && !std::filesystem::exists(path, error)) {
+    return fail(
+        Errc::invalid_argument,
+        "the secret of the cluster was given instead of the name of its file. Options::secret_file, --secret and "
+        "FLOTILLA_SECRET take the name of a file");
+  }
   return fail(
       Errc::invalid_argument,
       fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "

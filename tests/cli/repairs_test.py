@@ -422,6 +422,14 @@ class Repairs(unittest.TestCase):
         for option in '--config', '--http-token', '--redis-password':
             self.assertIn('more than 1 MiB', self.program.attempt('serve', self.files / 'data', option, self.files / 'huge').stderr)
 
+    def test_a_secret_in_place_of_its_file_is_not_printed(self):
+        self.program.run('secret', self.files / 'secret')
+        secret = (self.files / 'secret').read_text().strip()
+        for words in ['status'], ['get', 't', 'k'], ['serve', self.files / 'data']:
+            refused = self.program.attempt(*words, '--secret', secret)
+            self.assertIn('instead of the name', ' '.join((refused.stdout + refused.stderr).split()))
+            self.assertNotIn(secret, refused.stdout + refused.stderr)
+
     def test_serve_refuses_a_blank_password(self):
         for text in b' \n', b'\r\n':
             (self.files / 'blank').write_bytes(text)
