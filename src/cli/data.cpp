@@ -49,9 +49,9 @@ Result<Bytes> run_command(Client& client, const DataWords& words, std::string_vi
   const std::string& message = result.error().message();
   return fail(Errc::outcome_unknown,
               message.substr(0, message.find(advice)) +
-                  (words.request_id.empty()
-                       ? "Check the data before you repeat it. With --request-id, repeating a call is always safe."
-                       : "Repeat it with the same --request-id to learn its outcome."));
+                  (words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
+                                              "the first attempt on, which makes a repetition safe."
+                                            : "Repeat it with the same --request-id to learn its outcome."));
 }
 
 void print_value(const DataWords& words, std::string_view value) {

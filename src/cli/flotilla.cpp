@@ -87,7 +87,9 @@ int run(int count, char** words, const Commands& commands) {
   } catch (const CLI::ParseError& error) {
     const auto verbs = app.get_subcommands();  // the chosen one
     const std::string verb = verbs.empty() ? "" : " " + verbs.front()->get_name();
-    const std::string why = verbs.empty() && count > 1 ? fmt::format("there is no verb {}", words[1]) : error.what();
+    std::string why = verbs.empty() && count > 1 ? fmt::format("there is no verb {}", words[1]) : error.what();
+    if (!verbs.empty() && words[1] != verbs.front()->get_name())
+      why = "the verb must come first, and its options after it";
     print(stderr, fmt::format("{}\n`flotilla{} --help` explains the usage.\n", why, verb));
     return Exit::wrong_usage;
   }

@@ -16,6 +16,8 @@ flotilla/replay.hpp shows how to build a program that has yours.
 Start the new member with NEW as its data directory. Then start the others with empty directories, and with a
 --cluster list or --join that names it.
 
+Timers keep their times. So those that are overdue run as soon as the new member starts, and may change its data.
+
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
 Exit status: 0 done; 1 refused or damaged, and NEW is empty; 64 wrong usage.)";

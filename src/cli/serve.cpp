@@ -284,10 +284,10 @@ void add_serve(Program& program) {
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
   texts("--http-hosts", words.http_hosts, "the DNS names under which HTTP clients may address this member");
   text("--http-token", words.http_token, "FILE",
-       "like --http. Requests need the token in this file, and may come from other machines");
+       "like --http. Requests need the token in the first line of this file, and may come from other machines");
   verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");
   text("--redis-password", words.redis_password, "FILE",
-       "like --redis. Clients need the password in this file, and may come from other machines");
+       "like --redis. Clients need the password in the first line of this file, and may come from other machines");
   verb.add_option("--connections", words.connections, "how many clients may be connected. Default: 10000")
       ->option_text("N")
       ->check(CLI::Range(16, 1'000'000));

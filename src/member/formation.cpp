@@ -50,7 +50,7 @@ std::optional<FormationStep> enter_existing(const RollCall::Answers& others) {
         "directories, check that their disks are mounted. Only if their data is gone for good, use "
         "`flotilla recover` on those that are left, and no older copy of a directory",
         fmt::join(step.addresses, ", "), name_of(step.cluster_id),
-        empty.empty() ? std::string() : fmt::format("; {} holds no data either", fmt::join(empty, ", "))));
+        empty.empty() ? std::string() : fmt::format("; no data is at {} either", fmt::join(empty, ", "))));
   }
   std::erase(step.addresses, leader);
   step.addresses.insert(step.addresses.begin(), std::move(leader));

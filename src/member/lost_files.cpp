@@ -69,10 +69,8 @@ void write_database_again(files::FileSystem& files, Started& started, const Opti
   }
   if (done.error() == Errc::disk_full && save_elsewhere(started, options)) return;
   log_line(options.log_sink, LogLevel::error,
-           "the files of the database could not be written again: {}. If the cluster has other members, start this one "
-           "with an empty directory. Otherwise, rebuild the database with `flotilla replay {} NEW`, from a backup if "
-           "necessary",
-           done.error().message(), options.data_dir.string());
+           "the files of the database could not be written again: {}. To continue, {}", done.error().message(),
+           replace_directory);
 }
 
 void write_identity_again(files::FileSystem& files, const Started& started, const Options& options) {
