@@ -157,9 +157,17 @@ TEST_CASE("a new member receives a snapshot and becomes a voter") {
 
 namespace {
 
-/// Dials for a member, and can cut all connections that it has dialled.
+/// Dials for a member, and passes the bytes on. The first time that a connection has carried `limit` bytes, it cuts all
+/// of them.
 class Cutter {
  public:
+  explicit Cutter(std::size_t limit) : limit_(limit) {}
+  ~Cutter() {
+    cut();
+    for (std::thread& thread : threads_) thread.join();
+    for (const int descriptor : descriptors_) ::close(descriptor);
+  }
+  bool has_cut() const { return has_cut_; }
   Dial dial() {
     return [this](const Address& address) -> Result<int> {
       const int port = std::stoi(address.substr(address.rfind(':') + 1));
@@ -172,30 +180,44 @@ class Cutter {
         ::close(descriptor);
         return fail(Errc::io_error, "refused");
       }
+      int pair[2];
+      if (::socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) std::abort();
       const std::lock_guard lock(mutex_);
-      copies_.push_back(::dup(descriptor));
-      return descriptor;
+      descriptors_.insert(descriptors_.end(), {descriptor, pair[1]});
+      threads_.emplace_back(&Cutter::pass_on, this, pair[1], descriptor);
+      threads_.emplace_back(&Cutter::pass_on, this, descriptor, pair[1]);
+      return pair[0];
     };
+  }
+
+ private:
+  void pass_on(int from, int to) {
+    std::vector<char> bytes(64 << 10);
+    for (std::size_t passed = 0;;) {
+      const ssize_t size = ::read(from, bytes.data(), bytes.size());
+      if (size <= 0 || ::send(to, bytes.data(), size, MSG_NOSIGNAL) != size) break;
+      passed += size;
+      if (passed >= limit_ && !has_cut_.exchange(true)) cut();
+    }
+    ::shutdown(from, SHUT_RDWR);
+    ::shutdown(to, SHUT_RDWR);
   }
   void cut() {
     const std::lock_guard lock(mutex_);
-    for (const int descriptor : copies_) {
-      ::shutdown(descriptor, SHUT_RDWR);
-      ::close(descriptor);
-    }
-    copies_.clear();
+    for (const int descriptor : descriptors_) ::shutdown(descriptor, SHUT_RDWR);
   }
-  ~Cutter() { cut(); }
 
- private:
+  const std::size_t limit_;
+  std::atomic<bool> has_cut_ = false;
   std::mutex mutex_;
-  std::vector<int> copies_;
+  std::vector<int> descriptors_;
+  std::vector<std::thread> threads_;
 };
 
 }  // namespace
 
 TEST_CASE("a snapshot goes on where its connection was lost") {
-  Cutter cutter;
+  Cutter cutter(5'000'000);
   Cluster cluster(1, [&](Options& options) {
     short_log(options);
     options.map_size = 512u << 20;
@@ -224,20 +246,8 @@ TEST_CASE("a snapshot goes on where its connection was lost") {
   };
   auto joiner = DB::open(options, test::test_commands());
   REQUIRE(joiner);
-  // The file of the snapshot grows while it arrives.
-  const auto arrived = [&] {
-    std::uintmax_t bytes = 0;
-    std::error_code gone;
-    for (const auto& entry : std::filesystem::recursive_directory_iterator(dir.path(), gone)) {
-      if (entry.path().parent_path().extension() == ".tmp" && entry.is_regular_file(gone))
-        bytes += entry.file_size(gone);
-    }
-    return bytes;
-  };
-  eventually([&] { return arrived() > 5'000'000 || joiner->status().snapshots_installed > 0; });
-  REQUIRE(joiner->status().snapshots_installed == 0);
-  cutter.cut();
   eventually([&] { return joiner->status().snapshots_installed == 1; });
+  CHECK(cutter.has_cut());
   CHECK(heard(" goes on after "));
   const Index reached = cluster[0].barrier().get().value();
   REQUIRE(joiner->read(reached));
