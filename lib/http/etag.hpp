@@ -12,7 +12,7 @@ std::string etag(std::string_view value);
 
 /// Whether `list` can match anything. An ETag without quotes never does.
 inline bool is_tag_list(std::string_view list) {
-  return list == "*" || (!list.starts_with('*') && list.find('"') != std::string_view::npos);
+  return list == "*" || (!list.starts_with('*') && !list.ends_with('*') && list.find('"') != std::string_view::npos);
 }
 
 /// How the names in a list are compared. A weak one, W/"...", stands for values that are similar (RFC 9110, 8.8.3.2).
