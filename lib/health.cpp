@@ -391,8 +391,9 @@ class Assessment {
              "names the command. Otherwise, more timers are due than the cluster can run.");
     }
     for (const std::string& command : status.commands_without_version) {
-      report(fmt::format("Calls of '{}' fail, because the voters have no common version of it.", command),
-             "Restart voters with programs that share a version.");
+      report(
+          fmt::format("Calls of '{}' fail, because a voter lacks it, or has no version that the others have.", command),
+          "The errors of these calls say more. Restart voters with programs that share a version of the command.");
     }
     if (status.diverged) {
       const std::string_view what = *status.diverged == Errc::damaged           ? "reports damaged data"

@@ -116,8 +116,8 @@ struct Status {
   /// many more failures the cluster survives, and gives the call that removes a voter that is gone for good. Empty if
   /// all voters answer.
   std::string silent_voters;
-  /// * The commands that all voters have, but with no version in common. Calls to them fail. Only the leader reports
-  /// them.
+  /// * The commands whose calls fail, because the voters have no version in common. A command that only some voters
+  /// have is listed once it was called. Only the leader reports them.
   std::vector<std::string> commands_without_version;
   /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
   /// its own cluster. Normally empty. If it is set, one of the two clusters was probably formed by mistake.

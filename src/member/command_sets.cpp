@@ -77,13 +77,25 @@ void CommandSets::compare() {
   }
   collect_shapes(shapes);
   without_version_.clear();
-  if (lists.empty()) return;
+  partial_.clear();
   std::set<std::string_view> names;
-  for (const std::string& label : *lists.front()) names.insert(parse_label(label).name);
-  for (const std::string_view name : names) {
-    const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
-    if (!common_.contains(name) && std::all_of(lists.begin(), lists.end(), has_it)) without_version_.emplace_back(name);
+  for (const Labels* list : lists) {
+    for (const std::string& label : *list) names.insert(parse_label(label).name);
   }
+  for (const std::string_view name : names) {
+    if (common_.contains(name)) continue;
+    const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
+    if (std::all_of(lists.begin(), lists.end(), has_it)) {
+      without_version_.emplace_back(name);
+    } else {
+      partial_.emplace(name);  // that is normal during an upgrade, so it only matters if somebody calls it
+    }
+  }
+}
+
+void CommandSets::refused(std::string_view command) {
+  if (const auto at = partial_.find(command); at != partial_.end())
+    without_version_.push_back(std::move(partial_.extract(at).value()));
 }
 
 void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters) {

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,6 +41,8 @@ class CommandSets {
   /// Returns invalid_argument if a voter or this member cannot decode the arguments of this timer. It must wait then,
   /// because its command would fail and never run again. Requires: update().
   std::optional<Error> refuse_timer(const state::CommandPayload& timer) const;
+  /// Notes that version() has failed for a call.
+  void refused(std::string_view command);
   /// See Status::commands_without_version. Requires: update().
   const std::vector<std::string>& without_version() const { return without_version_; }
 
@@ -53,6 +56,7 @@ class CommandSets {
   const state::Shapes own_shapes_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
   std::vector<std::string> without_version_;
+  std::set<std::string, std::less<>> partial_;  ///< commands that only some voters have, and that nobody has called yet
   std::map<std::string, std::vector<state::Shape>, std::less<>> shapes_;  ///< the different ones of each typed command
 };
 

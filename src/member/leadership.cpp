@@ -25,6 +25,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   FLOTILLA_ASSERT(type == raft::EntryType::command);
   const std::string_view name = state::command_name(payload);
   const auto version = command_sets_.version(name);
+  if (!version) command_sets_.refused(name);
   if (!version) return fail(version.error());
   const auto removes = [&] { return parts_.store.removes(name, *version); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {

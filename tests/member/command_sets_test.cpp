@@ -339,13 +339,20 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
   second.emplace(open_member(dir / "second", at, only_put()));
   REQUIRE(second->command("put", {"k2", "v"}).get());  // also registers its new session
   REQUIRE(first.barrier().get());
-  CHECK(first.command("append", {"k", "c"}).get().error() == Errc::unknown_command);
+  const auto reported = [&] { return (first.is_leader() ? first : *second).status().commands_without_version; };
+  CHECK(reported().empty());
+  CHECK(first.command("typo", {}).get().error() == Errc::unknown_command);
+  eventually([&] {
+    CHECK(first.command("append", {"k", "c"}).get().error() == Errc::unknown_command);
+    return reported() == std::vector<std::string>{"append"};
+  });
   CHECK(first.command("put", {"k3", "v"}).get());
   CHECK_FALSE(second->status().fault);
   CHECK(second->command("append", {"k", "c"}).get().error() == Errc::unknown_command);
   REQUIRE(second->close());
   second.emplace(open_member(dir / "second", at, test::test_commands()));
   eventually([&] { return first.command("append", {"k", "d"}).get().has_value(); });
+  eventually([&] { return reported().empty(); });
 }
 
 TEST_SUITE_END();
