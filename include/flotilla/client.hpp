@@ -161,7 +161,8 @@ class Client : public TypedCalls<Client> {
   /// Reads pairs of a table. While Page::more is true, read(table, page.next) returns the next ones.
   [[nodiscard]] Result<Page> read(std::string_view table, Rows rows = Rows(), CallOptions call = CallOptions());
   /// Returns the names of all tables.
-  [[nodiscard]] Result<std::vector<std::string>> tables(CallOptions call = CallOptions());
+  [[nodiscard]] Result<std::vector<std::string>> tables(Consistency consistency = Consistency::linearizable,
+                                                        CallOptions call = CallOptions());
   /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see

@@ -112,7 +112,7 @@ int run_del(const DataWords& words) {
 }
 
 int list_tables(const DataWords& words, Client& client) {
-  const auto tables = client.tables();
+  const auto tables = client.tables(words.consistency());
   if (!tables) return refuse(tables.error());
   if (words.json) print(stdout, list(*tables, [](const std::string& name) { return json_bytes(name); }) + "\n");
   for (const std::string& name : *tables) {

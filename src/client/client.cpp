@@ -526,8 +526,8 @@ Result<Page> Client::read(std::string_view table, Rows rows, CallOptions call) {
   return page;
 }
 
-Result<std::vector<std::string>> Client::tables(CallOptions call) {
-  return decode<std::vector<std::string>>(ask(impl_, client::Ask::tables, {}, call));
+Result<std::vector<std::string>> Client::tables(Consistency consistency, CallOptions call) {
+  return decode<std::vector<std::string>>(ask(impl_, client::Ask::tables, {static_cast<char>(consistency)}, call));
 }
 
 Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler handler) {

@@ -186,7 +186,7 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
       break;
     }
     case Ask::tables:
-      read(request, Consistency::linearizable, [](Result<ReadTxn> txn) {
+      read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()), [](Result<ReadTxn> txn) {
         if (!txn) return Result<std::string>(fail(txn.error()));
         return Result<std::string>(client::encode_record(txn->tables()));
       });

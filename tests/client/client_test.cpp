@@ -460,7 +460,8 @@ TEST_CASE("without a majority, a client can only read locally") {
   cluster.stop(1);
   CHECK_FALSE(client.get("t", "a", Consistency::linearizable, {.timeout = 100ms}).has_value());
   CHECK_FALSE(client.read("t", {}, {.timeout = 100ms}).has_value());
-  CHECK_FALSE(client.tables({.timeout = 100ms}).has_value());
+  CHECK_FALSE(client.tables(Consistency::linearizable, {.timeout = 100ms}).has_value());
+  CHECK(client.tables(Consistency::local).value() == std::vector<std::string>{"t"});
   CHECK(client.get("t", "a", Consistency::local).value() == "b");
 }
 
