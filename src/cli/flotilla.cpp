@@ -87,9 +87,11 @@ int run(int count, char** words, const Commands& commands) {
   } catch (const CLI::ParseError& error) {
     const auto verbs = app.get_subcommands();  // the chosen one
     const std::string verb = verbs.empty() ? "" : " " + verbs.front()->get_name();
-    std::string why = verbs.empty() && count > 1 ? fmt::format("there is no verb {}", words[1]) : error.what();
-    if (!verbs.empty() && words[1] != verbs.front()->get_name())
-      why = "the verb must come first, and its options after it";
+    std::string why = error.what();
+    if (count > 1 && (verbs.empty() || words[1] != verbs.front()->get_name())) {
+      why = words[1][0] == '-' ? "a verb must come first, and its options after it"
+                               : fmt::format("there is no verb {}", words[1]);
+    }
     print(stderr, fmt::format("{}\n`flotilla{} --help` explains the usage.\n", why, verb));
     return Exit::wrong_usage;
   }
@@ -130,6 +132,10 @@ Result<std::string> read_small_file(const std::string& path) {
 Result<std::string> read_secret(const std::string& path, std::string_view kind) {
   if (path.empty()) return std::string();
   const auto text = read_small_file(path);
+  if (!text && text.error() == Errc::not_found) {  // the path is not shown, because it may be the secret itself
+    return fail(Errc::not_found,
+                fmt::format("the file with the {} cannot be read. The option takes the name of a file", kind));
+  }
   if (!text) return text;
   std::string secret = text->substr(0, text->find('\n'));
   if (secret.ends_with('\r')) secret.pop_back();

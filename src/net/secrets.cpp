@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <array>
+#include <cctype>
 #include <condition_variable>
 #include <fstream>
 #include <iterator>
@@ -85,26 +86,30 @@ Result<std::string> read_private(const std::filesystem::path& path) {
   return text;
 }
 
+/// Somebody may give a secret or a key instead of the name of its file. That must not get into a log.
+std::string shown(const std::filesystem::path& path) {
+  const std::string text = path.string();
+  const auto is_digit = [](char letter, bool) { return std::isxdigit(static_cast<unsigned char>(letter)) != 0; };
+  const bool has_secret = std::search_n(text.begin(), text.end(), 2 * key_bytes, true, is_digit) != text.end();
+  std::error_code error;
+  if ((!has_secret && text.find("PRIVATE KEY") == text.npos) || std::filesystem::exists(path, error)) return text;
+  return "(not shown, because it seems to be the content instead of the name of a file)";
+}
+
 Result<Secrets> read_secrets(const std::filesystem::path& path) {
   auto secrets = read_private(path).and_then(parse_secrets);
   if (secrets) return secrets;
-  if (std::error_code error; parse_secrets(path.filename().string()) && !std::filesystem::exists(path, error)) {
-    return fail(
-        Errc::invalid_argument,
-        "the secret of the cluster was given instead of the name of its file. Options::secret_file, --secret and "
-        "FLOTILLA_SECRET take the name of a file");
-  }
   return fail(
       Errc::invalid_argument,
       fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
                   "members need the same one",
-                  path.string(), secrets.error().message()));
+                  shown(path), secrets.error().message()));
 }
 
 Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& files) {
   if (const auto key = read_private(files.key); !key) {
     return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
-                                                    files.key.string(), key.error().message()));
+                                                    shown(files.key), key.error().message()));
   }
   for (const auto* path : {&files.certificate, &files.authority}) {
     if (path->empty()) continue;

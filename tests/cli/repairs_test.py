@@ -429,6 +429,11 @@ class Repairs(unittest.TestCase):
             refused = self.program.attempt(*words, '--secret', secret)
             self.assertIn('instead of the name', ' '.join((refused.stdout + refused.stderr).split()))
             self.assertNotIn(secret, refused.stdout + refused.stderr)
+            self.assertNotIn('It runs', refused.stdout)
+        for option in '--http-token', '--redis-password':
+            refused = self.program.attempt('serve', self.files / 'data', option, secret)
+            self.assertIn('takes the name of a file', refused.stderr)
+            self.assertNotIn(secret, refused.stderr)
 
     def test_serve_refuses_a_blank_password(self):
         for text in b' \n', b'\r\n':
