@@ -195,7 +195,7 @@ int run_recover(const RecoverWords& words) {
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
-  if (found.is_damaged() && !lost.empty()) {
+  if (!lost.empty()) {
     print(stdout, fmt::format("You named no directory for {}.\nIf one of these members still has data, answer no, and "
                               "name its directory too.\n",
                               fmt::join(lost, ", ")));

@@ -33,7 +33,7 @@ One more member for a running cluster. The address of any member is enough:
 If a disk is lost, start the member again with the same words and an empty directory. It takes its old place.
 That needs --cluster or --join. Without them, it refuses to work, or forms a second cluster if no other member reaches it.
 
-All members need the same commands. The program `flotilla` has the standard ones (put, cas, remove and others) and, even
+All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
 SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.
 

@@ -88,7 +88,8 @@ void checkpoint_without_log(state::Store& store, const Options& options) {
                     "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}",
                     store.last_checkpoint().index.value, saved.error().message());
   }
-  log_line(options.log_sink, LogLevel::warning, "the database was saved with all commands up to entry {}",
+  log_line(options.log_sink, LogLevel::warning,
+           "the database was saved with all commands up to entry {}, even if an earlier attempt failed",
            store.applied_index().value);
 }
 
