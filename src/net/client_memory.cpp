@@ -5,6 +5,13 @@
 
 namespace flotilla::detail {
 
+/// The allocator can need three times the memory that clients hold. So strangers get only a part, and cannot exhaust the memory
+/// of a member that has room for its limit.
+bool ClientMemory::is_exceeded() const {
+  constexpr std::size_t stranger_bytes_min = 16u << 20;
+  return bytes_ > bytes_max || stranger_bytes_ > std::max(bytes_max / 4, stranger_bytes_min);
+}
+
 MemoryAccount::MemoryAccount(std::shared_ptr<ClientMemory> all, std::function<void()> expel)
     : all_(std::move(all)), expel_(std::move(expel)) {
   const std::lock_guard lock(all_->mutex_);
@@ -20,10 +27,12 @@ void MemoryAccount::add(std::size_t bytes) {
   std::unique_lock lock(all_->mutex_);
   bytes_ += bytes;
   sum() += bytes;
-  while (!expelled_ && all_->bytes_ > all_->bytes_max) {
+  if (counts_as_stranger()) all_->stranger_bytes_ += bytes;
+  while (!expelled_ && all_->is_exceeded()) {
     MemoryAccount& account = next_to_expel();
     all_->accounts_.erase(&account);
     all_->bytes_ -= account.bytes_;
+    if (account.stranger_) all_->stranger_bytes_ -= account.bytes_;
     all_->leaving_bytes_ += account.bytes_;
     account.expelled_ = true;
     const auto expel = std::move(account.expel_);
@@ -37,6 +46,14 @@ void MemoryAccount::remove(std::size_t bytes) {
   const std::lock_guard lock(all_->mutex_);
   bytes_ -= bytes;
   sum() -= bytes;
+  if (counts_as_stranger()) all_->stranger_bytes_ -= bytes;
+}
+
+void MemoryAccount::set_stranger(bool stranger) {
+  const std::lock_guard lock(all_->mutex_);
+  if (counts_as_stranger()) all_->stranger_bytes_ -= bytes_;
+  stranger_ = stranger;
+  if (counts_as_stranger()) all_->stranger_bytes_ += bytes_;
 }
 
 /// Strangers go first, and then the clients that hold the most.

@@ -20,10 +20,14 @@ class ClientMemory {
 
  private:
   friend class MemoryAccount;
+  /// Requires mutex_.
+  bool is_exceeded() const;
+
   std::mutex mutex_;
   // Guarded by mutex_:
   std::unordered_set<MemoryAccount*> accounts_;  ///< of the clients that are not expelled
   std::size_t bytes_ = 0;                        ///< of these accounts
+  std::size_t stranger_bytes_ = 0;               ///< of the strangers among them
   std::size_t leaving_bytes_ = 0;                ///< that expelled clients have not freed yet
 };
 
@@ -38,16 +42,17 @@ class MemoryAccount {
   void add(std::size_t bytes);
   void remove(std::size_t bytes);
   bool is_expelled() const { return expelled_; }
-  void set_stranger(bool stranger) { stranger_ = stranger; }
+  void set_stranger(bool stranger);
 
  private:
   // These require the mutex of all_.
   std::size_t& sum() { return expelled_ ? all_->leaving_bytes_ : all_->bytes_; }
+  bool counts_as_stranger() const { return stranger_ && !expelled_; }
   MemoryAccount& next_to_expel();
 
   const std::shared_ptr<ClientMemory> all_;
-  std::atomic<bool> stranger_ = false;
   // These change only under the mutex of all_.
+  bool stranger_ = false;
   std::atomic<bool> expelled_ = false;
   std::function<void()> expel_;
   std::size_t bytes_ = 0;

@@ -491,6 +491,21 @@ TEST_CASE("links transfer large and small frames over real sockets") {
   far->stop();
 }
 
+TEST_CASE("strangers together get a quarter of the memory, and one that signs in no longer counts") {
+  const auto all = std::make_shared<detail::ClientMemory>();
+  all->bytes_max = 400'000'000;
+  detail::MemoryAccount first(all, [] {}), second(all, [] {}), third(all, [] {});
+  for (auto* account : {&first, &second, &third}) account->set_stranger(true);
+  first.add(90'000'000);
+  first.set_stranger(false);
+  second.add(60'000'000);
+  CHECK_FALSE(second.is_expelled());
+  third.add(50'000'000);
+  CHECK(second.is_expelled());
+  CHECK_FALSE(first.is_expelled());
+  CHECK_FALSE(third.is_expelled());
+}
+
 TEST_CASE("a client keeps its memory while strangers hold some, even if others are still leaving") {
   const auto all = std::make_shared<detail::ClientMemory>();
   all->bytes_max = 1'000'000;
