@@ -195,10 +195,13 @@ int run_recover(const RecoverWords& words) {
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
-  if (!lost.empty()) {
-    print(stdout, fmt::format("You named no directory for {}.\nIf one of these members still has data, answer no, and "
-                              "name its directory too.\n",
-                              fmt::join(lost, ", ")));
+  // A directory without its file `node` may be that of any member.
+  const auto nameless = std::ranges::count_if(survivors, &member::Examination::lacks_identity);
+  if (std::ssize(lost) > nameless) {
+    print(stdout,
+          fmt::format("You named no directory for {}{}.\n"
+                      "If one of these members still has data, answer no, and name its directory too.\n",
+                      nameless > 0 ? fmt::format("{} of ", std::ssize(lost) - nameless) : "", fmt::join(lost, ", ")));
   }
   for (const member::Examination& other : survivors) {
     if (&other != &found && other.needs_salvage) {

@@ -271,6 +271,7 @@ class Examiner {
   void replay(const state::Applied& applied) {
     raft::Configuration newest = applied.configuration;
     Index last = std::min(found_.log->commit_index, found_.log->last_index);
+    found_.committed_terms = log_->terms_until(found_.log->known_committed());
     found_.last = Examination::Last{found_.log->last_term, found_.log->last_index, applied.time};
     for (Index next = applied.index.next(); next <= found_.log->last_index;) {
       const auto entries = log_->read(next, read_bytes);

@@ -118,6 +118,34 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   return stored >= committed && raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
+/// Returns an index at which the two have committed different entries. That happens if old copies formed a majority.
+std::optional<Index> find_fork(const Examination& left, const Examination& right) {
+  if (left.committed_terms.empty() || right.committed_terms.empty()) return std::nullopt;
+  const Index index = std::min(left.log->known_committed(), right.log->known_committed());
+  const auto term_of = [index](const Examination& one) {
+    const auto after = std::ranges::upper_bound(one.committed_terms, index, {}, &raft::TermRun::first);
+    return after == one.committed_terms.begin() ? Term{} : std::prev(after)->term;
+  };
+  const bool differ = term_of(left) && term_of(right) && term_of(left) != term_of(right);
+  return differ ? std::optional(index) : std::nullopt;
+}
+
+Result<void> check_one_history(const std::vector<Examination>& survivors) {
+  for (const Examination& left : survivors) {
+    for (const Examination& right : survivors) {
+      const auto index = find_fork(left, right);
+      if (!index) continue;
+      return fail(Errc::invalid_argument,
+                  fmt::format("{} and {} have different committed entries at {}, for example because an old copy of a "
+                              "directory was started. Nothing was changed. Each may have acknowledged commands that "
+                              "the other lacks, so keep both, and compare them with `flotilla log`. Then choose one "
+                              "history, and repeat this with only one of its directories",
+                              left.directory.string(), right.directory.string(), index->value));
+    }
+  }
+  return {};
+}
+
 bool needs_repair(const Examination& found) {
   return found.has_damaged_tables() || found.diverged;
 }
@@ -207,6 +235,7 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             "cluster",
                             found.directory.string(), foreign->directory.string()));
   }
+  if (auto checked = check_one_history(survivors); !checked) return fail(checked.error());
   const auto is_behind = [](const Examination& left, const Examination& right) {
     return rank_of(left) < rank_of(right);
   };

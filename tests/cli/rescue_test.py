@@ -73,7 +73,7 @@ class Rescue(unittest.TestCase):
         (member.directory / 'node').unlink()
         (member.directory / 'log').rename(self.files / 'gone')
         wait_until('the member stops', lambda: member.process.poll() is not None)
-        self.recover('--salvage', member.directory)
+        self.assertNotIn('You named no directory', self.recover('--salvage', member.directory))
         self.check_has_all('one')
 
     def test_only_the_newest_log_is_recommended_for_a_replay(self):
@@ -88,6 +88,30 @@ class Rescue(unittest.TestCase):
         (newer / 'log/synced').unlink()
         self.program.run('replay', newer, self.files / 'new', '--include-uncertain')
         self.check_has_all('new')
+
+    def test_two_histories_are_not_called_a_sound_majority(self):
+        first = self.member('first')
+        reverted, stale = (self.member(name, '--join', first.address) for name in ('reverted', 'stale'))
+        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        stale.run('ls')  # it now knows that all vote
+        stale.kill()
+        reverted.close()
+        shutil.copytree(reverted.directory, self.files / 'copy', symlinks=True)
+        reverted.start(self.program)
+        reverted.wait()
+        self.write(first, *'abcde')
+        first.kill()
+        reverted.kill()
+        shutil.rmtree(reverted.directory)
+        (self.files / 'copy').rename(reverted.directory)
+        for member in reverted, stale:
+            member.start(self.program)
+        stale.wait()
+        self.write(stale, *'fghij')
+        stale.kill()
+        reverted.kill()
+        self.assertIn('different committed entries', self.refusal('recover', '--yes', first.directory, stale.directory))
+        self.recover(first.directory)
 
     def test_a_survivor_without_its_identity_counts(self):
         stale, newer = self.stale_and_newer()
