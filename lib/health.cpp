@@ -470,6 +470,12 @@ class Assessment {
           fmt::format("An earlier start of {} with an empty directory has left a second entry.", info.address),
           "The member has its data again. The leader removes that entry by itself.");
     }
+    if (successor != best_.members.end() && !available) {
+      return report(
+          fmt::format("{0} runs with the directory of the member that was at {1}. The row of {1} describes it.",
+                      info.address, successor->address),
+          "Keep that directory. If you run `flotilla recover`, name it too.");
+    }
     if (other.applied_index && !available) {
       return report(fmt::format("{} has a new directory and no vote yet, but has received the data up to entry {}.",
                                 info.address, other.applied_index.value),

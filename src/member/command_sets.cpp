@@ -76,7 +76,7 @@ void CommandSets::compare() {
     known->second = complete ? std::max(known->second, command.version) : std::min(known->second, command.version);
   }
   collect_shapes(shapes);
-  without_version_.clear();
+  const std::vector<std::string> reported = std::exchange(without_version_, {});
   partial_.clear();
   std::set<std::string_view> names;
   for (const Labels* list : lists) {
@@ -85,7 +85,7 @@ void CommandSets::compare() {
   for (const std::string_view name : names) {
     if (common_.contains(name)) continue;
     const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
-    if (std::all_of(lists.begin(), lists.end(), has_it)) {
+    if (std::all_of(lists.begin(), lists.end(), has_it) || std::ranges::count(reported, name) > 0) {
       without_version_.emplace_back(name);
     } else {
       partial_.emplace(name);  // that is normal during an upgrade, so it only matters if somebody calls it

@@ -236,6 +236,15 @@ TEST_CASE("with two clusters, the first member that was asked says which one is 
   says(health, "to replace this one, stop the members of this one");
 }
 
+TEST_CASE("a directory that was moved to the address of a lost member is not called new") {
+  Cluster cluster;
+  cluster[1] = cluster[2];
+  cluster.wipe(0);
+  cluster.wipe(2);
+  cluster.lose_leader();
+  says(assess(cluster.answers), "b runs with the directory of the member that was at c.");
+}
+
 TEST_CASE("a stopped member does not count, and its fault decides what to do with its directory") {
   Cluster cluster;
   cluster[1].fault = Error(Errc::io_error, "a sync has failed");

@@ -83,6 +83,17 @@ TEST_CASE("a command is allowed only if all voters have it, in both groups of a 
   CHECK(allows(sets, "c"));
 }
 
+TEST_CASE("a refused command is reported until all voters have it, even if another voter restarts") {
+  CommandSets sets({});
+  const Nodes differing{{NodeId{1}, {"a", "b"}}, {NodeId{2}, {"a"}}};
+  sets.update(voters({1, 2}), nodes_of(differing));
+  sets.refused("b");
+  sets.update(voters({1, 2}), nodes_of(differing));
+  CHECK(sets.without_version() == std::vector<std::string>{"b"});
+  sets.update(voters({1, 2}), nodes_of({{NodeId{1}, {"a", "b"}}, {NodeId{2}, {"a", "b"}}}));
+  CHECK(sets.without_version().empty());
+}
+
 TEST_CASE("a command gets the newest version that all voters have") {
   CommandSets sets({});
   const auto nodes = nodes_of({{NodeId{1}, {"a", "a@2", "a@3", "b@2"}}, {NodeId{2}, {"a", "a@2", "b"}}});
