@@ -12,7 +12,13 @@ std::string etag(std::string_view value);
 
 /// Whether `list` can match anything. An ETag without quotes never does.
 inline bool is_tag_list(std::string_view list) {
-  return list == "*" || (!list.starts_with('*') && !list.ends_with('*') && list.find('"') != std::string_view::npos);
+  if (list == "*") return true;
+  bool quoted = false;
+  for (const char letter : list) {
+    if (letter == '"') quoted = !quoted;
+    if (letter == '*' && !quoted) return false;
+  }
+  return list.find('"') != std::string_view::npos;
 }
 
 /// How the names in a list are compared. A weak one, W/"...", stands for values that are similar (RFC 9110, 8.8.3.2).
