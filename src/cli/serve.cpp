@@ -147,10 +147,13 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
   if (!words.http_token.empty()) services += " --http-token " + words.http_token;
   if (words.redis && words.redis_password.empty()) services += " --redis";
   if (!words.redis_password.empty()) services += " --redis-password " + words.redis_password;
-  const bool http = words.http || !words.http_token.empty();
+  // Without a token or a password, these servers accept only clients on a loopback address.
+  const bool is_local =
+      address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("localhost:");
+  const bool http = (words.http && is_local) || !words.http_token.empty();
   const std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
   const std::size_t colon = address.rfind(':');
-  const std::string redis = words.redis || !words.redis_password.empty()
+  const std::string redis = (words.redis && is_local) || !words.redis_password.empty()
                                 ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}\n", address.substr(0, colon),
                                               address.substr(colon + 1))
                                 : std::string();

@@ -114,8 +114,7 @@ Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& fil
   for (const auto* path : {&files.certificate, &files.authority}) {
     if (path->empty()) continue;
     if (const auto small = check_small_file(*path); !small)
-      return fail(Errc::invalid_argument,
-                  fmt::format("{} cannot be used: {}", path->string(), small.error().message()));
+      return fail(Errc::invalid_argument, fmt::format("{} cannot be used: {}", shown(*path), small.error().message()));
   }
   return make_tls_context(files);
 }
