@@ -80,6 +80,7 @@ void Applier::drain() {
   const auto applied = apply();
   if (!applied && !state::lacks_space(applied.error())) return end(applied.error());
   if (!applied && std::exchange(full_, applied.error().code()) != applied.error().code()) {
+    waits_for_space_ = true;
     loop_.post([this, why = applied.error()] { events_.full(why); });
   }
   if (applied && has_more()) executor_.post([this] { drain(); });
@@ -150,8 +151,10 @@ Result<void> Applier::apply() {
   const Duration begun = loop_.now();
   auto outcomes = apply_to_store();
   if (!outcomes) return fail(outcomes.error());
-  // Before the callers get their results, or their next commands would still be refused.
-  if (std::exchange(full_, {})) loop_.post([this] { events_.full(std::nullopt); });
+  if (std::exchange(full_, {})) {
+    waits_for_space_ = false;
+    loop_.post([this] { events_.full(std::nullopt); });
+  }
   const Duration applied = loop_.now();
   apply_.add(applied - begun);
   progress_.clear();

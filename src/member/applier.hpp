@@ -65,6 +65,8 @@ class Applier {
   /// Tries a waiting batch again. To be called when there may be space again, or when `hold_back` may have changed.
   void retry();
   bool held_back() const { return held_back_.load(std::memory_order_relaxed); }
+  /// Whether a batch waits for space. This ends before the callers get their results. Events::full may come later.
+  const std::atomic<bool>& waits_for_space() const { return waits_for_space_; }
   /// Applies nothing more until go_on(). Thread of both: apply executor.
   void pause() {
     FLOTILLA_ASSERT_ON(executor_);
@@ -125,6 +127,7 @@ class Applier {
   bool reporting_ = false;              // guarded by mutex_: a task on the loop will report unreported_
   std::atomic<bool> retrying_ = false;  ///< a retry is queued, perhaps behind a long task
   std::atomic<bool> held_back_ = false;
+  std::atomic<bool> waits_for_space_ = false;
   // Used on the apply executor only:
   std::vector<raft::Entry> batch_;     ///< if not empty between two tasks, it waits for retry()
   Report progress_;                    ///< of the current batch

@@ -67,7 +67,8 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                                                      error.message())));
                        }}),
       idle_compaction_(platform_.loop, *storage.started.store, options_),
-      space_(platform_.loop, platform_.log, storage.files, *storage.started.store, options_),
+      space_(platform_.loop, platform_.log, storage.files, *storage.started.store, options_,
+             applier_.waits_for_space()),
       leadership_({.loop = platform_.loop,
                    .driver = driver_,
                    .store = *storage.started.store,

@@ -29,7 +29,7 @@ class Leadership {
     Loop& loop;
     Driver& driver;
     const state::Store& store;
-    const Space& space;
+    Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
     std::function<bool(NodeId)> lacks_space;  ///< see LeaderView

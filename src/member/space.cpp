@@ -43,12 +43,13 @@ std::optional<Error> cannot_examine(const Error& error) {
 }  // namespace
 
 Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store,
-             const Options& options)
+             const Options& options, const std::atomic<bool>& apply_waits)
     : loop_(loop),
       executor_(executor),
       files_(files),
       store_(store),
       options_(options),
+      apply_waits_(apply_waits),
       found_(look(files, store, options)) {}
 
 Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {

@@ -8,6 +8,7 @@
 #pragma once
 
 #include <array>
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
@@ -31,7 +32,8 @@ namespace flotilla::member {
 class Space {
  public:
   /// Measures the free space on `executor`, because that may take a while.
-  Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store, const Options& options);
+  Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store, const Options& options,
+        const std::atomic<bool>& apply_waits);
 
   /// Returns whether it has begun a measurement.
   bool tick();
@@ -61,7 +63,9 @@ class Space {
   /// Returns why a leader must not append a command of this size; nullopt if it may. With proposal_dropped, there may
   /// be room after the next measurement. If `removes` returns true, the command needs no room in the database.
   template <class Removes>
-  std::optional<Error> refuse(std::size_t bytes, const Removes& removes, const raft::Core& core) const {
+  std::optional<Error> refuse(std::size_t bytes, const Removes& removes, const raft::Core& core) {
+    // The next command of a caller can reach the loop before set_full() learns that the wait has ended.
+    if (!apply_waits_) full_[static_cast<std::size_t>(Writer::state)].reset();
     if (blocked_) return blocked_;
     auto why = refuse(bytes, core);
     return why && !unwritable() && removes() ? std::nullopt : why;
@@ -85,6 +89,7 @@ class Space {
   files::FileSystem& files_;
   const state::Store& store_;
   const Options& options_;
+  const std::atomic<bool>& apply_waits_;  ///< Applier::waits_for_space()
   Findings found_;
   DiskForecast forecast_;
   std::array<std::optional<Error>, 2> full_;  ///< for each Writer, why it waits

@@ -1,5 +1,6 @@
 // Databases that have reached Options::map_size.
 #include <algorithm>
+#include <atomic>
 
 #include <doctest/doctest.h>
 
@@ -180,6 +181,48 @@ TEST_CASE("a command gets the pages that the one before it has freed") {
   std::filesystem::remove(options.data_dir / "state");
   const auto replayed = replay(again, commands);
   if (!replayed) FAIL(replayed.error().message());
+}
+
+TEST_CASE("a caller whose command has waited for space is not refused the next one, even if the loop is behind") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.map_size = 48u << 20;
+  options.command_timeout = 60s;
+  std::atomic<bool> has_fitted = false, loop_is_held = false, may_finish = false, loop_may_go_on = false;
+  Commands commands;
+  commands.add_removing("nothing", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  commands.add_removing("rewrite", [&](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    const std::string value(16'000, args[0].at(0));
+    for (int key = 0; key < 2'500; ++key) {
+      if (!txn.table("t").put(std::to_string(key), value)) return Bytes();
+    }
+    has_fitted = args[0] == "c";
+    if (has_fitted) may_finish.wait(false);
+    return Bytes();
+  });
+  DB db = DB::open(options, commands).value();
+  REQUIRE(db.command("rewrite", {"a"}).get());
+  std::optional<ReadTxn> reader = db.read().value();  // keeps the first copy, so the third does not fit
+  REQUIRE(db.command("rewrite", {"b"}).get());
+  auto waiting = db.command("rewrite", {"c"});
+  eventually([&] { return db.status().unwritten == Unwritten::database; });
+  reader.reset();
+  eventually([&] { return has_fitted.load(); });
+  // The loop completes a refused call, so this holds it up. The barrier then queues its next turn.
+  db.command("nothing", {}, [&](Result<Bytes> refused) {
+    loop_is_held = !refused;
+    loop_may_go_on.wait(false);
+  });
+  eventually([&] { return loop_is_held.load(); });
+  auto barrier = db.barrier();
+  may_finish = true;
+  may_finish.notify_all();
+  CHECK(waiting.get());
+  auto next = db.command("nothing", {});
+  loop_may_go_on = true;
+  loop_may_go_on.notify_all();
+  const auto done = next.get();
+  if (!done) FAIL(done.error().message());
 }
 
 TEST_CASE("large values fit into a database whose free pages are scattered") {
