@@ -14,11 +14,11 @@ namespace {
 
 constexpr Duration calling_time = std::chrono::hours(24);
 
+}  // namespace
+
 std::string former_members_path(const std::filesystem::path& data_dir) {
   return data_dir / "former_members";
 }
-
-}  // namespace
 
 Result<void> write_former_members(files::FileSystem& files, const std::filesystem::path& data_dir,
                                   const raft::Configuration& configuration, NodeId self) {

@@ -23,6 +23,7 @@ inline constexpr Duration former_member_pause = std::chrono::milliseconds(200);
 /// Records the addresses of all members of `configuration` except `self`.
 Result<void> write_former_members(files::FileSystem& files, const std::filesystem::path& data_dir,
                                   const raft::Configuration& configuration, NodeId self);
+std::string former_members_path(const std::filesystem::path& data_dir);
 /// Returns no addresses if the file does not exist.
 Result<std::vector<Address>> read_former_members(files::FileSystem& files, const std::filesystem::path& data_dir);
 

@@ -15,10 +15,6 @@ namespace {
 /// Time for the connection and the TLS handshake of a call.
 constexpr Duration call_time = std::chrono::milliseconds(200);
 
-std::string expected_path(const std::filesystem::path& data_dir) {
-  return data_dir / "expected";
-}
-
 /// With several members, this only suffices for a recovered cluster, which calls more often than others.
 Duration listening_time(const Context& context) {
   if (!listens_first(context.options)) return {};
@@ -27,6 +23,10 @@ Duration listening_time(const Context& context) {
 }
 
 }  // namespace
+
+std::string expected_path(const std::filesystem::path& data_dir) {
+  return data_dir / "expected";
+}
 
 bool listens_first(const Options& options) {
   return !options.cluster.empty() && !options.listen.ends_with(":0");

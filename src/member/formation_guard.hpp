@@ -15,6 +15,7 @@ namespace flotilla::member {
 /// Whether a new member with these options listens for calls before it helps to form a cluster. Each one with a list does,
 /// except at a port that the system has only just chosen.
 bool listens_first(const Options& options);
+std::string expected_path(const std::filesystem::path& data_dir);
 /// Returns the address in data/expected, or an empty one if the file does not exist.
 Result<Address> read_expected(files::FileSystem& files, const std::filesystem::path& data_dir);
 

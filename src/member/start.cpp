@@ -17,6 +17,7 @@
 #include "log/synced_position.hpp"
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
+#include "member/inherited_files.hpp"
 #include "member/replay.hpp"
 #include "member/unfinished.hpp"
 #include "net/address.hpp"
@@ -185,6 +186,7 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
                             DirectoryLock lock, member::Identity identity) {
   files::FileSystem& files = surroundings.files;
   if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
+  if (auto synced = sync_inherited_files(files, options.data_dir); !synced) return fail(synced.error());
   Started started{
       .lock = std::move(lock), .identity = identity, .log = {}, .directory = {}, .store = {}, .restored = {}};
   // If this created a log in place of a lost one, the next start would accept it.

@@ -12,7 +12,6 @@
 namespace flotilla::state {
 namespace {
 
-constexpr std::string_view name = "checkpoint";
 constexpr std::uint32_t checkpoint_magic = 0x50435446;  // "FTCP"
 // Only a copy needs the newer version. So older programs can open a database that was closed.
 constexpr std::uint32_t version_in_place = 1;
@@ -56,6 +55,10 @@ std::optional<Checkpoint> decode(std::string_view bytes) {
 
 }  // namespace
 
+std::filesystem::path checkpoint_path(const std::filesystem::path& directory) {
+  return directory / "checkpoint";
+}
+
 std::filesystem::path pages_path(const std::filesystem::path& directory, std::uint8_t copy) {
   return directory / (copy == 0 ? "data.mdb" : fmt::format("checkpoint.{}.mdb", copy));
 }
@@ -69,7 +72,7 @@ Result<std::unique_ptr<files::File>> open_pages(const std::filesystem::path& dir
 }
 
 Result<Checkpoint> read_checkpoint(const std::filesystem::path& directory, files::FileSystem& files) {
-  const std::filesystem::path path = directory / name;
+  const std::filesystem::path path = checkpoint_path(directory);
   const auto bytes = files::read_file(files, path);
   if (!bytes) return fail(bytes.error());
   auto checkpoint = decode(*bytes);
@@ -79,7 +82,7 @@ Result<Checkpoint> read_checkpoint(const std::filesystem::path& directory, files
 
 Result<void> write_checkpoint(const std::filesystem::path& directory, const Checkpoint& checkpoint, bool sync,
                               files::FileSystem& files) {
-  return files::replace_file(files, directory / name, encode(checkpoint), sync);
+  return files::replace_file(files, checkpoint_path(directory), encode(checkpoint), sync);
 }
 
 }  // namespace flotilla::state

@@ -33,6 +33,8 @@ struct Checkpoint {
   std::uint8_t copy = 0;
 };
 
+/// The file in `directory` that describes its checkpoint.
+std::filesystem::path checkpoint_path(const std::filesystem::path& directory);
 /// The file in `directory` that has the pages of a checkpoint; see Checkpoint::copy.
 std::filesystem::path pages_path(const std::filesystem::path& directory, std::uint8_t copy);
 /// Opens that file for reading. damaged: it is missing.

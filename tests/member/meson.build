@@ -51,7 +51,8 @@ test('agreement',
      executable('test_agreement', 'agreement_test.cpp', 'replay_test.cpp', 'versions_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
      suite: 'unit')
-recovery_tests = executable('test_recovery', 'history_test.cpp', 'recovery_test.cpp', 'survivors_test.cpp',
+recovery_tests = executable('test_recovery', 'history_test.cpp', 'inherited_files_test.cpp', 'recovery_test.cpp',
+  'survivors_test.cpp',
   objects: memory_files, dependencies: [db_dep, files_testing_dep, test_dep], include_directories: include_directories('.'))
 test('recovery', recovery_tests, args: '--test-suite=member.recovery', suite: ['unit', 'threads'], timeout: 120)
 test('power_loss', recovery_tests, args: '--test-suite=member.power_loss', suite: 'unit', timeout: 120)

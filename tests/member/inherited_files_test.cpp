@@ -1,0 +1,66 @@
+// Starts in a directory that another program has written.
+#include <doctest/doctest.h>
+
+#include "db_fixture.hpp"
+#include "files/memory_file.hpp"
+#include "member/start.hpp"
+#include "support/copy_killed.hpp"
+
+using namespace flotilla;
+using namespace flotilla::test;
+
+namespace {
+
+/// Copies a directory to a disk in memory as `cp -a` does: nothing of the copy is durable.
+void copy_without_sync(files::MemoryFileSystem& disk, const std::filesystem::path& from,
+                       const std::filesystem::path& to) {
+  REQUIRE(disk.make_directory(to));
+  for (const auto& entry : std::filesystem::directory_iterator(from)) {
+    const std::filesystem::path path = to / entry.path().filename();
+    if (entry.is_symlink()) {
+      REQUIRE(disk.make_link(std::filesystem::read_symlink(entry.path()), path));
+    } else if (entry.is_directory()) {
+      copy_without_sync(disk, entry.path(), path);
+    } else {
+      const std::string bytes = files::read_file(files::posix_file_system(), entry.path()).value();
+      REQUIRE(disk.open(path, files::FileSystem::Mode::create).value()->write_at(0, bytes));
+    }
+  }
+}
+
+std::uint64_t hash_after_start(files::FileSystem& files, const std::filesystem::path& directory) {
+  const auto started =
+      member::start({.files = files, .random = 7, .prepare_ahead = false}, test_options(directory), test_commands());
+  if (!started) FAIL(started.error().message());
+  return state::Store::content_hash(started->store->read().value()).value();
+}
+
+}  // namespace
+
+TEST_SUITE_BEGIN("member.power_loss");
+
+TEST_CASE("a directory that was copied without a sync survives a power loss once its member has started") {
+  for (const bool was_killed : {false, true}) {
+    CAPTURE(was_killed);
+    const TempDir dir;
+    std::uint64_t expected = 0;
+    {
+      Options options = test_options(dir / "member");
+      options.segment_bytes = 64u << 10;
+      DB db = DB::open(options, test_commands()).value();
+      for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {std::to_string(i), std::string(20'000, 'v')}).get());
+      REQUIRE(db.checkpoint().get());
+      REQUIRE(db.command("put", {"after", "the checkpoint"}).get());
+      expected = state::Store::content_hash(db.read().value()).value();
+      if (was_killed) copy_killed(dir / "member", dir / "killed");
+    }
+    const TempDir place;
+    files::MemoryFileSystem disk(place.path());
+    copy_without_sync(disk, dir / (was_killed ? "killed" : "member"), place / "moved");
+    REQUIRE(hash_after_start(disk, place / "moved") == expected);
+    disk.crash([] { return false; });
+    CHECK(hash_after_start(disk, place / "moved") == expected);
+  }
+}
+
+TEST_SUITE_END();
