@@ -20,8 +20,9 @@ constexpr std::size_t group_max = 256;
 constexpr std::size_t group_bytes_max = 256 * 1024;
 /// Larger replies are sent before more are read.
 constexpr std::size_t out_bytes_max = 1 << 20;
-/// After reads that have spent so much, other clients of the thread get their turn.
+/// After reads that have spent so much, or have taken so long, other clients of the thread get their turn.
 constexpr std::uint64_t turn_bytes_max = 16 << 20;
+constexpr std::chrono::milliseconds turn_time_max{10};
 /// A command with more words counts as held memory while it runs, because it may wait for each of them as a key.
 constexpr std::size_t uncounted_words_max = 64;
 /// How long a client without the password is tolerated.
@@ -420,8 +421,9 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
           break;
         }
         met_due = space.met_due();
-        yields = space.spent() > turn_bytes_max;
         const Clock::time_point end = Clock::now();
+        turn_time_ += end - begin;
+        yields = space.spent() > turn_bytes_max || turn_time_ > turn_time_max;
         if (!met_due)
           finish(group_.command(next), group_.words(next), end - begin, out.view()[0], out.view().substr(1));
         begin = end;
@@ -429,6 +431,7 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
       }
     }
     if (out_.size() > out_bytes_max) co_await finish_sending();
+    if (yields) turn_time_ = {};
     if (yields) co_await sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));

@@ -15,6 +15,8 @@ namespace {
 // writes.
 constexpr int handlers_per_turn = 64;
 constexpr int rounds_per_turn = 4;
+/// A few slow handlers would delay writes too, so a turn begins no handler after this time.
+constexpr std::chrono::milliseconds turn_time_max{5};
 /// Rounds of handlers when the loop ends. Coroutines need a few to notice the end.
 constexpr int last_rounds = 100;
 
@@ -144,11 +146,13 @@ void AsioLoop::run() {
     end_sleep();
     end_turn();
     bool more = false;
+    const Duration end = now() + turn_time_max;
     for (int count = 0; count < handlers_per_turn; ++count) {
       std::size_t ran = 1;  // also after an exception, because more may be ready
       guarded([&] { ran = io_.poll_one(); });
       if (ran == 0) break;
       more = true;
+      if (now() >= end) break;
     }
     if (more) end_turn();
   }

@@ -211,6 +211,18 @@ def broadcasts_name_only_keys_that_the_user_may_read(ours):
         ours.ask('ACL', 'SETUSER', 'ann', 'resetkeys', '~z')
 
 
+def a_pipeline_of_slow_reads_lets_others_take_turns(program):
+    with tempfile.TemporaryDirectory() as directory, Cluster(program, directory) as cluster:
+        slow = Client(cluster.members[0].port, timeout=120)
+        others = [another(slow) for _ in range(8)]  # some share its thread
+        slow.ask('MSET', 'a', 'ab' * 2500, 'b', 'ba' * 2500)
+        slow.socket.sendall(b'SET begun 1\r\n' + b'LCS a b LEN\r\n' * 250)
+        assert any(others[0].ask('GET', 'begun') for _ in range(10_000))
+        assert [other.ask('PING') for other in others] == [b'+PONG'] * 8
+        assert not select.select([slow.socket], [], [], 0)[0], 'the others have waited for the whole pipeline'
+        cluster.members[0].process.kill()
+
+
 def main():
     with tempfile.TemporaryDirectory() as directory, Cluster(sys.argv[1], directory) as cluster, redis_server(directory) as port:
         ours, redis = Client(cluster.members[0].port, timeout=120), Client(port)
@@ -226,6 +238,7 @@ def main():
         a_client_that_loses_its_rights_while_it_does_not_read_gets_no_new_data(ours)
         broadcasts_name_only_keys_that_the_user_may_read(ours)
         what_clients_send_and_leave_behind_has_a_common_limit(ours)
+    a_pipeline_of_slow_reads_lets_others_take_turns(sys.argv[1])
 
 
 main()
