@@ -18,7 +18,7 @@ inline bool is_tag_list(std::string_view list) {
     if (letter == '"') quoted = !quoted;
     if (letter == '*' && !quoted) return false;
   }
-  return list.find('"') != std::string_view::npos;
+  return !quoted && list.find('"') != std::string_view::npos;
 }
 
 /// How the names in a list are compared. A weak one, W/"...", stands for values that are similar (RFC 9110, 8.8.3.2).

@@ -72,6 +72,7 @@ TEST_CASE("an ETag that a client does not know does not make its write unconditi
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "2", "If-None-Match: *, \"x\"\r\n")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "2", "If-None-Match: \"x\", *\r\n")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "2", "If-None-Match: \"x\", *, \"y\"\r\n")) == 400);
+  CHECK(status_of(server.ask("PUT", "/tables/t/k", "2", "If-None-Match: \"x, *\r\n")) == 400);
   const std::string put = R"({"op":"put","table":"t","key":"k","value":"2"}])";
   CHECK(status_of(server.ask("POST", "/batch", R"([{"op":"no_match","table":"t","key":"k","etag":"x"},)" + put)) ==
         400);
