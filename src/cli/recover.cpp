@@ -196,12 +196,11 @@ int run_recover(const RecoverWords& words) {
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
   print(stdout, consequences(found));
   // A directory without its file `node` may be that of any member.
-  const auto nameless = std::ranges::count_if(survivors, &member::Examination::lacks_identity);
-  if (std::ssize(lost) > nameless) {
-    print(stdout,
-          fmt::format("You named no directory for {}{}.\n"
-                      "If one of these members still has data, answer no, and name its directory too.\n",
-                      nameless > 0 ? fmt::format("{} of ", std::ssize(lost) - nameless) : "", fmt::join(lost, ", ")));
+  const bool nameless = std::ranges::any_of(survivors, &member::Examination::lacks_identity);
+  if (!lost.empty() && !(nameless && found.configuration.members.size() == 1)) {
+    print(stdout, fmt::format("You named no directory for {}{}.\n"
+                              "If one of these members still has data, answer no, and name its directory too.\n",
+                              fmt::join(lost, ", "), nameless ? ", unless it is one without the file `node`" : ""));
   }
   for (const member::Examination& other : survivors) {
     if (&other != &found && other.needs_salvage) {

@@ -268,10 +268,24 @@ class Examiner {
     replay(applied);
   }
 
+  /// Stops at an entry that cannot be read. replay() reports it if a start needs it.
+  void note_committed() {
+    found_.committed_crcs.clear();
+    const Index last = std::min(found_.log->known_committed(), found_.log->last_index);
+    for (Index next = found_.log->first_index; next <= last;) {
+      const auto entries = log_->read(next, read_bytes);
+      if (!entries || entries->empty()) return;
+      for (const raft::Entry& entry : *entries) {
+        if (entry.index <= last) found_.committed_crcs.push_back(entry.crc);
+      }
+      next = entries->back().index.next();
+    }
+  }
+
   void replay(const state::Applied& applied) {
     raft::Configuration newest = applied.configuration;
     Index last = std::min(found_.log->commit_index, found_.log->last_index);
-    found_.committed_terms = log_->terms_until(found_.log->known_committed());
+    if (options_.for_recovery) note_committed();
     found_.last = Examination::Last{found_.log->last_term, found_.log->last_index, applied.time};
     for (Index next = applied.index.next(); next <= found_.log->last_index;) {
       const auto entries = log_->read(next, read_bytes);

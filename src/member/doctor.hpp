@@ -67,8 +67,9 @@ struct Examination {
     std::uint64_t time = 0;  ///< highest log time, in microseconds since the epoch
   };
   std::optional<Last> last;
-  std::vector<raft::TermRun> committed_terms;  ///< of the entries in the log that are known to be committed
-  raft::Configuration configuration;           ///< the newest one that this member has
+  /// Checksums of the entries that are known to be committed, from the first one in the log. Only for a recovery.
+  std::vector<std::uint32_t> committed_crcs;
+  raft::Configuration configuration;  ///< the newest one that this member has
 
   std::vector<std::string> start;  ///< steps of a start, in order; empty for a live member
   std::vector<Problem> problems;

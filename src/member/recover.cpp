@@ -118,16 +118,18 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   return stored >= committed && raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
-/// Returns an index at which the two have committed different entries. That happens if old copies formed a majority.
+/// Returns the first index at which the two logs have different committed entries. That happens if old copies formed a
+/// majority. Logs that do not overlap cannot be compared.
 std::optional<Index> find_fork(const Examination& left, const Examination& right) {
-  if (left.committed_terms.empty() || right.committed_terms.empty()) return std::nullopt;
-  const Index index = std::min(left.log->known_committed(), right.log->known_committed());
-  const auto term_of = [index](const Examination& one) {
-    const auto after = std::ranges::upper_bound(one.committed_terms, index, {}, &raft::TermRun::first);
-    return after == one.committed_terms.begin() ? Term{} : std::prev(after)->term;
+  if (left.committed_crcs.empty() || right.committed_crcs.empty()) return std::nullopt;
+  const auto crc_of = [](const Examination& one, Index index) {
+    const std::uint64_t offset = index - one.log->first_index;
+    return offset < one.committed_crcs.size() ? std::optional(one.committed_crcs[offset]) : std::nullopt;
   };
-  const bool differ = term_of(left) && term_of(right) && term_of(left) != term_of(right);
-  return differ ? std::optional(index) : std::nullopt;
+  for (Index index = std::max(left.log->first_index, right.log->first_index);; index = index.next()) {
+    if (!crc_of(left, index) || !crc_of(right, index)) return std::nullopt;
+    if (crc_of(left, index) != crc_of(right, index)) return index;
+  }
 }
 
 Result<void> check_one_history(const std::vector<Examination>& survivors) {
@@ -139,7 +141,7 @@ Result<void> check_one_history(const std::vector<Examination>& survivors) {
                   fmt::format("{} and {} have different committed entries at {}, for example because an old copy of a "
                               "directory was started. Nothing was changed. Each may have acknowledged commands that "
                               "the other lacks, so keep both, and compare them with `flotilla log`. Then choose one "
-                              "history, and repeat this with only one of its directories",
+                              "history, and repeat this with only one of its directories: the one whose log ends last",
                               left.directory.string(), right.directory.string(), index->value));
     }
   }
@@ -179,12 +181,15 @@ std::string how_to_continue(const std::vector<Examination>& survivors) {
     if (!can_start(one)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
   }
   const std::string fact =
-      "these members are a majority of their cluster's voters, so nothing is lost, and nothing was changed";
-  if (unable.empty()) return fact + ". Start them";
+      "these members are a majority of their cluster's voters, so they need no recovery, and nothing was changed";
+  const std::string_view exception =
+      "But if an old copy of a directory has ever run in this cluster, first copy all directories, because a start "
+      "can overwrite commands that only one of them has";
+  if (unable.empty()) return fmt::format("{}. Start them. {}", fact, exception);
   return fmt::format(
       "even without {0}, {1}. Move {0} away, then start all members. A member with an empty directory receives the "
-      "data from the others",
-      unable, fact);
+      "data from the others. {2}",
+      unable, fact, exception);
 }
 
 /// Makes sure that no member continues from an older log than the chosen one.

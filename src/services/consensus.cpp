@@ -219,7 +219,8 @@ Result<void> Consensus::admit(net::LinkServer::ConnectionId connection, const ne
     return fail(Errc::rolled_back,
                 "another run of this member has connected before, which this directory does not know");
   }
-  newest = run;
+  // After a quick restart, nobody finds the port closed. The new run also proves that the earlier one has ended.
+  if (std::exchange(newest, run) != run) events_.unreachable(hello.node_id, true);
   accepted_[connection] = hello;
   dial_back(hello);
   const auto unlisted = std::count_if(receivers_.begin(), receivers_.end(),

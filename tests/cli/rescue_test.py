@@ -6,6 +6,8 @@ usage: rescue_test.py PROGRAM [-k PART_OF_A_NAME]
 import os
 import pathlib
 import shutil
+import signal
+import socket
 import sys
 import tempfile
 import unittest
@@ -89,14 +91,45 @@ class Rescue(unittest.TestCase):
         self.program.run('replay', newer, self.files / 'new', '--include-uncertain')
         self.check_has_all('new')
 
-    def test_two_histories_are_not_called_a_sound_majority(self):
-        first = self.member('first')
-        reverted, stale = (self.member(name, '--join', first.address) for name in ('reverted', 'stale'))
+    def three_voters(self, *options):
+        first = self.member('first', *options)
+        others = [self.member(name, '--join', first.address, *options) for name in ('second', 'third')]
         wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
-        stale.run('ls')  # it now knows that all vote
+        for member in others:
+            member.run('ls')  # it now knows that all vote
+        return first, *others
+
+    def test_a_leader_that_is_restarted_at_once_is_replaced_without_a_timeout(self):
+        leader, *followers = self.three_voters('--election-timeout', '60000')
+        for member in followers:  # so that they never find the leader's port closed
+            member.process.send_signal(signal.SIGSTOP)
+        leader.kill()
+        leader.start(self.program)
+        wait_until('it listens again', lambda: self.listens(leader))
+        for member in followers:
+            member.process.send_signal(signal.SIGCONT)
+        self.write(followers[0], 'a')
+
+    @staticmethod
+    def listens(member):
+        with socket.socket() as probe:
+            return probe.connect_ex(('127.0.0.1', member.port)) == 0
+
+    def test_two_histories_are_not_called_a_sound_majority(self):
+        self.check_two_histories(in_one_term=False)
+
+    def test_two_histories_of_one_term_are_noticed(self):
+        self.check_two_histories(in_one_term=True)
+
+    def check_two_histories(self, in_one_term):
+        first, reverted, stale = self.three_voters()
         stale.kill()
-        reverted.close()
+        if in_one_term:
+            first.kill()
+        reverted.kill() if in_one_term else reverted.close()
         shutil.copytree(reverted.directory, self.files / 'copy', symlinks=True)
+        if in_one_term:
+            first.start(self.program)
         reverted.start(self.program)
         reverted.wait()
         self.write(first, *'abcde')
