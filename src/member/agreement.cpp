@@ -138,7 +138,8 @@ std::optional<Error> Agreement::differences() const {
   if (texts.empty()) return std::nullopt;
   return Error(Errc::diverged,
                fmt::format("{}. A command depends on more than its arguments and its transaction, or the "
-                           "members run programs in which it was edited without a new version",
+                           "members run programs in which it was edited without a new version. It can also mean that "
+                           "an old copy of a directory was started, so keep every directory that you replace",
                            fmt::join(texts, "; ")));
 }
 

@@ -11,6 +11,7 @@
 #include "base/advice.hpp"
 #include "log/synced_position.hpp"
 #include "member/absent_members.hpp"
+#include "member/inherited_files.hpp"
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
@@ -137,12 +138,19 @@ Result<void> check_one_history(const std::vector<Examination>& survivors) {
     for (const Examination& right : survivors) {
       const auto index = find_fork(left, right);
       if (!index) continue;
-      return fail(Errc::invalid_argument,
-                  fmt::format("{} and {} have different committed entries at {}, for example because an old copy of a "
-                              "directory was started. Nothing was changed. Each may have acknowledged commands that "
-                              "the other lacks, so keep both, and compare them with `flotilla log`. Then choose one "
-                              "history, and repeat this with only one of its directories: the one whose log ends last",
-                              left.directory.string(), right.directory.string(), index->value));
+      std::vector<std::string> ends;
+      for (const Examination& one : survivors) {
+        const auto [term, last] = end_of(one);
+        ends.push_back(fmt::format("{} ends in term {} at entry {}", one.directory.string(), term.value, last.value));
+      }
+      return fail(
+          Errc::invalid_argument,
+          fmt::format("{} and {} have different committed entries at {}, for example because an old copy of a "
+                      "directory was started. Nothing was changed. Each may have acknowledged commands that "
+                      "the other lacks, so keep both, and compare them with `flotilla log`. Then choose one "
+                      "history, and repeat this with only one of its directories: the one with the highest term, and "
+                      "among equal terms the one with the highest entry. {}. Do not name the others again",
+                      left.directory.string(), right.directory.string(), index->value, fmt::join(ends, ", ")));
     }
   }
   return {};
@@ -324,6 +332,10 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",
       found.last->index.value, found.last->term.value, hex(found.identity->cluster_id));
   if (auto kept = files::write_file_durably(files, found.directory / "recovered", decision); !kept) return kept;
+  // The operator may have just moved the directory to this machine.
+  if (auto synced = sync_inherited_files(files, found.directory); !synced) return synced;
+  if (auto synced = files.sync_directory(found.directory / found.database); !synced) return synced;
+  if (auto synced = make_durably(files, found.directory); !synced) return synced;
   return end_change(files, found.directory, "recover");
 }
 

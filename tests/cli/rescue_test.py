@@ -143,7 +143,9 @@ class Rescue(unittest.TestCase):
         self.write(stale, *'fghij')
         stale.kill()
         reverted.kill()
-        self.assertIn('different committed entries', self.refusal('recover', '--yes', first.directory, stale.directory))
+        refusal = self.refusal('recover', '--yes', first.directory, stale.directory)
+        self.assertIn('different committed entries', refusal)
+        self.assertRegex(' '.join(refusal.split()), r'highest term.* ends in term \d+ at entry \d+, .* ends in term')
         self.recover(first.directory)
 
     def test_a_survivor_without_its_identity_counts(self):

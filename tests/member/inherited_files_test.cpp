@@ -3,6 +3,7 @@
 
 #include "db_fixture.hpp"
 #include "files/memory_file.hpp"
+#include "member/recover.hpp"
 #include "member/start.hpp"
 #include "support/copy_killed.hpp"
 
@@ -61,6 +62,26 @@ TEST_CASE("a directory that was copied without a sync survives a power loss once
     disk.crash([] { return false; });
     CHECK(hash_after_start(disk, place / "moved") == expected);
   }
+}
+
+TEST_CASE("a directory that was copied without a sync survives a power loss once it is recovered") {
+  const TempDir dir;
+  std::uint64_t expected = 0;
+  {
+    Options options = test_options(dir / "member");
+    options.segment_bytes = 64u << 10;
+    DB db = DB::open(options, test_commands()).value();
+    for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {std::to_string(i), std::string(20'000, 'v')}).get());
+    expected = state::Store::content_hash(db.read().value()).value();
+  }
+  const TempDir place;
+  files::MemoryFileSystem disk(place.path());
+  copy_without_sync(disk, dir / "member", place / "moved");
+  member::Examination found = member::examine(dir / "member", {});
+  found.directory = place / "moved";
+  REQUIRE(member::recover({.files = disk, .random = 7, .prepare_ahead = false}, {found}, 0));
+  disk.crash([] { return false; });
+  CHECK(hash_after_start(disk, place / "moved") == expected);
 }
 
 TEST_SUITE_END();
