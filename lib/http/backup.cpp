@@ -14,7 +14,7 @@ asio::awaitable<void> answer_backup(Exchange& exchange) {
     if (!reached) co_return co_await exchange.send(reached.error());
   }
   auto making = exchange.db.backup();
-  const Result<Backup> backup = co_await result_of(exchange, std::move(making));
+  Result<Backup> backup = co_await result_of(exchange, std::move(making));
   if (!backup) co_return co_await exchange.send(backup.error());
   co_await exchange.begin_stream("application/octet-stream");
   for (std::uint64_t sent = 0; sent < backup->size();) {
@@ -23,6 +23,7 @@ asio::awaitable<void> answer_backup(Exchange& exchange) {
     sent += part->size();
     co_await exchange.write(std::move(*part));
   }
+  backup = fail(Errc::closed, "");  // the client may ask again as soon as it sees the end
   co_await exchange.end_stream();
 }
 

@@ -322,10 +322,12 @@ void ClientSession::summarize(const Request& request, Index at) {
     if (!txn) return self->answer(request, fail(txn.error()));
     auto claim = self->db_.claim_copying();  // only now, because the entry may never come
     if (!claim) return self->answer(request, fail(claim.error()));
-    run_detached([self, request, claim = std::move(*claim), txn = std::make_shared<ReadTxn>(std::move(*txn))] {
-      const auto content = content_of(*txn);
-      self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
-    });
+    run_detached(
+        [self, request, claim = std::move(*claim), txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
+          const auto content = content_of(*txn);
+          claim.reset();  // the client may ask again as soon as it has the answer
+          self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
+        });
   };
   at ? db_.read_at(at, seen) : seen(db_.read_local());
 }

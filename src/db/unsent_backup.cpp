@@ -38,8 +38,12 @@ void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<
   std::random_device device;
   const std::filesystem::path path =
       db.options().data_dir / fmt::format("{}{:0{}x}", name_begin, std::uint32_t{device()}, digits);
-  db.backup_inside(path, [path, claim = std::move(claim), done = std::move(done)](const Result<void>& made) {
-    done(made ? open_and_remove(path, claim) : fail(made.error()));
+  // Copies of this callback may outlive the backup, so they must not keep the claim.
+  const auto held = std::make_shared<std::shared_ptr<void>>(std::move(claim));
+  db.backup_inside(path, [path, held, done = std::move(done)](const Result<void>& made) {
+    Result<Backup> backup = made ? open_and_remove(path, *held) : fail(made.error());
+    held->reset();
+    done(std::move(backup));
   });
 }
 

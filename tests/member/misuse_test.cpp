@@ -6,10 +6,13 @@
 #include <unistd.h>
 
 #include <array>
+#include <future>
 #include <limits>
 #include <type_traits>
 
+#include "db/db_impl.hpp"
 #include "db/option_checks.hpp"
+#include "db/unsent_backup.hpp"
 #include "db_fixture.hpp"
 
 using namespace flotilla;
@@ -467,6 +470,19 @@ TEST_CASE("an address that other hosts may reach needs a secret or an authority"
     options.authority_file = "authority.crt";
     CHECK(db::check_options(options));
   }
+}
+
+TEST_CASE("the next backup can begin as soon as the previous one is gone") {
+  const TempDir dir;
+  std::promise<bool> is_free;
+  auto answer = is_free.get_future();
+  const auto member = detail::DbImpl::open(test_options(dir / "data"), test_commands()).value();
+  db::make_backup(*member, member->claim_copying().value(), [&](Result<Backup> made) {
+    const bool was_held = made.has_value() && !member->claim_copying();
+    made = fail(Errc::closed, "");
+    is_free.set_value(was_held && member->claim_copying().has_value());
+  });
+  CHECK(answer.get());
 }
 
 TEST_SUITE_END();
