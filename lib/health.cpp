@@ -16,8 +16,6 @@ namespace {
 using std::chrono::seconds;
 using namespace symptoms;
 
-/// A leader hears from a member that works much more often than this.
-constexpr seconds silence_max{2};
 /// A member that still follows the leader is cut off only after this time.
 constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
@@ -193,7 +191,7 @@ class Assessment {
              "before you start or recover anything.";
     }
     constexpr std::string_view recovery =
-        "stop the members that are left, collect their data directories on one machine, and name them all in one "
+        "stop the members that are left, copy their data directories to one machine, and name them all in one "
         "`flotilla recover DIR...`. It first says what may be lost.";
     if (health_.voters - lost_ < health_.needed) {
       const auto is_silent = [](const MemberHealth& one) { return !one.status && !one.lost; };

@@ -4,8 +4,11 @@
 #include <chrono>
 #include <future>
 #include <set>
+#include <thread>
 #include <utility>
 #include <vector>
+
+#include "symptoms.hpp"
 
 namespace flotilla {
 namespace {
@@ -36,6 +39,7 @@ Survey::Asked Survey::ask(const Address& address) {
 }
 
 Survey::Result Survey::ask() {
+  const auto begun = std::chrono::steady_clock::now();
   std::set<Address> wanted(options_.addresses.begin(), options_.addresses.end());
   std::map<Address, Asked> all;
   // The first members that answer may name others.
@@ -88,6 +92,14 @@ Survey::Result Survey::ask() {
     if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(std::move(asked.answer));
   }
   result.health = assess(answers);
+  if (result.health.condition != Condition::unavailable && result.health.working < result.health.needed) {
+    // Either this program cannot reach the others, or they have just stopped, and the leader has not noticed yet.
+    std::this_thread::sleep_until(begun + symptoms::silence_max);
+    for (MemberAnswer& answer : answers) {
+      if (answer.status) answer = ask(answer.address).answer;
+    }
+    result.health = assess(answers);
+  }
   return result;
 }
 

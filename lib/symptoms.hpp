@@ -13,6 +13,9 @@
 
 namespace flotilla::symptoms {
 
+/// A leader hears from a member that works much more often than this.
+inline constexpr std::chrono::seconds silence_max{2};
+
 inline bool leads(const Status& status) {
   return status.role == Role::leader && !status.fault;
 }

@@ -93,7 +93,7 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     CHECK(summary(health) == "UNAVAILABLE, 1 of 3 voters works, 2 are needed");
     says(health,
          "1 more is enough. If they run, check the network, because they may have a majority without these members. "
-         "Only if they are gone for good, stop the members that are left, collect their data directories");
+         "Only if they are gone for good, stop the members that are left, copy their data directories");
     CHECK(health.problems[1].next.empty());
   }
 }
@@ -115,7 +115,7 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   cluster.lose_leader();
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
-  says(health, "check that first. If the data is gone, stop the members that are left, collect their data directories");
+  says(health, "check that first. If the data is gone, stop the members that are left, copy their data directories");
   says(health, "name them all in one `flotilla recover DIR...`");
   CHECK(health.problems[0].next.find("Start the others") == std::string::npos);
   says(health, "b runs with an empty directory, so its disk is lost or not mounted.");
