@@ -160,7 +160,7 @@ class PosixFileSystem final : public FileSystem {
       return fail(Errc::invalid_argument,
                   path +
                       " is a link, and Flotilla does not write through links. Put the file itself there. To use "
-                      "another disk, link or mount the whole directory");
+                      "another disk, move the whole data directory");
     }
     if (descriptor < 0) return fail(failure("open", path, errno));
     auto file = std::make_unique<PosixFile>(descriptor, path, mode == Mode::directory, mode == Mode::read_once);

@@ -5,7 +5,9 @@
 
 #include <cerrno>
 #include <charconv>
+#include <string>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -20,6 +22,38 @@ Error in_use(const std::filesystem::path& data_dir) {
   return {Errc::in_use, fmt::format("{} is in use by {}; nothing was changed", data_dir.string(), user)};
 }
 
+std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directory) {
+  std::vector<std::filesystem::path> paths;
+  for (const std::string& name : files::posix_file_system().list(directory).value_or(std::vector<std::string>())) {
+    paths.push_back(directory / name);
+  }
+  return paths;
+}
+
+/// The lock does not cover what a link leads to, and `cp -a` makes a copy that shares it with the original.
+Result<void> check_not_linked(const std::filesystem::path& data_dir) {
+  std::error_code unknown;
+  if (std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
+  }
+  for (const std::filesystem::path& part : paths_in(data_dir)) {
+    const std::string name = part.filename();
+    if (name != "log" && (!name.starts_with("state.") || name.ends_with(".tmp"))) continue;
+    std::vector<std::filesystem::path> paths = paths_in(part);
+    paths.insert(paths.begin(), part);
+    for (const std::filesystem::path& path : paths) {
+      if (!std::filesystem::is_symlink(path, unknown)) continue;
+      return fail(Errc::invalid_argument,
+                  fmt::format("{} is a link, so this directory may share data with another one. Nothing was changed. "
+                              "In the original directory, replace the link with what it leads to. If this is a copy, "
+                              "then make it again. To use another disk, move the whole data directory",
+                              path.string()));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
@@ -30,16 +64,11 @@ pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
 }
 
 Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir) {
+  if (auto real = check_not_linked(data_dir); !real) return fail(real.error());
   files::FileSystem& files = files::posix_file_system();
   auto lock = open(files, data_dir, files.open(data_dir / "LOCK", files::FileSystem::Mode::read));
   if (lock && !lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
   return lock;
-}
-
-Result<void> DirectoryLock::check_not_linked(const std::filesystem::path& data_dir) {
-  if (std::error_code unknown; !std::filesystem::is_symlink(data_dir / "LOCK", unknown)) return {};
-  return fail(Errc::invalid_argument,
-              fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
 }
 
 Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {

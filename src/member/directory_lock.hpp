@@ -13,6 +13,7 @@ namespace flotilla::member {
 
 /// Makes sure that only one DB in one process uses a data directory. It locks data/LOCK, and also the directory itself,
 /// because the file may be deleted. The lock ends with the process, even if a forked child continues to run.
+/// A directory whose lock, log or database is a symbolic link cannot be locked: invalid_argument.
 class DirectoryLock {
  public:
   static Result<DirectoryLock> take(const std::filesystem::path& data_dir,
@@ -20,8 +21,6 @@ class DirectoryLock {
   /// Takes a shared lock, to examine the directory without writing to it. While the lock is held, no member can start,
   /// but other tools can share it. Errors: in_use if a member uses the directory, not_found if none ever did.
   static Result<DirectoryLock> share(const std::filesystem::path& data_dir);
-  /// Returns an error if data/LOCK is a link, because take() would write to its target.
-  static Result<void> check_not_linked(const std::filesystem::path& data_dir);
   /// Returns the process that locked the directory last, according to data/LOCK; 0 if none is recorded.
   static pid_t holder(const std::filesystem::path& data_dir);
   DirectoryLock(DirectoryLock&& other) noexcept;

@@ -116,7 +116,6 @@ class Examiner {
     }
     if (const auto read = read_expected(files_, dir()); !read) problem("directory", read.error());
     if (const auto read = read_former_members(files_, dir()); !read) problem("directory", read.error());
-    if (const auto real = DirectoryLock::check_not_linked(dir()); !real) problem("directory", real.error());
     look_at_log();
     if (!look_at_directory() || !look_at_checkpoint()) return;
     look_at_holder();

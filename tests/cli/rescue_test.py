@@ -57,6 +57,33 @@ class Rescue(unittest.TestCase):
         lost.kill()
         return stale.directory, newer.directory
 
+    def test_the_status_notices_at_once_that_the_majority_has_stopped(self):
+        leader = self.member('leader')
+        others = [self.member(name, '--join', leader.address) for name in ('second', 'third')]
+        wait_until('all vote', lambda: [one['voter'] for one in leader.status()['members']] == [True] * 3)
+        for one in others:
+            one.kill()
+        self.assertIn('UNAVAILABLE', self.program.attempt('status', '-c', leader.address).stdout)
+
+    def test_a_copy_never_shares_files_with_its_original(self):
+        member = self.member('data')
+        self.write(member, 'a')
+        member.close()
+        for part in 'log', 'state.1', 'state.1/data.mdb':
+            with self.subTest(part):
+                inside, outside = member.directory / part, self.files / 'other disk'
+                inside.rename(outside)
+                inside.symlink_to(outside)
+                copy = shutil.copytree(member.directory, self.files / part.replace('/', '-'), symlinks=True)
+                examined = self.program.attempt('doctor', copy)
+                refusals = [' '.join(examined.stdout.split()), self.refusal('log', copy), self.refusal('recover', '--yes', copy)]
+                inside.unlink()
+                outside.rename(inside)
+                for refusal in refusals:
+                    self.assertIn(f'{copy / part} is a link', refusal)
+                self.assertIn(f'{copy / part} is a link', self.refusal('serve', copy, '--listen', member.address))
+        self.check_has_all('data')
+
     def test_a_replay_does_not_silently_end_before_the_database(self):
         member = self.member('one')
         self.write(member, 'a')
