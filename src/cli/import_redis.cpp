@@ -379,7 +379,7 @@ Result<std::string> import_all(const ImportWords& words) {
     if (!compared) return fail(compared.error());
     more += *compared;
   }
-  std::string said = fmt::format("{} keys of {} are copied.\n", import.total() - import.left_out(), words.source);
+  std::string said = fmt::format("Keys copied from {}: {}.\n", words.source, import.total() - import.left_out());
   if (import.left_out() > 0)
     said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)

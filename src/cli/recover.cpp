@@ -17,14 +17,15 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto recover_details =
-    R"(First stop the members that are left, and collect their directories on one machine. Name them all in one call.
+    R"(First stop the members that are left, and copy their directories to one machine. Keep the originals, but move them
+aside, so that nothing starts them. Name all copies in one call.
 
 It shows what each directory holds, and chooses the member with the newest log. That member becomes the only voter of a
-new cluster, and keeps all of its entries. Move its directory back to its machine, and start it first. Then start the
+new cluster, and keeps all of its entries. Copy its directory back to its machine, and start it first. Then start the
 others with empty directories, and with a --cluster list or --join that names it.
 
 Commands that only the lost members had stored are lost, even if they were reported successful. So first make sure that
-the lost members do not come back. To be able to go back yourself, copy the directories before.
+the lost members do not come back.
 
 If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
 follow it up to the damage. If a table has a wrong checksum, --salvage keeps the table as it is now. Both also work for a
