@@ -56,7 +56,8 @@ bool has_token(std::string_view authorization, std::string_view token) {
 }  // namespace
 
 bool is_probe(const beast::request_header<>& request) {
-  return request.target() == "/healthz" || request.target() == "/readyz";
+  const auto path = request.target().substr(0, request.target().find('?'));
+  return path == "/healthz" || path == "/readyz";
 }
 
 std::optional<Objection> objection_to(const beast::request_header<>& request, const Address& remote,

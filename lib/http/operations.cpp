@@ -108,9 +108,10 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
         Error(Errc::not_found, "there is no such path; GET /openapi.json describes all requests"));
   }
   if (!exchange.reads()) co_return co_await exchange.refuse_method("GET, HEAD");
-  if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
+  const bool is_probe = path == "healthz" || path == "readyz";  // some load balancers add parameters of their own
+  if (const auto wrong = exchange.check_parameters(""); wrong && !is_probe) co_return co_await exchange.send(*wrong);
   const Status status = exchange.db.status();
-  if (path == "healthz" || path == "readyz") {
+  if (is_probe) {
     // Alive: restarting the process would not help. Ready: it can serve clients.
     std::string text = status.fault ? status.fault->message() : path == "readyz" ? why_not_ready(status) : "";
     const bool good = text.empty();

@@ -414,6 +414,8 @@ TEST_CASE("only those who may use the server do") {
   CHECK(status_of(closed.ask("GET", "/tables", "",
                              "Authorization: Basic " + http::base64("me:open sesame") + "\r\n")) == 200);
   CHECK(status_of(closed.ask("GET", "/healthz")) == 200);
+  CHECK(status_of(closed.ask("GET", "/healthz?verbose")) == 200);
+  CHECK(status_of(closed.ask("GET", "/status?/healthz")) == 401);
 }
 
 TEST_CASE("requests that two servers could understand differently are refused") {
