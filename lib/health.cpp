@@ -262,8 +262,9 @@ class Assessment {
       return false;
     }
     if (!majority) {
-      report(fmt::format("Commands need {} of the {} voters, but only {}. Members that run still answer local reads.",
-                         health_.needed, health_.voters, count(health_.working, "works", "work")),
+      report(fmt::format("Commands need {} of the {} voters, but {}. Members that run still answer local reads.",
+                         health_.needed, health_.voters,
+                         health_.working == 0 ? "none works" : "only " + count(health_.working, "works", "work")),
              what_restores_a_majority());
       return false;
     }

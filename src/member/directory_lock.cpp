@@ -11,6 +11,8 @@
 
 #include <fmt/format.h>
 
+#include "state/directory.hpp"
+
 namespace flotilla::member {
 namespace {
 
@@ -39,7 +41,7 @@ Result<void> check_not_linked(const std::filesystem::path& data_dir) {
   }
   for (const std::filesystem::path& part : paths_in(data_dir)) {
     const std::string name = part.filename();
-    if (name != "log" && (!name.starts_with("state.") || name.ends_with(".tmp"))) continue;
+    if (name != "log" && !state::Directory::is_database(name)) continue;
     std::vector<std::filesystem::path> paths = paths_in(part);
     paths.insert(paths.begin(), part);
     for (const std::filesystem::path& path : paths) {

@@ -69,7 +69,8 @@ std::string FormationGuard::objection() {
   std::string why = fmt::format(
       "this member has no data, but the cluster of {0} expects a member at its address. It accepts no commands, "
       "because they would go to a second cluster. If its disk is not mounted, mount it. If its disk is lost, "
-      "restart it with --join {0} (Options::join). If you want a new cluster, stop the old members, remove {1}, and "
+      "restart it with --join {0} (Options::join). That needs a cluster that works, so first run `flotilla status -c "
+      "{0}`, and follow its advice. If you want a new cluster, stop the old members, remove {1}, and "
       "restart this one",
       expected_by_, expected_path(context_.options.data_dir));
   if (!std::exchange(logged_, true)) log_line(context_.options.log_sink, LogLevel::error, "{}", why);

@@ -20,7 +20,12 @@ services::JoinAnswer JoinRequests::answer(const MemberInfo& member, const net::H
     return services::JoinAnswer{Error(code, std::move(message)), {}, is_other ? leader->address : Address()};
   };
   if (store_.was_removed(member.id)) return {Error(Errc::removed), {}, {}};
-  if (core.role() != Role::leader) return refuse(Errc::not_leader, "this member does not lead");
+  if (find_leader(core) == nullptr && core.role() != Role::leader) {
+    return refuse(Errc::not_leader,
+                  fmt::format("it knows no leader either. If that lasts, `flotilla status -c {}` says what to do",
+                              context_.address));
+  }
+  if (core.role() != Role::leader) return refuse(Errc::not_leader, "it does not lead");
   const MemberInfo* known = core.configuration().find(member.id);
   if (!from.cluster_id && known != nullptr && known->address != member.address) {
     return refuse(Errc::wrong_cluster,

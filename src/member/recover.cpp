@@ -109,12 +109,12 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
       return one.identity->node_id == id && can_start(one);
     }));
   };
-  // A real majority has all committed entries. An old copy of a member whose `node` is lost does not.
+  // A real majority has all committed entries. An old copy does not, and a learner cannot make up for that.
   Index committed;
   Index stored;
   for (const Examination& one : survivors) {
     committed = std::max({committed, one.checkpointed().index, one.log ? one.log->known_committed() : Index{}});
-    if (can_start(one)) stored = std::max(stored, one.last->index);
+    if (can_start(one) && configuration.is_voter(one.identity->node_id)) stored = std::max(stored, one.last->index);
   }
   return stored >= committed && raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }

@@ -88,12 +88,15 @@ Result<Directory> Directory::create(const std::filesystem::path& data_dir, bool 
   return directory;
 }
 
+bool Directory::is_database(std::string_view name) {
+  return number_of(name).has_value();
+}
+
 Result<Directory::Found> Directory::look(const std::filesystem::path& data_dir, files::FileSystem& files) {
   const std::filesystem::path link = data_dir / link_name;
   const auto target = files.read_link(link);
   if (!target && target.error() == Errc::not_found) {
     const auto names = others(files, data_dir, {}).value_or(std::vector<std::string>());
-    const auto is_database = [](const std::string& name) { return number_of(name).has_value(); };
     if (std::ranges::count_if(names, is_database) != 1)
       return fail(Errc::not_found, fmt::format("{} is missing", link.string()));
     return fail(Errc::not_found,

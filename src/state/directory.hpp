@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -31,6 +32,8 @@ class Directory {
   /// it leads nowhere.
   static Result<Directory> open(const std::filesystem::path& data_dir, bool sync,
                                 files::FileSystem& files = files::posix_file_system());
+  /// Whether `name` has the form state.N.
+  static bool is_database(std::string_view name);
   struct Found {
     std::uint64_t number = 0;
     std::vector<std::string> leftovers;  ///< names

@@ -65,6 +65,26 @@ class Rescue(unittest.TestCase):
             one.kill()
         self.assertIn('UNAVAILABLE', self.program.attempt('status', '-c', leader.address).stdout)
 
+    def test_a_member_that_joins_a_cluster_without_a_leader_says_whom_to_ask(self):
+        self.stale_and_newer()
+        survivor = self.enterContext(Member(self.program, self.files / 'newer'))
+        empty = self.enterContext(Member(self.program, self.files / 'empty', '--join', survivor.address))
+        advice = f'`flotilla status -c {survivor.address}`'
+        wait_until('it says so', lambda: advice in ' '.join(self.program.attempt('status', '-c', empty.address).stdout.split()))
+
+    def test_the_kept_copy_and_a_learner_survive_the_loss_of_the_recovered_member(self):
+        _, newer = self.stale_and_newer()
+        self.recover(newer)
+        shutil.copytree(newer, self.files / 'chosen', symlinks=True)
+        chosen = self.member('chosen')
+        learner = self.member('learner', '--join', chosen.address, '--learner')
+        self.write(chosen, 'c')
+        self.assertEqual(learner.http('GET', '/tables/t/c')[0], 200)
+        chosen.kill()
+        learner.close()
+        self.recover(newer, learner.directory)
+        self.check_has_all('learner')
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
@@ -82,6 +102,7 @@ class Rescue(unittest.TestCase):
                 for refusal in refusals:
                     self.assertIn(f'{copy / part} is a link', refusal)
                 self.assertIn(f'{copy / part} is a link', self.refusal('serve', copy, '--listen', member.address))
+        (member.directory / 'state.bak').symlink_to(self.files)  # not a name that Flotilla uses
         self.check_has_all('data')
 
     def test_a_replay_does_not_silently_end_before_the_database(self):
