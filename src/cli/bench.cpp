@@ -24,8 +24,9 @@ constexpr auto bench_details =
     R"(With DIR, it measures the disk of that directory, before you run a member there: how long it takes to make a
 small write durable. The file is removed again.
 
-Without DIR, it sends commands to a running cluster that change nothing: first one at a time, then many at the same time.
-They take the way of every other command, through the disks and the network of a majority.
+Without DIR, it sends commands to a running cluster that change no data: first one at a time, then many at the same time.
+They take the way of every other command, through the disks and the network of a majority. They also push older entries
+out of the log, which `flotilla replay` needs to go back to before a mistake. So take a backup afterwards.
 
 Exit status: 0 good enough; 1 too slow, or an error; 64 wrong usage.)";
 
