@@ -106,7 +106,7 @@ enum class Errc {
   wrong_cluster = 36,
   /// A file or another member has a format that this version of the library does not know.
   version_unsupported = 37,
-  /// The database has reached Options::map_size. Remove data, or reopen it with a larger value.
+  /// The database has reached Options::map_size or state_bytes_max. Remove data, or reopen it with a larger value.
   map_full = 38,
   /// Options::readers_max ReadTxns are open.
   too_many_readers = 39,

@@ -78,10 +78,10 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
   const std::uint64_t file_bytes = store.file_bytes();
   if (options.state_bytes_max > 0 && file_bytes > options.state_bytes_max) {
     found.database = Error(
-        Errc::disk_full,
+        Errc::map_full,
         fmt::format("the database file has {} bytes, Options::state_bytes_max is {}. A refused command has no effect. "
-                    "Call DB::compact() to make the file smaller, or restart with a larger limit. Read "
-                    "transactions that stay open make it grow (the oldest is {} ms old and keeps {} bytes)",
+                    "Remove data and compact the file (DB::compact() or `flotilla compact`), or restart with a larger "
+                    "limit. Read transactions that stay open make it grow (the oldest is {} ms old and keeps {} bytes)",
                     file_bytes, options.state_bytes_max, store.oldest_reader_age().count(), store.pinned_bytes()));
   }
   // While the file is small, its size is a good enough estimate of its contents, and costs nothing to read.

@@ -473,7 +473,7 @@ TEST_CASE("a database that an old read transaction made too large accepts comman
     // Overwrites one key again and again. Without the read transaction, the file would stay small.
     eventually([&] {
       const auto done = db.command("fill", {"0"}).get();
-      if (!done) CHECK(done.error() == Errc::disk_full);
+      if (!done) CHECK(done.error() == Errc::map_full);
       return !done;
     });
     CHECK(db.status().pinned_bytes > 4u << 20);

@@ -407,7 +407,7 @@ TEST_CASE("above state_bytes_max commands are refused and reads go on, and a hig
       CHECK(done.error().message().find("Options::state_bytes_max") != std::string::npos);
       return true;
     });
-    CHECK(ended == Errc::disk_full);
+    CHECK(ended == Errc::map_full);
     CHECK(get(db, std::to_string(written - 1)).size() == 10'000);
     CHECK(get(db, std::to_string(written)) == "(none)");
     CHECK(db.read(Consistency::linearizable));
