@@ -61,6 +61,9 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
     return Error(Errc::invalid_argument,
                  "the Idempotency-Key is empty, so nothing was changed. Set it, or leave it out");
   for (const auto& [name, value] : target.query) {
+    constexpr std::string_view truths[] = {"", "true", "false", "1", "0"};
+    if ((name == "reverse" || name == "watch") && std::ranges::find(truths, value) == std::end(truths))
+      return Error(Errc::invalid_argument, fmt::format("the parameter `{}` must be true or false", name));
     if (!name.empty() && fmt::format(" {},", known).find(fmt::format(" {},", name)) != std::string::npos) continue;
     return Error(Errc::invalid_argument, fmt::format("the parameter `{}` is not known here. There {}", name,
                                                      known.empty() ? "are none" : fmt::format("are: {}", known)));

@@ -27,7 +27,7 @@ struct Target {
 
   bool has(std::string_view name) const { return query.find(name) != query.end(); }
   /// For parameters without a value, such as ?watch. Generated clients write ?watch=true or ?watch=false.
-  bool flag(std::string_view name) const { return has(name) && value(name) != "false"; }
+  bool flag(std::string_view name) const { return has(name) && value(name) != "false" && value(name) != "0"; }
   std::optional<std::string> value(std::string_view name) const {
     const auto found = query.find(name);
     return found == query.end() ? std::nullopt : std::optional(found->second);

@@ -181,6 +181,7 @@ TEST_CASE("parameters that make no sense are refused with the reason") {
   CHECK(status_of(server.ask("PUT", "/tables/t/" + std::string(600, 'k'), "1")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t", "1")) == 405);
   CHECK(status_of(server.ask("GET", "/tables/t?limit=18446744073709551615&reverse=false")) == 200);
+  CHECK(status_of(server.ask("GET", "/tables/t?reverse=False")) == 400);
 }
 
 TEST_CASE("ranges of a table come as JSON or line by line") {
