@@ -510,7 +510,11 @@ class Assessment {
     }
     if (!available) return report(std::move(what));  // the first problem says what to do
     if (answer != nullptr && refuses_the_secret(*answer)) {
-      return report(std::move(what), "It runs, so do not replace it. Correct its files or those of this program.");
+      return report(std::move(what),
+                    leader_hears(info)
+                        ? "It runs, so do not replace it. Correct its files or those of this program."
+                        : "If it runs, correct its secret or certificates, and do not replace it. If only "
+                          "a proxy answers there, start the member again, or replace it.");
     }
     const std::string if_gone =
         info.voter ? fmt::format("replace {} NEW_ADDRESS", info.address) : fmt::format("remove {}", info.address);
@@ -540,8 +544,8 @@ Health assess(const std::vector<MemberAnswer>& answers) {
     if (!answer.status) {
       health.problems.push_back(
           {fmt::format("{} does not answer: {}.", answer.address, answer.status.error().message()),
-           refuses_the_secret(answer) ? "It runs, and its cluster may work. Correct its files or those of this "
-                                        "program, which needs no restart."
+           refuses_the_secret(answer) ? "Unless only a proxy answers, it runs, and its cluster may work. Give it and "
+                                        "this program the same secret or authority."
                                       : ""});
     } else {
       const std::string why = answer.status->no_leader ? ": " + answer.status->no_leader->message() : "";

@@ -144,8 +144,10 @@ int run_compare(const CompareWords& words) {
     if (!different.empty()) {
       print(stdout, fmt::format("DIFFERENT as of entry {}:\n{}", at.value, different.text("  ")));
       print(stdout,
-            "Stop the member that differs from the majority, move its data directory away, and start it again.\n"
-            "It then receives the data of the others. Until then, it may give wrong answers.\n");
+            "If a majority agrees, stop the member that differs, move its data directory away, and start it again.\n"
+            "It then receives the data of the others. Until then, it may give wrong answers.\n"
+            "If no majority agrees, decide which member is right, make it the leader, and rebuild the others one at\n"
+            "a time. First read \"Members have different data\" in docs/troubleshooting.md.\n");
       return Exit::refused;
     }
     print(stdout, fmt::format("{} of {} members were compared. They have the same data as of entry {}.\n",

@@ -140,7 +140,9 @@ void read_config(CLI::App& verb, const std::string& path) {
 std::string greeting(const ServeWords& words, const Status& status, const Commands& commands) {
   const std::string& address = words.advertise.empty() ? status.listen : words.advertise;
   const std::string connect = address == default_address ? "" : " -c " + address;
-  const std::string secret = words.secret.empty() ? "" : " --secret " + words.secret;
+  std::string secret = words.secret.empty() ? "" : " --secret " + words.secret;
+  if (secret.empty() && !words.authority.empty())
+    secret = fmt::format(" --authority {} --certificate {} --key {}", words.authority, words.certificate, words.key);
   // Clients may use any member, so all of them need the same services.
   std::string services = secret;
   if (words.http) services += " --http";
@@ -153,10 +155,11 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
   const bool http = (words.http && is_local) || !words.http_token.empty();
   const std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
   const std::size_t colon = address.rfind(':');
-  const std::string redis = (words.redis && is_local) || !words.redis_password.empty()
-                                ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}\n", address.substr(0, colon),
-                                              address.substr(colon + 1))
-                                : std::string();
+  const std::string redis =
+      (words.redis && is_local) || !words.redis_password.empty()
+          ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", address.substr(0, colon),
+                        address.substr(colon + 1), words.redis_password.empty() ? "" : " --askpass")
+          : std::string();
   const std::string use = commands.all().contains("put")
                               ? fmt::format("store a value:      flotilla put{}{} TABLE KEY VALUE", connect, secret)
                               : fmt::format("run a command:      flotilla call{}{} NAME ARGUMENT...", connect, secret);

@@ -367,7 +367,10 @@ TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
   says(assess(cluster.answers), "It runs, so do not replace it.");
-  says(assess({cluster.answers[2]}), "It runs, and its cluster may work.");
+  says(assess({cluster.answers[2]}), "it runs, and its cluster may work.");
+  cluster.stop(2, 60s);
+  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
+  says(assess(cluster.answers), "If only a proxy answers there, start the member again");
 }
 
 TEST_CASE("the summary explains a condition that the number of working voters contradicts") {
