@@ -76,6 +76,7 @@ void AbsentMembers::tick(const raft::Configuration& configuration) {
 }
 
 void AbsentMembers::refused(const Address& address, const Error& why) {
+  if (why == Errc::rolled_back) rolled_back_ = why;
   Call& call = calls_.at(address);
   call.is_answered = why == Errc::wrong_cluster;
   // A member without a cluster refuses with the same code.

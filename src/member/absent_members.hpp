@@ -9,6 +9,7 @@
 #include <filesystem>
 #include <map>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "files/file.hpp"
@@ -40,6 +41,8 @@ class AbsentMembers {
   bool hurries() const { return has_file_ && !calls_.empty(); }
   /// Returns an address at which a member of another cluster answers, or an empty address.
   Address in_another_cluster() const;
+  /// Set once a member of the same cluster has refused this one as an old copy. This member must then stop.
+  const std::optional<Error>& rolled_back() const { return rolled_back_; }
 
  private:
   struct Call {
@@ -55,6 +58,7 @@ class AbsentMembers {
   Duration hurried_at_{};
   std::map<Address, Call> calls_;
   const bool has_file_;
+  std::optional<Error> rolled_back_;
 };
 
 }  // namespace flotilla::member

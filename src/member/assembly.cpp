@@ -363,6 +363,7 @@ void Assembly::tick() {
   leadership_.tick();
   timers_.advance();
   check_runs();
+  if (const auto& refusal = absent_members_.rolled_back()) rolled_back(*refusal);
   if (stopped_) return;
   healing_.tick();
   checkpoints_.tick();

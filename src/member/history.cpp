@@ -322,6 +322,12 @@ Result<void> History::apply(state::Store& store, Index last) {
                                             "cluster. Otherwise, this program has changed a command",
                                             options_.backup.string()));
   }
+  if (!applied && applied.error() == Errc::diverged && !options_.backup.empty()) {
+    return fail(Errc::diverged,
+                fmt::format("first check that the backup {} is not of another history, such as a copy of this database "
+                            "that was started. If it is the right one: {}",
+                            options_.backup.string(), with_command_advice(applied.error()).message()));
+  }
   if (!applied) return fail(with_command_advice(applied.error()));
   return {};
 }

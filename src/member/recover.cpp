@@ -104,9 +104,13 @@ bool are_of_one_cluster(const Examination& left, const Examination& right) {
 
 /// Whether the cluster can go on with these members.
 bool is_majority(const std::vector<Examination>& survivors, const raft::Configuration& configuration) {
+  // A copy from the time when its member was the only voter would not wait for the others.
+  const auto leads_alone = [&](const Examination& one) {
+    return one.configuration != configuration && !one.configuration.has_other_voters(one.identity->node_id);
+  };
   const auto survived = [&](NodeId id) {
-    return std::optional(std::any_of(survivors.begin(), survivors.end(), [id](const Examination& one) {
-      return one.identity->node_id == id && can_start(one);
+    return std::optional(std::any_of(survivors.begin(), survivors.end(), [&](const Examination& one) {
+      return one.identity->node_id == id && can_start(one) && !leads_alone(one);
     }));
   };
   // A real majority has all committed entries. An old copy does not, and a learner cannot make up for that.

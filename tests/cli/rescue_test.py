@@ -85,6 +85,50 @@ class Rescue(unittest.TestCase):
         self.recover(newer, learner.directory)
         self.check_has_all('learner')
 
+    def kept_copy_and_voter(self):
+        """Returns a copy from the time when a member was the only voter, and the running voter that joined later."""
+        self.member('first').close()
+        kept = shutil.copytree(self.files / 'first', self.files / 'kept', symlinks=True)
+        first = self.member('first')
+        second = self.member('second', '--join', first.address)
+        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 2)
+        self.write(first, 'a')
+        first.kill()
+        return kept, second
+
+    def test_a_copy_of_the_only_voter_is_no_part_of_a_later_majority(self):
+        kept, second = self.kept_copy_and_voter()
+        second.close()
+        self.recover(kept, second.directory)
+        self.check_has_all('second')
+
+    def test_a_copy_of_the_only_voter_stops_when_a_member_that_it_calls_refuses_it(self):
+        kept, second = self.kept_copy_and_voter()
+        copy = self.enterContext(Member(self.program, kept, '--join', second.address))
+        wait_until('it stops', lambda: copy.process.poll() is not None)
+        self.assertTrue((kept / 'rolled_back').exists())
+
+    def test_a_replay_suspects_the_backup_of_another_history(self):
+        self.member('original').close()
+        shutil.copytree(self.files / 'original', self.files / 'copy', symlinks=True)
+        original, copy = self.member('original'), self.member('copy')
+        self.write(original, *'abcdef')
+        self.write(copy, 'x')
+        copy.run('backup', self.files / 'backup')
+        original.close()
+        self.assertIn('another history', self.refusal('replay', '--backup', self.files / 'backup', original.directory, self.files / 'new'))
+
+    def test_redis_clients_can_remove_data_at_the_limit_of_the_file(self):
+        limit = '--set', 'state_bytes_max=2000000'
+        leader = self.member('leader', *limit)
+        follower = self.member('follower', '--join', leader.address, *limit)
+        clients = [self.enterContext(member.redis()) for member in (leader, follower)]
+        for key in 'ab':
+            clients[0].ask('SET', key, 'v')
+        self.assertEqual(leader.http('PUT', '/tables/t/large', 'v' * 3_000_000)[0], 204)
+        wait_until('both are full', lambda: self.program.attempt('status', '-c', leader.address).stdout.count('state_bytes_max is') == 2)
+        self.assertEqual([client.ask('DEL', key) for client, key in zip(clients, 'ab')], [b':1'] * 2)
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
