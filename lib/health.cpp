@@ -545,7 +545,7 @@ Health assess(const std::vector<MemberAnswer>& answers) {
       health.problems.push_back(
           {fmt::format("{} does not answer: {}.", answer.address, answer.status.error().message()),
            refuses_the_secret(answer) ? "Unless only a proxy answers, it runs, and its cluster may work. Give it and "
-                                        "this program the same secret or authority."
+                                        "this program the same secret or authority. Renew any expired certificate."
                                       : ""});
     } else {
       const std::string why = answer.status->no_leader ? ": " + answer.status->no_leader->message() : "";

@@ -92,7 +92,7 @@ std::vector<Address> unnamed(const std::vector<member::Examination>& survivors, 
     const bool survives = std::any_of(survivors.begin(), survivors.end(), [&](const member::Examination& found) {
       return found.identity && found.identity->node_id == one.id;
     });
-    if (!survives) addresses.push_back(one.address);
+    if (!survives && std::ranges::find(addresses, one.address) == addresses.end()) addresses.push_back(one.address);
   }
   return addresses;
 }

@@ -13,6 +13,7 @@
 #include "member/formation_guard.hpp"
 #include "member/read_only_files.hpp"
 #include "member/replay.hpp"
+#include "member/runs.hpp"
 #include "member/salvage.hpp"
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
@@ -191,6 +192,7 @@ class Examiner {
     }
     const auto as_said = state::check_taken_back(database(), *found_.checkpoint, content->txn_id, content->applied);
     if (!as_said) problem("database", state::with_advice(as_said.error(), database()));
+    found_.runs = content->runs;
     found_.content = std::move(*content);
   }
 
@@ -293,6 +295,7 @@ class Examiner {
         return problem("log", {Errc::damaged, fmt::format("entry {} is missing in the log", next.value)});
       next = entries->back().index.next();
       found_.last->time = std::max(found_.last->time, entries->back().time);
+      add_runs(found_.runs, *entries);
       for (const raft::Entry& entry : *entries) {
         if (entry.type == raft::EntryType::configuration) take_configuration(entry, last, newest);
       }

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -70,6 +71,7 @@ struct Examination {
   /// Checksums of the entries that are known to be committed, from the first one in the log. Only for a recovery.
   std::vector<std::uint32_t> committed_crcs;
   raft::Configuration configuration;  ///< the newest one that this member has
+  std::map<NodeId, state::Run> runs;  ///< the newest run of each member that this one knows
 
   std::vector<std::string> start;  ///< steps of a start, in order; empty for a live member
   std::vector<Problem> problems;

@@ -15,6 +15,7 @@
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
+#include "services/consensus.hpp"
 #include "state/environment.hpp"
 #include "state/store.hpp"
 
@@ -33,6 +34,20 @@ bool is_interrupted(const Examination& found) {
 /// Whether the member can start and vote, which damaged tables do not prevent. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
   return found.sound() && !found.lacks_synced && !found.lacks_identity && !found.needs_salvage;
+}
+
+/// Whether another survivor knows a start of this member that its directory lacks. See runs.hpp.
+bool is_old_copy(const Examination& found, const std::vector<Examination>& survivors) {
+  const Identity& identity = *found.identity;
+  if (identity.sessions.empty()) return false;
+  net::Hello last_run;
+  last_run.incarnation = identity.incarnation;
+  last_run.session = identity.sessions.front();
+  last_run.earlier_sessions = identity.earlier_sessions();
+  return std::ranges::any_of(survivors, [&](const Examination& other) {
+    const auto known = other.runs.find(identity.node_id);
+    return &other != &found && known != other.runs.end() && !services::follows(last_run, known->second);
+  });
 }
 
 bool is_usable(const Examination& found) {
@@ -110,7 +125,7 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   };
   const auto survived = [&](NodeId id) {
     return std::optional(std::any_of(survivors.begin(), survivors.end(), [&](const Examination& one) {
-      return one.identity->node_id == id && can_start(one) && !leads_alone(one);
+      return one.identity->node_id == id && can_start(one) && !leads_alone(one) && !is_old_copy(one, survivors);
     }));
   };
   // A real majority has all committed entries. An old copy does not, and a learner cannot make up for that.
@@ -190,7 +205,7 @@ std::string how_to_continue(const std::vector<Examination>& survivors) {
            "`rolled_back`, and repeat this";
   std::string unable;
   for (const Examination& one : survivors) {
-    if (!can_start(one)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
+    if (!can_start(one) || is_old_copy(one, survivors)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
   }
   const std::string fact =
       "these members are a majority of their cluster's voters, so they need no recovery, and nothing was changed";

@@ -11,6 +11,13 @@ namespace {
 
 std::map<NodeId, state::Run> runs_in(const std::vector<raft::Entry>& entries) {
   std::map<NodeId, state::Run> runs;
+  add_runs(runs, entries);
+  return runs;
+}
+
+}  // namespace
+
+void add_runs(std::map<NodeId, state::Run>& runs, const std::vector<raft::Entry>& entries) {
   for (const raft::Entry& entry : entries) {
     if (entry.type != raft::EntryType::session) continue;
     const auto session = state::decode_session(entry.payload.view());
@@ -18,10 +25,7 @@ std::map<NodeId, state::Run> runs_in(const std::vector<raft::Entry>& entries) {
     state::Run& newest = runs[session->node_id];
     if (session->incarnation > newest.incarnation) newest = {session->incarnation, session->session};
   }
-  return runs;
 }
-
-}  // namespace
 
 Runs::Runs(const state::Store& store, const std::vector<raft::Entry>& entries)
     : store_(store), logged_(runs_in(entries)) {}

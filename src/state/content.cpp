@@ -360,7 +360,11 @@ Result<void> Walk::read_rows() {
     if (!node) continue;
     const auto row = decode_node(value);
     if (!row) return fail(Errc::damaged, fmt::format("the row of member {:016x} is malformed", *node));
-    if (*row == MemberRow::removed()) content_.removed.insert(NodeId{*node});
+    if (*row == MemberRow::removed()) {
+      content_.removed.insert(NodeId{*node});
+    } else {
+      content_.runs.emplace(NodeId{*node}, Run{row->incarnation, row->session});
+    }
   }
   const bool same = std::equal(recorded.begin(), recorded.end(), content_.tables.begin(), content_.tables.end(),
                                [](const auto& row, const Content::Table& table) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <map>
 #include <optional>
 #include <set>
 #include <string>
@@ -17,6 +18,7 @@
 #include "flotilla/types.hpp"
 #include "state/applied.hpp"
 #include "state/data_file.hpp"
+#include "state/sessions.hpp"
 
 namespace flotilla::state {
 
@@ -40,6 +42,7 @@ struct Content {
   std::set<NodeId> removed;   ///< removed members
   std::vector<Table> tables;  ///< the application's tables, in order of their names
   // Only set if no process has the database open:
+  std::map<NodeId, Run> runs = {};  ///< the newest run of each member
   std::optional<Pages> pages;
   std::optional<std::uint64_t> hash;        ///< see Store::content_hash()
   std::vector<std::string> damaged_tables;  ///< their pairs do not match their recorded checksum

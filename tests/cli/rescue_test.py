@@ -108,6 +108,27 @@ class Rescue(unittest.TestCase):
         wait_until('it stops', lambda: copy.process.poll() is not None)
         self.assertTrue((kept / 'rolled_back').exists())
 
+    def test_recover_does_not_advise_starting_an_old_copy(self):
+        first = self.member('first')
+        stale, newer = (self.member(name, '--join', first.address) for name in ('stale', 'newer'))
+        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        first.close()
+        copy = shutil.copytree(first.directory, self.files / 'copy', symlinks=True)
+        stale.close()
+        first.start(self.program)
+        first.wait()
+        self.write(first, 'a')
+        first.kill()
+        newer.kill()
+        self.assertIn(f'Move {copy} away', self.refusal('recover', copy, stale.directory, newer.directory))
+        newer.start(self.program)  # the same must hold when the later start is in the database
+        stale.start(self.program)
+        newer.wait()
+        newer.close()
+        stale.close()
+        self.recover(copy, newer.directory)
+        self.check_has_all('newer')
+
     def test_a_replay_suspects_the_backup_of_another_history(self):
         self.member('original').close()
         shutil.copytree(self.files / 'original', self.files / 'copy', symlinks=True)
