@@ -50,6 +50,16 @@ bool is_old_copy(const Examination& found, const std::vector<Examination>& survi
   });
 }
 
+/// Whether the member may start beside the others. `configuration` is the newest one.
+bool may_rejoin(const Examination& one, const std::vector<Examination>& survivors,
+                const raft::Configuration& configuration) {
+  // A copy from the time when its member was the only voter would not wait for the others.
+  const bool leads_alone = one.configuration != configuration &&
+                           !one.configuration.has_other_voters(one.identity->node_id) &&
+                           one.configuration.is_voter(one.identity->node_id);
+  return can_start(one) && !leads_alone && !is_old_copy(one, survivors);
+}
+
 bool is_usable(const Examination& found) {
   return found.sound() || is_interrupted(found);
 }
@@ -119,13 +129,9 @@ bool are_of_one_cluster(const Examination& left, const Examination& right) {
 
 /// Whether the cluster can go on with these members.
 bool is_majority(const std::vector<Examination>& survivors, const raft::Configuration& configuration) {
-  // A copy from the time when its member was the only voter would not wait for the others.
-  const auto leads_alone = [&](const Examination& one) {
-    return one.configuration != configuration && !one.configuration.has_other_voters(one.identity->node_id);
-  };
   const auto survived = [&](NodeId id) {
     return std::optional(std::any_of(survivors.begin(), survivors.end(), [&](const Examination& one) {
-      return one.identity->node_id == id && can_start(one) && !leads_alone(one) && !is_old_copy(one, survivors);
+      return one.identity->node_id == id && may_rejoin(one, survivors, configuration);
     }));
   };
   // A real majority has all committed entries. An old copy does not, and a learner cannot make up for that.
@@ -198,14 +204,14 @@ auto rank_of(const Examination& found) {
 }
 
 /// Says how a cluster that has not lost its majority continues.
-std::string how_to_continue(const std::vector<Examination>& survivors) {
+std::string how_to_continue(const std::vector<Examination>& survivors, const raft::Configuration& configuration) {
   if (survivors.size() == 1)
     return "this member is the only voter of its cluster and needs no recovery, so nothing was changed. Start it. If "
            "it then stops with rolled_back, and no other member has the data, remove the files `node` and "
            "`rolled_back`, and repeat this";
   std::string unable;
   for (const Examination& one : survivors) {
-    if (!can_start(one) || is_old_copy(one, survivors)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
+    if (!may_rejoin(one, survivors, configuration)) unable += (unable.empty() ? "" : ", ") + one.directory.string();
   }
   const std::string fact =
       "these members are a majority of their cluster's voters, so they need no recovery, and nothing was changed";
@@ -267,11 +273,19 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                             "cluster",
                             found.directory.string(), foreign->directory.string()));
   }
-  if (auto checked = check_one_history(survivors); !checked) return fail(checked.error());
   const auto is_behind = [](const Examination& left, const Examination& right) {
     return rank_of(left) < rank_of(right);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
+  if (is_old_copy(*chosen, survivors)) {
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("{} is an old copy: another directory knows a start of its member that it lacks. Nothing was "
+                    "changed. If the copy has run, it may have commands that the others lack, so keep it, and "
+                    "compare them with `flotilla log`. Then repeat this without it",
+                    chosen->directory.string()));
+  }
+  if (auto checked = check_one_history(survivors); !checked) return fail(checked.error());
   for (const Examination& other : survivors) {
     const MemberInfo* const own = other.configuration.find(other.identity->node_id);
     if (own == nullptr || chosen->configuration.contains(own->id)) continue;
@@ -284,7 +298,7 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
                     other.directory.string(), own->address));
   }
   if (!is_interrupted(*chosen) && can_repair(survivors, *chosen) && is_majority(survivors, chosen->configuration)) {
-    return fail(Errc::invalid_argument, how_to_continue(survivors));
+    return fail(Errc::invalid_argument, how_to_continue(survivors, chosen->configuration));
   }
   return static_cast<std::size_t>(chosen - survivors.begin());
 }

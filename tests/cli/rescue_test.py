@@ -108,6 +108,28 @@ class Rescue(unittest.TestCase):
         wait_until('it stops', lambda: copy.process.poll() is not None)
         self.assertTrue((kept / 'rolled_back').exists())
 
+    def test_recover_does_not_choose_an_old_copy_for_its_term(self):
+        kept, second = self.kept_copy_and_voter()
+        second.close()
+        for _ in range(4):  # each start raises the term
+            self.member('kept').close()
+        self.assertIn(f'{kept} is an old copy', self.refusal('recover', '--yes', kept, second.directory))
+
+    def test_recover_does_not_advise_starting_a_snapshot_of_the_only_voter(self):
+        first = self.member('first')
+        first.process.send_signal(signal.SIGSTOP)
+        os.waitpid(first.process.pid, os.WUNTRACED)
+        copy = shutil.copytree(first.directory, self.files / 'copy', symlinks=True)
+        first.process.send_signal(signal.SIGCONT)
+        others = [self.member(name, '--join', first.address) for name in ('second', 'third')]
+        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        self.write(first, 'a')
+        for one in others:
+            one.wait()
+        for one in first, *others:
+            one.kill()
+        self.assertIn(f'Move {copy} away', self.refusal('recover', copy, *(one.directory for one in others)))
+
     def test_recover_does_not_advise_starting_an_old_copy(self):
         first = self.member('first')
         stale, newer = (self.member(name, '--join', first.address) for name in ('stale', 'newer'))
