@@ -33,6 +33,9 @@ class Rescue(unittest.TestCase):
             self.assertEqual(member.http('PUT', f'/tables/t/{key}', f'value of {key}')[0], 204)
         self.keys += keys
 
+    def wait_for_voters(self, member, count):
+        wait_until('all vote', lambda: [one['voter'] for one in member.status()['members']] == [True] * count)
+
     def check_has_all(self, name):
         member = self.member(name)
         self.assertEqual([member.http('GET', f'/tables/t/{key}')[0] for key in self.keys], [200] * len(self.keys))
@@ -49,7 +52,7 @@ class Rescue(unittest.TestCase):
         """Returns the directories of two members of three."""
         lost = self.member('lost')
         stale, newer = (self.member(name, '--join', lost.address) for name in ('stale', 'newer'))
-        wait_until('all vote', lambda: [one['voter'] for one in lost.status()['members']] == [True] * 3)
+        self.wait_for_voters(lost, 3)
         self.write(lost, 'a')
         stale.close()
         self.write(lost, 'b')
@@ -60,7 +63,7 @@ class Rescue(unittest.TestCase):
     def test_the_status_notices_at_once_that_the_majority_has_stopped(self):
         leader = self.member('leader')
         others = [self.member(name, '--join', leader.address) for name in ('second', 'third')]
-        wait_until('all vote', lambda: [one['voter'] for one in leader.status()['members']] == [True] * 3)
+        self.wait_for_voters(leader, 3)
         for one in others:
             one.kill()
         self.assertIn('UNAVAILABLE', self.program.attempt('status', '-c', leader.address).stdout)
@@ -91,7 +94,7 @@ class Rescue(unittest.TestCase):
         kept = shutil.copytree(self.files / 'first', self.files / 'kept', symlinks=True)
         first = self.member('first')
         second = self.member('second', '--join', first.address)
-        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 2)
+        self.wait_for_voters(first, 2)
         self.write(first, 'a')
         first.kill()
         return kept, second
@@ -122,7 +125,7 @@ class Rescue(unittest.TestCase):
         copy = shutil.copytree(first.directory, self.files / 'copy', symlinks=True)
         first.process.send_signal(signal.SIGCONT)
         others = [self.member(name, '--join', first.address) for name in ('second', 'third')]
-        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        self.wait_for_voters(first, 3)
         self.write(first, 'a')
         for one in others:
             one.wait()
@@ -133,7 +136,7 @@ class Rescue(unittest.TestCase):
     def test_recover_does_not_advise_starting_an_old_copy(self):
         first = self.member('first')
         stale, newer = (self.member(name, '--join', first.address) for name in ('stale', 'newer'))
-        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        self.wait_for_voters(first, 3)
         first.close()
         copy = shutil.copytree(first.directory, self.files / 'copy', symlinks=True)
         stale.close()
@@ -229,7 +232,7 @@ class Rescue(unittest.TestCase):
     def three_voters(self, *options):
         first = self.member('first', *options)
         others = [self.member(name, '--join', first.address, *options) for name in ('second', 'third')]
-        wait_until('all vote', lambda: [one['voter'] for one in first.status()['members']] == [True] * 3)
+        self.wait_for_voters(first, 3)
         for member in others:
             member.run('ls')  # it now knows that all vote
         return first, *others
@@ -328,7 +331,7 @@ class Rescue(unittest.TestCase):
     def test_a_directory_that_another_has_replaced_points_to_that_one(self):
         lost = self.member('lost')
         moved, kept = (self.member(name, '--join', lost.address) for name in ('moved', 'kept'))
-        wait_until('all vote', lambda: [one['voter'] for one in lost.status()['members']] == [True] * 3)
+        self.wait_for_voters(lost, 3)
         old_id = moved.status()['node_id']
         moved.close()
         moved.directory.rename(self.files / 'unmounted')
