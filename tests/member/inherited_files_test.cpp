@@ -36,6 +36,15 @@ std::uint64_t hash_after_start(files::FileSystem& files, const std::filesystem::
   return state::Store::content_hash(started->store->read().value()).value();
 }
 
+/// Opens a member whose log has several segments.
+DB open_with_data(const std::filesystem::path& directory) {
+  Options options = test_options(directory);
+  options.segment_bytes = 64u << 10;
+  DB db = DB::open(options, test_commands()).value();
+  for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {std::to_string(i), std::string(20'000, 'v')}).get());
+  return db;
+}
+
 }  // namespace
 
 TEST_SUITE_BEGIN("member.power_loss");
@@ -46,10 +55,7 @@ TEST_CASE("a directory that was copied without a sync survives a power loss once
     const TempDir dir;
     std::uint64_t expected = 0;
     {
-      Options options = test_options(dir / "member");
-      options.segment_bytes = 64u << 10;
-      DB db = DB::open(options, test_commands()).value();
-      for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {std::to_string(i), std::string(20'000, 'v')}).get());
+      DB db = open_with_data(dir / "member");
       REQUIRE(db.checkpoint().get());
       REQUIRE(db.command("put", {"after", "the checkpoint"}).get());
       expected = state::Store::content_hash(db.read().value()).value();
@@ -68,10 +74,7 @@ TEST_CASE("a directory that was copied without a sync survives a power loss once
   const TempDir dir;
   std::uint64_t expected = 0;
   {
-    Options options = test_options(dir / "member");
-    options.segment_bytes = 64u << 10;
-    DB db = DB::open(options, test_commands()).value();
-    for (int i = 0; i < 10; ++i) REQUIRE(db.command("put", {std::to_string(i), std::string(20'000, 'v')}).get());
+    DB db = open_with_data(dir / "member");
     expected = state::Store::content_hash(db.read().value()).value();
   }
   const TempDir place;
