@@ -11,11 +11,11 @@
 #include "base/advice.hpp"
 #include "log/synced_position.hpp"
 #include "member/absent_members.hpp"
+#include "member/fork.hpp"
 #include "member/inherited_files.hpp"
 #include "member/salvage.hpp"
 #include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
-#include "services/consensus.hpp"
 #include "state/environment.hpp"
 #include "state/store.hpp"
 
@@ -36,20 +36,6 @@ bool can_start(const Examination& found) {
   return found.sound() && !found.lacks_synced && !found.lacks_identity && !found.needs_salvage;
 }
 
-/// Whether another survivor knows a start of this member that its directory lacks. See runs.hpp.
-bool is_old_copy(const Examination& found, const std::vector<Examination>& survivors) {
-  const Identity& identity = *found.identity;
-  if (identity.sessions.empty()) return false;
-  net::Hello last_run;
-  last_run.incarnation = identity.incarnation;
-  last_run.session = identity.sessions.front();
-  last_run.earlier_sessions = identity.earlier_sessions();
-  return std::ranges::any_of(survivors, [&](const Examination& other) {
-    const auto known = other.runs.find(identity.node_id);
-    return &other != &found && known != other.runs.end() && !services::follows(last_run, known->second);
-  });
-}
-
 /// Whether the member may start beside the others. `configuration` is the newest one.
 bool may_rejoin(const Examination& one, const std::vector<Examination>& survivors,
                 const raft::Configuration& configuration) {
@@ -57,7 +43,8 @@ bool may_rejoin(const Examination& one, const std::vector<Examination>& survivor
   const bool leads_alone = one.configuration != configuration &&
                            !one.configuration.has_other_voters(one.identity->node_id) &&
                            one.configuration.is_voter(one.identity->node_id);
-  return can_start(one) && !leads_alone && !is_old_copy(one, survivors);
+  const auto knows_more = [&](const Examination& other) { return lacks_start(one, other); };
+  return can_start(one) && !leads_alone && std::ranges::none_of(survivors, knows_more);
 }
 
 bool is_usable(const Examination& found) {
@@ -138,45 +125,38 @@ bool is_majority(const std::vector<Examination>& survivors, const raft::Configur
   Index committed;
   Index stored;
   for (const Examination& one : survivors) {
-    committed = std::max({committed, one.checkpointed().index, one.log ? one.log->known_committed() : Index{}});
+    committed = std::max(committed, known_committed(one));
     if (can_start(one) && configuration.is_voter(one.identity->node_id)) stored = std::max(stored, one.last->index);
   }
   return stored >= committed && raft::quorum_vote(configuration, survived) == raft::VoteResult::won;
 }
 
-/// Returns the first index at which the two logs have different committed entries. That happens if old copies formed a
-/// majority. Logs that do not overlap cannot be compared.
-std::optional<Index> find_fork(const Examination& left, const Examination& right) {
-  if (left.committed_crcs.empty() || right.committed_crcs.empty()) return std::nullopt;
-  const auto crc_of = [](const Examination& one, Index index) {
-    const std::uint64_t offset = index - one.log->first_index;
-    return offset < one.committed_crcs.size() ? std::optional(one.committed_crcs[offset]) : std::nullopt;
+/// Refuses a choice among directories of different histories, because a higher term does not tell which one is right.
+Result<void> check_one_history(const std::vector<Examination>& survivors, const Examination& newest) {
+  const auto refuse = [&](const Examination& left, const Examination& right, std::string_view evidence) {
+    std::vector<std::string> ends;
+    for (const Examination& one : survivors) {
+      const auto [term, last] = end_of(one);
+      ends.push_back(fmt::format("{} ends in term {} at entry {}", one.directory.string(), term.value, last.value));
+    }
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("{} and {} have different histories: {}. Usually, an old copy of a directory was started. Nothing "
+                    "was changed. Each may have acknowledged commands that the other lacks, so keep both, and compare "
+                    "them with `flotilla log`. Then choose the history that your clients used, even if its term is "
+                    "lower. Repeat this with only one directory of that history: the one with the highest term, and "
+                    "among equal terms the one with the highest entry. {}. Do not name the others again",
+                    left.directory.string(), right.directory.string(), evidence, fmt::join(ends, ", ")));
   };
-  for (Index index = std::max(left.log->first_index, right.log->first_index);; index = index.next()) {
-    if (!crc_of(left, index) || !crc_of(right, index)) return std::nullopt;
-    if (crc_of(left, index) != crc_of(right, index)) return index;
-  }
-}
-
-Result<void> check_one_history(const std::vector<Examination>& survivors) {
   for (const Examination& left : survivors) {
     for (const Examination& right : survivors) {
-      const auto index = find_fork(left, right);
-      if (!index) continue;
-      std::vector<std::string> ends;
-      for (const Examination& one : survivors) {
-        const auto [term, last] = end_of(one);
-        ends.push_back(fmt::format("{} ends in term {} at entry {}", one.directory.string(), term.value, last.value));
-      }
-      return fail(
-          Errc::invalid_argument,
-          fmt::format("{} and {} have different committed entries at {}, for example because an old copy of a "
-                      "directory was started. Nothing was changed. Each may have acknowledged commands that "
-                      "the other lacks, so keep both, and compare them with `flotilla log`. Then choose one "
-                      "history, and repeat this with only one of its directories: the one with the highest term, and "
-                      "among equal terms the one with the highest entry. {}. Do not name the others again",
-                      left.directory.string(), right.directory.string(), index->value, fmt::join(ends, ", ")));
+      if (const auto index = find_fork(left, right))
+        return refuse(left, right, fmt::format("their committed entries differ at {}", index->value));
     }
+  }
+  for (const Examination& other : survivors) {
+    if (const auto missing = find_missing(newest, other))
+      return refuse(newest, other, fmt::format("only the second one has {}", *missing));
   }
   return {};
 }
@@ -191,8 +171,8 @@ bool can_repair(const std::vector<Examination>& survivors, const Examination& lo
     if (!can_start(one) || needs_repair(one) || !one.log || !longest.log) return false;
     // The sender needs the term of the last entry that both logs share, and only committed ones certainly match.
     const Index first = longest.log->first_index;
-    const Index shared = std::max(one.log->known_committed(), one.checkpointed().index);
-    return longest.configuration.is_voter(one.identity->node_id) && (first == Index{1} || shared >= first);
+    return longest.configuration.is_voter(one.identity->node_id) &&
+           (first == Index{1} || known_committed(one) >= first);
   };
   return std::none_of(survivors.begin(), survivors.end(), needs_repair) ||
          std::any_of(survivors.begin(), survivors.end(), can_lead);
@@ -277,15 +257,7 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
     return rank_of(left) < rank_of(right);
   };
   const auto chosen = std::max_element(survivors.begin(), survivors.end(), is_behind);
-  if (is_old_copy(*chosen, survivors)) {
-    return fail(
-        Errc::invalid_argument,
-        fmt::format("{} is an old copy: another directory knows a start of its member that it lacks. Nothing was "
-                    "changed. If the copy has run, it may have commands that the others lack, so keep it, and "
-                    "compare them with `flotilla log`. Then repeat this without it",
-                    chosen->directory.string()));
-  }
-  if (auto checked = check_one_history(survivors); !checked) return fail(checked.error());
+  if (auto checked = check_one_history(survivors, *chosen); !checked) return fail(checked.error());
   for (const Examination& other : survivors) {
     const MemberInfo* const own = other.configuration.find(other.identity->node_id);
     if (own == nullptr || chosen->configuration.contains(own->id)) continue;
@@ -316,8 +288,7 @@ const Examination* better_for_replay(const std::vector<Examination>& survivors, 
 }
 
 bool may_have_more(const Examination& other, const Examination& chosen) {
-  const Index committed = std::max(chosen.log ? chosen.log->known_committed() : Index{}, chosen.checkpointed().index);
-  return other.last->term < chosen.last->term && other.last->index > committed;
+  return other.last->term < chosen.last->term && other.last->index > known_committed(chosen);
 }
 
 Result<void> recover(const Surroundings& surroundings, const std::vector<Examination>& survivors, std::size_t chosen) {

@@ -29,12 +29,14 @@ net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
 }  // namespace
 
 bool follows(const net::Hello& member, const state::Run& known) {
-  if (known.incarnation >= member.incarnation) {
-    return known == state::Run{member.incarnation, member.session};
-  }
-  const std::uint64_t between = member.incarnation - known.incarnation - 1;
+  return follows({member.incarnation, member.session}, member.earlier_sessions, known);
+}
+
+bool follows(const state::Run& run, const std::vector<std::uint64_t>& earlier_sessions, const state::Run& known) {
+  if (known.incarnation >= run.incarnation) return known == run;
+  const std::uint64_t between = run.incarnation - known.incarnation - 1;
   // If `known` is too long ago to be remembered, the member is accepted. It may only have failed to start very often.
-  return between >= member.earlier_sessions.size() || member.earlier_sessions[between] == known.session;
+  return between >= earlier_sessions.size() || earlier_sessions[between] == known.session;
 }
 
 Consensus::Consensus(const Context& context, Options options, Events events)

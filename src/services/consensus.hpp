@@ -24,6 +24,8 @@ inline constexpr Tag consensus_tag = 0x00;
 /// Whether `member` is the run `known`, or a later run with the same directory. A later run remembers the session of
 /// `known`.
 bool follows(const net::Hello& member, const state::Run& known);
+/// The same for a `run` whose directory remembers these `earlier_sessions`, the newest first.
+bool follows(const state::Run& run, const std::vector<std::uint64_t>& earlier_sessions, const state::Run& known);
 
 /// Thread: loop.
 class Consensus final : public Service {

@@ -116,7 +116,47 @@ class Rescue(unittest.TestCase):
         second.close()
         for _ in range(4):  # each start raises the term
             self.member('kept').close()
-        self.assertIn(f'{kept} is an old copy', self.refusal('recover', '--yes', kept, second.directory))
+        self.assertIn('have different histories', self.refusal('recover', '--yes', kept, second.directory))
+
+    def test_recover_does_not_choose_the_copy_of_a_member_that_was_replaced(self):
+        kept, second = self.kept_copy_and_voter()
+        first = self.member('first')
+        self.write(first, *'bcdefghijklmnopqrstuvwxyz')
+        self.program.run('compact', '-c', first.address)  # so that the next member's log begins after that of the copy
+        third = self.member('third', '--join', first.address)
+        self.wait_for_voters(first, 3)
+        self.program.run('remove', '--yes', first.status()['node_id'], '-c', second.address)
+        self.write(third, 'last')
+        for member in third, second:
+            member.close()
+        for _ in range(8):
+            self.member('kept').close()
+        self.assertIn('have different histories', self.refusal('recover', '--yes', kept, third.directory))
+
+    def test_recover_does_not_call_the_original_an_old_copy(self):
+        members = self.three_voters()
+        for member in members:
+            member.close()
+        for member in members:
+            shutil.copytree(member.directory, f'{member.directory}.original', symlinks=True)
+
+        def run():
+            for member in members:
+                member.start(self.program)
+            for member in members:
+                member.wait()
+            for member in members:
+                member.close()
+
+        run()
+        for member in members:
+            member.directory.rename(f'{member.directory}.copy')
+            os.rename(f'{member.directory}.original', member.directory)
+        run()
+        run()
+        refusal = self.refusal('recover', '--yes', members[0].directory, f'{members[2].directory}.copy')
+        self.assertIn('have different histories', refusal)
+        self.assertNotIn('is an old copy', refusal)
 
     def test_recover_does_not_advise_starting_a_snapshot_of_the_only_voter(self):
         first = self.member('first')
@@ -282,7 +322,7 @@ class Rescue(unittest.TestCase):
         stale.kill()
         reverted.kill()
         refusal = self.refusal('recover', '--yes', first.directory, stale.directory)
-        self.assertIn('different committed entries', refusal)
+        self.assertIn('have different histories', refusal)
         self.assertRegex(' '.join(refusal.split()), r'highest term.* ends in term \d+ at entry \d+, .* ends in term')
         self.recover(first.directory)
 

@@ -47,6 +47,38 @@ TEST_CASE("a recovery names a survivor whose entries of an earlier term the lost
   CHECK_FALSE(member::may_have_more(survivor(2, 3, 10), chosen));
 }
 
+TEST_CASE("a recovery does not choose a directory that lacks what another one knows to have happened") {
+  const auto at_checkpoint = [](Examination found) {
+    found.checkpoint.emplace().index = found.last->index;
+    found.content.emplace().applied.configuration = found.configuration;
+    return found;
+  };
+  Examination newest = at_checkpoint(survivor(1, 9, 50));
+  Examination other = at_checkpoint(survivor(2, 4, 40));
+  newest.identity->incarnation = 3;
+  newest.identity->sessions = {33, 22, 11};
+  other.runs[NodeId{1}] = {2, 22};
+  REQUIRE(member::choose_survivor({newest, other}) == std::size_t{0});
+  SUBCASE("a start") {
+    other.runs[NodeId{1}] = {2, 77};
+  }
+  SUBCASE("a committed entry") {
+    other = at_checkpoint(survivor(2, 4, 51));
+  }
+  SUBCASE("a removal") {
+    other.content->removed.insert(NodeId{1});
+  }
+  SUBCASE("a new member") {
+    other.content->applied.configuration.members.push_back({NodeId{6}, "", true});
+    Examination after_removal = newest;
+    after_removal.content->removed.insert(NodeId{6});
+    CHECK(member::choose_survivor({after_removal, other}) == std::size_t{0});
+  }
+  const auto chosen = member::choose_survivor({newest, other});
+  REQUIRE_FALSE(chosen);
+  CHECK(chosen.error().message().find("have different histories") != std::string::npos);
+}
+
 TEST_CASE("a recovery prefers a member whose data has not diverged") {
   Examination diverged = survivor(1, 4, 10);
   diverged.diverged = true;
