@@ -137,10 +137,10 @@ bool all_work(const Health& health) {
          });
 }
 
-int give_up(unsigned seconds) {
-  print(stderr, wrapped(fmt::format("After {} s, not all members work and have all data. The status above says what is "
-                                    "missing. If a member is still catching up, repeat this with a longer --timeout.",
-                                    seconds),
+int give_up(unsigned seconds, const Health& health) {
+  print(stderr, wrapped(fmt::format("After {} s, not all members work and have all data.{} If a member is still "
+                                    "connecting or catching up, repeat this with a longer --timeout.",
+                                    seconds, health.problems.empty() ? "" : " The status above says what is missing."),
                         ""));
   return exit_gave_up;
 }
@@ -158,7 +158,7 @@ int run_status(const StatusWords& words) {
       show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
     if (std::ferror(stdout) != 0) return Exit::output_failed;
-    if (gives_up) return give_up(words.timeout_seconds);
+    if (gives_up) return give_up(words.timeout_seconds, result.health);
     std::this_thread::sleep_for(watch_interval);
   }
 }
