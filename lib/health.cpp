@@ -556,7 +556,8 @@ Health assess(const std::vector<MemberAnswer>& answers) {
 }
 
 std::string summary(const Health& health) {
-  if (health.members.empty()) return "UNAVAILABLE: the members that were asked are silent, or not in a cluster yet";
+  if (health.members.empty())
+    return "UNAVAILABLE: each member that was asked is silent, refuses this program, or has no cluster yet";
   const std::string working = fmt::format("{} of {} {}", health.working, count(health.voters, "voter", "voters"),
                                           health.working == 1 ? "works" : "work");
   if (health.condition == Condition::unavailable) {

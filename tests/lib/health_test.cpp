@@ -345,7 +345,7 @@ TEST_CASE("if no member of a cluster answers, each address says why") {
   cluster[0].no_leader = Error(Errc::no_leader, "the other members have not started");
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
-  says(health, "the members that were asked are silent, or not in a cluster yet");
+  says(health, "each member that was asked is silent, refuses this program, or has no cluster yet");
   says(health, "a waits for its cluster: the other members have not started.");
   says(health, "b does not answer: connection refused.");
   CHECK(assess({}).condition == Condition::unavailable);
