@@ -193,6 +193,7 @@ class Examiner {
     const auto as_said = state::check_taken_back(database(), *found_.checkpoint, content->txn_id, content->applied);
     if (!as_said) problem("database", state::with_advice(as_said.error(), database()));
     found_.runs = content->runs;
+    found_.checkpointed_configuration = content->applied.configuration;
     found_.content = std::move(*content);
   }
 

@@ -59,7 +59,9 @@ struct Examination {
   std::string database;         ///< "state.N", the target of the link data/state
   std::vector<std::string> leftovers;  ///< files of interrupted changes, which a start removes
   std::optional<state::Checkpoint> checkpoint;
-  std::optional<state::Content> content;  ///< as of the checkpoint; for a live member, the newest
+  /// As of the checkpoint, except for its configuration, which is the newest one. For a live member, all is the newest.
+  std::optional<state::Content> content;
+  raft::Configuration checkpointed_configuration;  ///< empty without `content`
 
   /// The last entry of this member. It may be uncommitted.
   struct Last {

@@ -12,8 +12,8 @@ namespace {
 /// Returns a member that the database of `other` has and that the later database of `newest` has never had.
 std::optional<NodeId> find_unknown_member(const Examination& newest, const Examination& other) {
   if (!newest.content || newest.checkpointed().index < other.checkpointed().index) return std::nullopt;
-  for (const NodeId id : other.content->applied.configuration.ids()) {
-    if (!newest.content->applied.configuration.contains(id) && !newest.content->removed.contains(id)) return id;
+  for (const NodeId id : other.checkpointed_configuration.ids()) {
+    if (!newest.checkpointed_configuration.contains(id) && !newest.content->removed.contains(id)) return id;
   }
   return std::nullopt;
 }

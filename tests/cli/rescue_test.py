@@ -133,6 +133,18 @@ class Rescue(unittest.TestCase):
             self.member('kept').close()
         self.assertIn('have different histories', self.refusal('recover', '--yes', kept, third.directory))
 
+    def test_a_removal_after_the_checkpoint_is_no_second_history(self):
+        first, stale, removed = self.three_voters()
+        fourth = self.member('fourth', '--join', first.address)
+        self.wait_for_voters(first, 4)
+        self.program.run('checkpoint', '-c', first.address)
+        stale.kill()
+        self.program.run('remove', '--yes', removed.status()['node_id'], '-c', first.address)
+        self.write(first, 'a')
+        for member in first, removed, fourth:
+            member.kill()
+        self.assertIn('need no recovery', self.refusal('recover', first.directory, stale.directory))
+
     def test_recover_does_not_call_the_original_an_old_copy(self):
         members = self.three_voters()
         for member in members:

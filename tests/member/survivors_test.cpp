@@ -50,7 +50,8 @@ TEST_CASE("a recovery names a survivor whose entries of an earlier term the lost
 TEST_CASE("a recovery does not choose a directory that lacks what another one knows to have happened") {
   const auto at_checkpoint = [](Examination found) {
     found.checkpoint.emplace().index = found.last->index;
-    found.content.emplace().applied.configuration = found.configuration;
+    found.content.emplace();
+    found.checkpointed_configuration = found.configuration;
     return found;
   };
   Examination newest = at_checkpoint(survivor(1, 9, 50));
@@ -69,7 +70,7 @@ TEST_CASE("a recovery does not choose a directory that lacks what another one kn
     other.content->removed.insert(NodeId{1});
   }
   SUBCASE("a new member") {
-    other.content->applied.configuration.members.push_back({NodeId{6}, "", true});
+    other.checkpointed_configuration.members.push_back({NodeId{6}, "", true});
     Examination after_removal = newest;
     after_removal.content->removed.insert(NodeId{6});
     CHECK(member::choose_survivor({after_removal, other}) == std::size_t{0});
