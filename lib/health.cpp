@@ -9,12 +9,14 @@
 #include <fmt/format.h>
 
 #include "symptoms.hpp"
+#include "wording.hpp"
 
 namespace flotilla {
 namespace {
 
 using std::chrono::seconds;
 using namespace symptoms;
+using namespace wording;
 
 /// A member that still follows the leader is cut off only after this time.
 constexpr seconds stall_max{10};
@@ -42,23 +44,6 @@ const Status* best_informed(const std::vector<MemberAnswer>& answers) {
     if (best == nullptr || rank(*answer.status) > rank(*best)) best = &*answer.status;
   }
   return best;
-}
-
-std::string count(std::uint64_t number, std::string_view singular, std::string_view plural) {
-  return fmt::format("{} {}", number, number == 1 ? singular : plural);
-}
-
-/// Returns "3 hours" or "20 minutes".
-std::string about(std::chrono::milliseconds time) {
-  const auto minutes = std::chrono::round<std::chrono::minutes>(time).count();
-  if (minutes < 90) return count(std::max<std::int64_t>(minutes, 1), "minute", "minutes");
-  return count(std::chrono::round<std::chrono::hours>(time).count(), "hour", "hours");
-}
-
-/// Returns the message of an error as a sentence.
-std::string sentence(const Error& error) {
-  const std::string& text = error.message();
-  return text.ends_with(".") ? text : text + ".";
 }
 
 /// Such an error has no code of its own, but it always names the option.
@@ -279,7 +264,12 @@ class Assessment {
                  : "If this lasts, check the network between the members, and the addresses that they advertise.");
       return false;
     }
-    return true;
+    const auto forwards = [](const MemberHealth& one) {
+      return one.status && one.status->leader && !one.status->cannot_forward;
+    };
+    if (leads(best_) || std::ranges::any_of(health_.members, forwards)) return true;
+    report("The leader does not answer, and no member that answers can pass calls on to it.");
+    return false;
   }
 
   void report_two_clusters(const Address& ours, const Address& other) {

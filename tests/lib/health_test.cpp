@@ -363,6 +363,17 @@ TEST_CASE("a member whose calls cannot reach the leader is reported, although it
   says(health, "c finds no leader, so its calls fail: a refuses it.");
 }
 
+TEST_CASE("a cluster is unavailable if its leader is silent, and no other member can pass calls on to it") {
+  Cluster cluster;
+  cluster.answers[0].status = fail(Errc::io_error, "check Options::secret_file");
+  cluster[1].cannot_forward = Error(Errc::no_leader, "the handshake failed");
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  cluster[2].leader.reset();
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::unavailable);
+  says(health, "no member that answers can pass calls on to it");
+}
+
 TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
