@@ -99,11 +99,10 @@ std::string shown(const std::filesystem::path& path) {
 Result<Secrets> read_secrets(const std::filesystem::path& path) {
   auto secrets = read_private(path).and_then(parse_secrets);
   if (secrets) return secrets;
-  return fail(
-      Errc::invalid_argument,
-      fmt::format("the secret of the cluster cannot be used: {}: {}. `flotilla secret FILE` makes a secret; all "
-                  "members need the same one",
-                  shown(path), secrets.error().message()));
+  return fail(Errc::invalid_argument,
+              fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one, so copy "
+                          "it from another member. For a new cluster, `flotilla secret FILE` makes one",
+                          shown(path), secrets.error().message()));
 }
 
 Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& files) {
