@@ -97,9 +97,10 @@ struct Arguments {
 /// The commands that clients can call. Their names are compared without regard to case. Your command replaces a command
 /// for data of the same name, such as GET. serve() refuses the name of one for the connection or the member, such as INFO.
 ///
-/// The commands that you add here are also commands of the database, with exactly the names that you pass. So DB::command(), timers
-/// (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error undoes what the command
-/// wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
+/// The commands that you add with write() are also commands of the database, with exactly the names that you pass. So
+/// DB::command(), timers (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error
+/// undoes what the command wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
+/// Only Redis clients can call the commands that you add with read().
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
 /// write. A transaction (MULTI) can have any commands of Redis, but only one kind of your own.
