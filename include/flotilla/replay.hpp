@@ -116,7 +116,7 @@ struct Explanation {
     command,        ///< a call of a command
     configuration,  ///< a membership change
     session,        ///< a member registered its start, so that its calls take effect once
-    new_leader,     ///< the first entry of a new leader; it changes nothing
+    empty,          ///< changes no data, such as the first entry of a new leader
   };
   Index index;
   Term term;

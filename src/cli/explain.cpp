@@ -80,7 +80,7 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
       break;
     case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
     case Explanation::Kind::session: lines.add("kind", "the member {} has started", hex(explained->member)); break;
-    case Explanation::Kind::new_leader: lines.add("kind", "the first entry of a new leader; it changes nothing"); break;
+    case Explanation::Kind::empty: lines.add("kind", "an empty entry; it changes no data"); break;
   }
   for (const MemberInfo& member : explained->members) add_member(lines, member);
   print(stdout, lines.take());

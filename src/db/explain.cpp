@@ -111,7 +111,7 @@ Result<Explanation> explain(const ReplayOptions& options, Index index, const Com
   explained.term = entry->term;
   explained.time = LogTime(std::chrono::microseconds(entry->time));
   switch (entry->type) {
-    case raft::EntryType::noop: explained.kind = Explanation::Kind::new_leader; return explained;
+    case raft::EntryType::noop: explained.kind = Explanation::Kind::empty; return explained;
     case raft::EntryType::configuration:
       explained.kind = Explanation::Kind::configuration;
       if (auto decoded = raft::decode_configuration(entry->payload.view())) {

@@ -110,6 +110,19 @@ std::string Leadership::lacks(NodeId member) const {
   return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
 }
 
+/// Only entries remove expired request ids. Without this, a database that is full of them would refuse commands for good.
+void Leadership::sweep() {
+  constexpr std::uint64_t patience_us = 5'000'000;  // commands usually do the work
+  raft::Core& core = parts_.driver.core();
+  if (core.role() != Role::leader || parts_.store.applied_index() != core.last_index()) return;
+  const std::uint64_t expiry = parts_.store.next_expiry();
+  if (expiry == state::no_timer || parts_.space.shortage().disk) return;
+  const std::uint64_t now = parts_.timekeeper.log_time();
+  if (now < expiry || now - expiry < patience_us) return;
+  static_cast<void>(core.propose(raft::EntryType::noop, {}, now));
+  parts_.driver.schedule();
+}
+
 void Leadership::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   raft::Core& core = parts_.driver.core();
@@ -119,6 +132,7 @@ void Leadership::tick() {
   if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.agreement, election_ticks(options_))) {
     static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
   }
+  sweep();
   if (silent_voters_.update(core, tick_interval(options_), parts_.timekeeper.wall_clock())) {
     log_line(options_.log_sink, LogLevel::warning, "{}", silent_voters_.description());
   }

@@ -49,7 +49,8 @@ class Leadership {
   std::optional<Error> append(SharedBytes timed_command);
   /// Takes the next step of a change of the members or of the leader (see membership.hpp).
   ChangeAnswer carry_out(const Change& change);
-  /// Makes the changes of the members that need no request (see upkeep()), and warns of voters that do not answer.
+  /// Makes the changes of the members that need no request (see upkeep()), has expired request ids removed, and warns of
+  /// voters that do not answer.
   void tick();
   /// See Status::commands_without_version.
   std::vector<std::string> commands_without_version();
@@ -62,6 +63,7 @@ class Leadership {
   Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
   std::optional<Error> append(services::ForwardedCall& call, std::uint64_t time);
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
+  void sweep();
 
   const Parts parts_;
   const Options& options_;

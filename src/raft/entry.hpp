@@ -11,7 +11,7 @@ namespace flotilla::raft {
 /// The numbers are part of the record format (log/FORMAT.md#record). A member refuses an entry of an unknown type, and
 /// stops if it finds one in its own log.
 enum class EntryType : std::uint8_t {
-  noop = 0,           ///< the first entry of a leader's term; empty payload
+  noop = 0,           ///< the first entry of a leader's term, or one that only advances the time; empty payload
   command = 1,        ///< payload: state/payload.hpp
   configuration = 2,  ///< payload: raft/configuration.hpp; in force as soon as it is in the log
   session = 3,        ///< registers a client session; payload: state/payload.hpp

@@ -112,7 +112,10 @@ void Batch::ran(const raft::Entry& entry) {
 
 Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
   switch (entry.type) {
-    case raft::EntryType::noop: return BatchStep::done;
+    case raft::EntryType::noop:
+      // Not for the first entry of a term, because reads wait for it, even if there is little space.
+      is_sweep_ = is_sweep_ || entry.term == applied_.term;
+      return BatchStep::done;
     case raft::EntryType::command: return apply_command(entry);
     case raft::EntryType::configuration: return apply_configuration(entry).map([] { return BatchStep::done; });
     case raft::EntryType::session: return apply_session(entry).map([] { return BatchStep::done; });
@@ -356,8 +359,8 @@ Result<void> Batch::write_rows() {
   int code = parts_.sessions.write(rows);
   if (code == 0) code = state_.write_checksums();
   if (code == 0) {
-    const std::size_t entries = applied_.index - before_;
-    code = parts_.requests.remove_expired(rows, applied_.time, entries * Requests::removed_per_entry);
+    const std::size_t count = (applied_.index - before_) * Requests::removed_per_entry;
+    code = parts_.requests.remove_expired(rows, applied_.time, count + (is_sweep_ ? Requests::removed_per_sweep : 0));
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,

@@ -123,6 +123,7 @@ class Batch {
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
   bool timer_ended_ = false;
+  bool is_sweep_ = false;  ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;
   std::vector<DigestAt> milestones_;
   std::vector<std::uint64_t> digests_;

@@ -39,6 +39,8 @@ class Requests {
   /// Largest number of expired requests that are removed for each applied entry. An entry adds at most one, so a
   /// backlog always shrinks.
   static constexpr std::size_t removed_per_entry = 4;
+  /// So many more are removed for an empty entry within a term, which an idle leader appends for this purpose.
+  static constexpr std::size_t removed_per_sweep = 256;
 
   /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
   /// if the command must run.
@@ -49,9 +51,11 @@ class Requests {
             const Result<Bytes>& result, bool replicated_text);
   /// Removes at most `count` expired requests. Returns LMDB's code.
   int remove_expired(const Rows& rows, std::uint64_t time, std::size_t count);
+  /// No request expires before this log time; 0 if unknown.
+  std::uint64_t next_expiry() const noexcept { return next_expiry_; }
 
  private:
-  std::uint64_t next_expiry_ = 0;  ///< no request expires before this log time; 0 if unknown
+  std::uint64_t next_expiry_ = 0;
 };
 
 }  // namespace flotilla::state

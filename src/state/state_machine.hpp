@@ -56,6 +56,8 @@ class StateMachine {
   std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
   /// See Store::next_timer(). Thread: any.
   std::uint64_t next_timer() const noexcept { return next_timer_.load(std::memory_order_relaxed); }
+  /// See Store::next_expiry(). Thread: any.
+  std::uint64_t next_expiry() const noexcept { return next_expiry_.load(std::memory_order_relaxed); }
   /// See Store::remembered().
   std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
   /// See Store::running(). Thread: any.
@@ -79,6 +81,7 @@ class StateMachine {
   std::atomic<std::uint64_t> applied_time_{0};
   std::atomic<std::uint64_t> applied_index_{0};  // of applied_, for other threads
   std::atomic<std::uint64_t> next_timer_{no_timer};
+  std::atomic<std::uint64_t> next_expiry_{no_timer};
   Sessions sessions_;
   VoterShapes voter_shapes_;
   Requests requests_;

@@ -260,6 +260,10 @@ double Store::checkpoint_progress() const {
 
 // --- Timers
 
+std::uint64_t Store::next_expiry() const {
+  return parts_->machine.next_expiry();
+}
+
 std::uint64_t Store::next_timer() const {
   return parts_->machine.next_timer();
 }

@@ -33,6 +33,22 @@ TEST_CASE("a call with a request id takes effect once, even if it is repeated on
   CHECK(get(cluster[caller], "k") == "ab");
 }
 
+TEST_CASE("a database that is full of request ids accepts commands again when they have expired") {
+  Cluster cluster(1, [](Options& options) {
+    options.map_size = 2u << 20;
+    options.request_memory = 3s;
+  });
+  DB& db = cluster[0];
+  REQUIRE(db.command("put", {"k", std::string(50'000, 'v')}).get());
+  std::vector<std::future<Result<Bytes>>> calls;  // each stores its large result
+  for (int i = 0; i < 60; ++i) calls.push_back(db.command("append", {"k", ""}, {.request_id = std::to_string(i)}));
+  for (auto& call : calls) call.wait();
+  REQUIRE(db.command("remove", {"k"}).get());  // this also releases the results that the session keeps
+  eventually([&] { return db.status().refusing.has_value(); });
+  eventually([&] { return !db.status().refusing; });
+  CHECK(db.command("put", {"k", "small"}).get());
+}
+
 TEST_CASE("a member that joined by a snapshot recognizes request ids that were used before") {
   Cluster cluster(1, test::short_log);
   REQUIRE(append(cluster[0], "a", "order 1").value() == "a");

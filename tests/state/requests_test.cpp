@@ -207,6 +207,21 @@ TEST_CASE("every applied entry removes a few expired requests") {
   CHECK(rig.rows("expiry/") == 0);
 }
 
+TEST_CASE("an empty entry removes many expired requests, unless it begins a term") {
+  Named rig;
+  std::vector<Entry> entries;
+  constexpr std::size_t count = 2 * Requests::removed_per_sweep;
+  for (std::size_t i = 0; i < count; ++i) entries.push_back(rig.entry(std::to_string(i), "count", {"t", "k"}, i));
+  REQUIRE(rig.apply(entries));
+  const auto rows_after_empty_entry = [&] {
+    REQUIRE(rig.apply(
+        {{entries.back().term.next(), rig.next_index(), flotilla::raft::EntryType::noop, rig.time + memory}}));
+    return rig.rows("request/");
+  };
+  CHECK(rows_after_empty_entry() == count - Requests::removed_per_entry);
+  CHECK(rows_after_empty_entry() == count - 2 * Requests::removed_per_entry - Requests::removed_per_sweep);
+}
+
 TEST_CASE("a request row can be decoded, and a damaged one is refused") {
   const flotilla::state::Request request{1, Index{2}, 3, {0, 11, "text"}};
   const std::string bytes = encode(request);
