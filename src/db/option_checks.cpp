@@ -83,10 +83,12 @@ bool names_all_interfaces(std::string_view address) {
 Result<void> check_addresses(const Options& options) {
   const Address& advertised = options.advertise.empty() ? options.listen : options.advertise;
   if (names_all_interfaces(advertised)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("{} names all interfaces, so other members cannot dial it: set Options::advertise to the "
-                            "address at which they reach this member",
-                            advertised));
+    return fail(
+        Errc::invalid_argument,
+        fmt::format(
+            "{} names all interfaces, so other members cannot dial it: set Options::advertise (--advertise) to the "
+            "address at which they reach this member",
+            advertised));
   }
   std::vector<Address> addresses = options.join;
   addresses.insert(addresses.end(), options.cluster.begin(), options.cluster.end());
