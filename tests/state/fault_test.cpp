@@ -12,6 +12,7 @@
 #include <vector>
 
 #include <fcntl.h>
+#include <sys/mman.h>
 
 #include "state/directory.hpp"
 #include "state/snapshot.hpp"
@@ -45,6 +46,7 @@ Plan directory_sync_plan;
 Plan open_directory_plan;
 Plan write_out_plan;
 Plan page_sync_plan;
+Plan map_page_plan;
 std::function<void()> after_commit;  ///< runs after the next successful commit
 int begun = 0;
 std::atomic<int> reads_begun = 0;
@@ -94,6 +96,14 @@ int __real_msync(void* pages, std::size_t bytes, int flags);
 int __wrap_msync(void* pages, std::size_t bytes, int flags) {
   errno = page_sync_plan.next();
   return errno != 0 ? -1 : __real_msync(pages, bytes, flags);
+}
+void* __real_mmap64(void* at, std::size_t bytes, int access, int flags, int descriptor, off_t offset);
+void* __wrap_mmap64(void* at, std::size_t bytes, int access, int flags, int descriptor, off_t offset) {
+  if (const int code = bytes == 1 ? map_page_plan.next() : 0; code != 0) {
+    errno = code;
+    return MAP_FAILED;
+  }
+  return __real_mmap64(at, bytes, access, flags, descriptor, offset);
 }
 int __real_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags);
 int __wrap_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags) {
@@ -492,6 +502,15 @@ TEST_CASE("a data file that lost pages gives no compacted copy, snapshot, backup
   CHECK_FALSE(rig.store().backup(dir.path() / "backup", {1, 1}, 0));
   CHECK_FALSE(rig.store().checkpoint());
   page_sync_plan = {};
+}
+
+TEST_CASE("a copy does not call a failed file system full") {
+  Rig rig;
+  const TempDir dir;
+  map_page_plan = {0, ENOMEM, 1};
+  CHECK(rig.store().compact_to(dir.path() / "first", 0).error() == Errc::disk_full);
+  map_page_plan = {0, EIO, 1};
+  CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
 }
 
 TEST_CASE("a failed read does not affect the next read transaction") {

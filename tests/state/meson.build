@@ -12,6 +12,6 @@ test('state_typed', executable('test_state_typed', 'shape_test.cpp', 'typed_test
   suite: 'unit')
 # Calls of LMDB that fail on command.
 test('state_fault', executable('test_state_fault', 'fault_test.cpp',
-    link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=mdb_txn_begin', '-Wl,--wrap=fsync', '-Wl,--wrap=open64', '-Wl,--wrap=fdatasync', '-Wl,--wrap=sync_file_range', '-Wl,--wrap=msync'],
+    link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=mdb_txn_begin', '-Wl,--wrap=fsync', '-Wl,--wrap=open64', '-Wl,--wrap=fdatasync', '-Wl,--wrap=sync_file_range', '-Wl,--wrap=msync', '-Wl,--wrap=mmap64'],
     dependencies: [state_dep, test_dep]),
   suite: 'unit')
