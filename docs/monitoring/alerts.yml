@@ -48,7 +48,7 @@ groups:
         for: 15m
         labels: {severity: warning}
         annotations:
-          summary: The disk of {{ $labels.instance }} will be full within half a day.
+          summary: The disk of {{ $labels.instance }} has less than 512 MiB free, or will be full within half a day.
           description: A member whose disk is full refuses commands. Find out what fills it, or make room.
       - alert: FlotillaCredentialsAtRisk
         expr: flotilla_credentials_at_risk == 1

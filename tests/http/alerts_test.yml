@@ -53,7 +53,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: flotilla, instance: a}
             exp_annotations:
-              summary: The disk of a will be full within half a day.
+              summary: The disk of a has less than 512 MiB free, or will be full within half a day.
               description: A member whose disk is full refuses commands. Find out what fills it, or make room.
   - name: a disk that hangs
     interval: 30s
