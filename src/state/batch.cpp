@@ -81,6 +81,10 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   // command can be applied.
   const bool partly = ran.error() == Errc::map_full || ran.error() == Errc::unknown_command;
   if (partly && entries.size() > 1) return BatchStep::full;
+  if (ran.error() == Errc::map_full && sweeps_ > 0) {
+    parts_.earlier_runs.sweep_failed = true;
+    return BatchStep::again;
+  }
   const Environment& env = parts_.database.environment();
   return fail(cause_of_write_error(ran.error(), env.directory(), env.files()));
 }
@@ -114,7 +118,7 @@ Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
   switch (entry.type) {
     case raft::EntryType::noop:
       // Not for the first entry of a term, because reads wait for it, even if there is little space.
-      is_sweep_ = is_sweep_ || entry.term == applied_.term;
+      if (entry.term == applied_.term && !parts_.earlier_runs.sweep_failed) ++sweeps_;
       return BatchStep::done;
     case raft::EntryType::command: return apply_command(entry);
     case raft::EntryType::configuration: return apply_configuration(entry).map([] { return BatchStep::done; });
@@ -360,7 +364,7 @@ Result<void> Batch::write_rows() {
   if (code == 0) code = state_.write_checksums();
   if (code == 0) {
     const std::size_t count = (applied_.index - before_) * Requests::removed_per_entry;
-    code = parts_.requests.remove_expired(rows, applied_.time, count + (is_sweep_ ? Requests::removed_per_sweep : 0));
+    code = parts_.requests.remove_expired(rows, applied_.time, count + sweeps_ * Requests::removed_per_sweep);
   }
   if (code == 0) {
     code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,

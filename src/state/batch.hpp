@@ -50,6 +50,8 @@ struct EarlierRuns {
   std::map<std::uint64_t, Ending> failed;
   /// How often each command threw std::bad_alloc.
   std::map<std::uint64_t, int> out_of_memory;
+  /// The map had no room for the pages that removing many expired requests changes. A few at a time may still fit.
+  bool sweep_failed = false;
 };
 
 /// How far a run got.
@@ -123,7 +125,7 @@ class Batch {
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
   bool timer_ended_ = false;
-  bool is_sweep_ = false;  ///< see Requests::removed_per_sweep
+  std::size_t sweeps_ = 0;  ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;
   std::vector<DigestAt> milestones_;
   std::vector<std::uint64_t> digests_;

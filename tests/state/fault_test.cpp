@@ -513,6 +513,14 @@ TEST_CASE("a copy does not call a failed file system full") {
   CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
 }
 
+TEST_CASE("an empty entry is applied even if the map has no room for removing many expired requests") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "v"}));
+  commit_plan = {0, MDB_MAP_FULL, 1};
+  CHECK(rig.apply({{rig.store().applied().term, rig.next_index(), flotilla::raft::EntryType::noop}}));
+  CHECK(commit_plan.times == 0);
+}
+
 TEST_CASE("a failed read does not affect the next read transaction") {
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "1"}));

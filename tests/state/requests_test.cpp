@@ -210,7 +210,7 @@ TEST_CASE("every applied entry removes a few expired requests") {
 TEST_CASE("an empty entry removes many expired requests, unless it begins a term") {
   Named rig;
   std::vector<Entry> entries;
-  constexpr std::size_t count = 2 * Requests::removed_per_sweep;
+  constexpr std::size_t count = 4 * Requests::removed_per_sweep;
   for (std::size_t i = 0; i < count; ++i) entries.push_back(rig.entry(std::to_string(i), "count", {"t", "k"}, i));
   REQUIRE(rig.apply(entries));
   const auto rows_after_empty_entry = [&] {
@@ -220,6 +220,14 @@ TEST_CASE("an empty entry removes many expired requests, unless it begins a term
   };
   CHECK(rows_after_empty_entry() == count - Requests::removed_per_entry);
   CHECK(rows_after_empty_entry() == count - 2 * Requests::removed_per_entry - Requests::removed_per_sweep);
+
+  // A member that catches up applies several in one batch, and must remove as many requests as the leader did.
+  std::vector<Entry> batch;
+  for (std::uint64_t i = 0; i < 3; ++i)
+    batch.push_back(
+        {entries.back().term.next(), rig.next_index() + i, flotilla::raft::EntryType::noop, rig.time + memory});
+  REQUIRE(rig.apply(batch));
+  CHECK(rig.rows("request/") == 0);
 }
 
 TEST_CASE("a request row can be decoded, and a damaged one is refused") {
