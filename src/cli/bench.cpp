@@ -125,7 +125,17 @@ class Load {
     }
     for (std::size_t i = 0; i < count; ++i) call();
     std::unique_lock lock(mutex_);
-    ended_.wait(lock, [&] { return running_ == 0; });
+    // A full database still accepts `noop`, whose request ids would then use up the reserve of its map.
+    while (!ended_.wait_for(lock, std::chrono::milliseconds(200), [&] { return running_ == 0; })) {
+      lock.unlock();
+      const auto status = client_.status();
+      lock.lock();
+      if (status && status->refusing && *status->refusing == Errc::map_full) {
+        error_ = Error(Errc::map_full,
+                       "the database is full, so the measurement was stopped. Its request ids are removed in about 80 "
+                       "seconds. To measure, raise Options::map_size (--map-size) or Options::state_bytes_max");
+      }
+    }
     time_ = Clock::now() - begin;
   }
   Result<Latency> result() {
@@ -140,7 +150,7 @@ class Load {
       std::unique_lock lock(mutex_);
       measured_.push_back(Clock::now() - start);
       if (!result) error_ = result.error();
-      if (!result || Clock::now() > end_) {
+      if (error_ || Clock::now() > end_) {
         if (--running_ == 0) ended_.notify_all();
         return;
       }

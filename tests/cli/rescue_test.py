@@ -227,6 +227,11 @@ class Rescue(unittest.TestCase):
         wait_until('both are full', lambda: self.program.attempt('status', '-c', leader.address).stdout.count('state_bytes_max is') == 2)
         self.assertEqual([client.ask('DEL', key) for client, key in zip(clients, 'ab')], [b':1'] * 2)
 
+    def test_a_benchmark_ends_when_it_has_filled_the_database(self):
+        member = self.member('small', '--map-size', '1MiB')
+        self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
+        self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
