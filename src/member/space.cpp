@@ -66,6 +66,8 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
                           "it was made. If the original still exists, move it back before you start the member again",
                           options.data_dir.string()));
   }
+  // An idle member would otherwise look healthy until its next checkpoint.
+  if (const auto sound = store.check_no_loss_found(); !sound && !found.gone) found.gone = cannot_examine(sound.error());
   found.free_bytes = files.free_bytes(options.data_dir).value_or(0);
   if (options.disk_reserve_bytes > 0) {
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);

@@ -313,7 +313,12 @@ Result<void> Environment::check_nothing_lost() const {
   mdb_filehandle_t file = -1;
   mdb_env_get_fd(env_.get(), &file);  // fails only for null pointers
   void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file, 0);
-  if (page == MAP_FAILED) return fail(lmdb::error_of(errno, "check data.mdb for failed writes"));
+  if (page == MAP_FAILED) {
+    const int code = errno;
+    const std::lock_guard lock(loss_mutex_);
+    if (code == EIO) loss_ = code;  // the file system has shut down
+    return fail(lmdb::error_of(code, "check data.mdb for failed writes"));
+  }
   {
     const std::lock_guard lock(loss_mutex_);
     if (::msync(page, 1, MS_SYNC) != 0) loss_ = errno;

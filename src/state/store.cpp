@@ -468,6 +468,10 @@ std::uint64_t Store::free_disk_bytes() const {
   return free.value_or(std::numeric_limits<std::uint64_t>::max());
 }
 
+Result<void> Store::check_no_loss_found() const {
+  return parts_->databases.get()->environment().check_no_loss_found();
+}
+
 FileState Store::file_state() const {
   if (parts_->was_written_again) return FileState::replaced;
   const auto database = parts_->databases.get();

@@ -509,8 +509,10 @@ TEST_CASE("a copy does not call a failed file system full") {
   const TempDir dir;
   map_page_plan = {0, ENOMEM, 1};
   CHECK(rig.store().compact_to(dir.path() / "first", 0).error() == Errc::disk_full);
+  CHECK(rig.store().check_no_loss_found());
   map_page_plan = {0, EIO, 1};
   CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
+  CHECK_FALSE(rig.store().check_no_loss_found());
 }
 
 TEST_CASE("an empty entry is applied even if the map has no room for removing many expired requests") {
