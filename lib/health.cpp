@@ -73,7 +73,7 @@ class Assessment {
       report("Only the leader has room for new commands.",
              "Until another voter has room, do not restart or remove the leader, or transfer its leadership.");
     }
-    for (const MemberAnswer& answer : answers_) judge_outsider(answer);
+    for (const MemberAnswer& answer : answers_) judge_outsider(answer, available);
     // What has stopped comes before what may become a problem.
     for (const bool works : {false, true}) {
       for (const MemberHealth& member : health_.members) {
@@ -283,7 +283,7 @@ class Assessment {
   }
 
   /// The caller may have named addresses that the configuration lacks. Most are another name for a member.
-  void judge_outsider(const MemberAnswer& answer) {
+  void judge_outsider(const MemberAnswer& answer, bool available) {
     if (!answer.status || std::ranges::count(best_.members, answer.address, &MemberInfo::address) > 0) return;
     const Status& other = *answer.status;
     if (is_in_another_cluster(other)) {
@@ -297,6 +297,11 @@ class Assessment {
       return;
     }
     for (const MemberHealth& member : health_.members) {
+      if (!available && member.status && answer_of(member.info) == &answer) {
+        report(
+            fmt::format("The row of {} describes the member that answers at {}.", member.info.address, answer.address),
+            "If it has moved, the cluster records its new address once a majority works.");
+      }
       if (!member.status || !are_copies(*member.status, other)) continue;
       health_.outsiders.push_back(answer.address);
       second_clusters_.insert(answer.address);

@@ -374,6 +374,15 @@ TEST_CASE("a cluster is unavailable if its leader is silent, and no other member
   says(health, "no member that answers can pass calls on to it");
 }
 
+TEST_CASE("a member that has moved while the majority is down is named with both addresses") {
+  Cluster cluster;
+  cluster.answers.push_back({"moved", cluster[1]});
+  cluster.answers[1].status = fail(Errc::io_error, "Connection refused");
+  CHECK(assess(cluster.answers).condition == Condition::healthy);  // it may only have another name here
+  cluster.answers[0].status = cluster.answers[2].status = cluster.answers[1].status;
+  says(assess(cluster.answers), "The row of b describes the member that answers at moved.");
+}
+
 TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
