@@ -133,7 +133,8 @@ class Load {
       if (status && status->refusing && *status->refusing == Errc::map_full) {
         error_ = Error(Errc::map_full,
                        "the database is full, so the measurement was stopped. Its request ids are removed in about 80 "
-                       "seconds. To measure, raise Options::map_size (--map-size) or Options::state_bytes_max");
+                       "seconds. With Options::state_bytes_max, then run `flotilla compact`. To measure, raise "
+                       "Options::map_size (--map-size) or that limit");
       }
     }
     time_ = Clock::now() - begin;
