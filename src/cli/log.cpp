@@ -70,8 +70,9 @@ int run_log(const LogWords& words) {
   const auto history = member::History::open(options);
   if (!history) return refuse(history.error());
   std::deque<std::string> lines;
+  std::uint64_t matches = 0;
   for (Index next = std::max(Index{words.from.value_or(1)}, (*history)->first_index());
-       next <= (*history)->last_index() && !(first && lines.size() == count);) {
+       next <= (*history)->last_index() && !(first && matches > count);) {
     const auto entries = (*history)->entries(next);
     if (!entries) return refuse(entries.error());
     next = entries->back().index.next();
@@ -81,12 +82,16 @@ int run_log(const LogWords& words) {
       if (!command) continue;
       std::string found = lines_of(entry, *command, words.command);
       if (found.empty()) continue;
-      if (first && lines.size() == count) break;
+      if (++matches > count && first) break;
       lines.push_back(std::move(found));
       if (lines.size() > count) lines.pop_front();
     }
   }
   for (const std::string& line : lines) print(stdout, line);
+  if (matches > count) {
+    print(stderr, first ? "Later calls are not shown. Repeat this with a higher --from.\n"
+                        : fmt::format("Earlier calls are not shown. --last {} shows all.\n", matches));
+  }
   print(stderr, fmt::format("The log has the entries {} to {}.\n", (*history)->first_index().value,
                             (*history)->last_index().value));
   return Exit::done;

@@ -232,6 +232,14 @@ class Rescue(unittest.TestCase):
         self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
         self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
 
+    def test_the_log_says_when_it_leaves_calls_out(self):
+        member = self.member('data')
+        self.write(member, *range(101))
+        member.close()
+        self.assertIn('--last 101 shows all', self.program.attempt('log', member.directory).stderr)
+        self.assertIn('Later calls are not shown', self.program.attempt('log', '--from', '1', member.directory).stderr)
+        self.assertNotIn('not shown', self.program.attempt('log', '--last', '101', member.directory).stderr)
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
