@@ -67,7 +67,10 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
                           options.data_dir.string()));
   }
   // An idle member would otherwise look healthy until its next checkpoint.
-  if (const auto sound = store.check_no_loss_found(); !sound && !found.gone) found.gone = cannot_examine(sound.error());
+  if (const auto sound = store.check_no_loss_found(); !sound && !found.gone) {
+    found.gone = Error(Errc::io_error, sound.error().message() +
+                                           ". Nothing acknowledged is lost: fix the disk, then restart this member");
+  }
   found.free_bytes = files.free_bytes(options.data_dir).value_or(0);
   if (options.disk_reserve_bytes > 0) {
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);

@@ -315,7 +315,6 @@ Result<void> Environment::check_nothing_lost() const {
   void* const page = ::mmap(nullptr, 1, PROT_READ, MAP_SHARED, file, 0);
   if (page == MAP_FAILED) {
     const int code = errno;
-    const std::lock_guard lock(loss_mutex_);
     if (code == EIO) loss_ = code;  // the file system has shut down
     return fail(lmdb::error_of(code, "check data.mdb for failed writes"));
   }
@@ -328,9 +327,14 @@ Result<void> Environment::check_nothing_lost() const {
 }
 
 Result<void> Environment::check_no_loss_found() const {
-  const std::lock_guard lock(loss_mutex_);
-  if (loss_ == 0) return {};
-  return fail(Errc::io_error, fmt::format("write data.mdb to the disk: {}", std::generic_category().message(loss_)));
+  const std::lock_guard lock(loss_mutex_);  // a sync that is running may have taken the system's only report
+  return known_loss();
+}
+
+Result<void> Environment::known_loss() const {
+  const int code = loss_;
+  if (code == 0) return {};
+  return fail(Errc::io_error, fmt::format("write data.mdb to the disk: {}", std::generic_category().message(code)));
 }
 
 void Environment::sweep_readers() noexcept {

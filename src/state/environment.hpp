@@ -123,6 +123,8 @@ class Environment {
   [[nodiscard]] Result<void> check_nothing_lost() const;
   /// Fails if check_nothing_lost() has found a loss. The system does not report it again to a file that is opened later.
   [[nodiscard]] Result<void> check_no_loss_found() const;
+  /// The same, but it does not wait for a check that is running.
+  [[nodiscard]] Result<void> known_loss() const;
   /// Frees the slots of processes that died while they read.
   void sweep_readers() noexcept;
 
@@ -149,8 +151,8 @@ class Environment {
   std::optional<Pin> held_;                   // guarded by held_mutex_
   std::atomic<std::size_t> held_txn_id_ = 0;  ///< of the last hold()
   mutable FreedPages freed_;
-  mutable std::mutex loss_mutex_;
-  mutable int loss_ = 0;  // guarded by loss_mutex_; an errno
+  mutable std::mutex loss_mutex_;      // held from a sync until its result is in loss_
+  mutable std::atomic<int> loss_ = 0;  // an errno
   mutable std::mutex damage_mutex_;
   mutable std::optional<Error> damage_;  // guarded by damage_mutex_
 };

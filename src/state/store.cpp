@@ -469,7 +469,7 @@ std::uint64_t Store::free_disk_bytes() const {
 }
 
 Result<void> Store::check_no_loss_found() const {
-  return parts_->databases.get()->environment().check_no_loss_found();
+  return parts_->databases.get()->environment().known_loss();
 }
 
 FileState Store::file_state() const {

@@ -6,6 +6,7 @@
 #include <cerrno>
 #include <filesystem>
 #include <functional>
+#include <future>
 #include <string>
 #include <thread>
 #include <utility>
@@ -48,6 +49,7 @@ Plan write_out_plan;
 Plan page_sync_plan;
 Plan map_page_plan;
 std::function<void()> after_commit;  ///< runs after the next successful commit
+std::function<void()> during_page_sync;
 int begun = 0;
 std::atomic<int> reads_begun = 0;
 std::vector<std::string> synced;  ///< synced files and directories, in order
@@ -94,6 +96,7 @@ int __wrap_sync_file_range(int descriptor, off_t offset, off_t bytes, unsigned f
 }
 int __real_msync(void* pages, std::size_t bytes, int flags);
 int __wrap_msync(void* pages, std::size_t bytes, int flags) {
+  if (const auto then = std::exchange(during_page_sync, {})) then();
   errno = page_sync_plan.next();
   return errno != 0 ? -1 : __real_msync(pages, bytes, flags);
 }
@@ -513,6 +516,18 @@ TEST_CASE("a copy does not call a failed file system full") {
   map_page_plan = {0, EIO, 1};
   CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
   CHECK_FALSE(rig.store().check_no_loss_found());
+}
+
+TEST_CASE("asking for a known loss does not wait for a slow sync") {
+  Rig rig;
+  const TempDir dir;
+  std::future<bool> asked;
+  during_page_sync = [&] {
+    asked = std::async(std::launch::async, [&] { return rig.store().check_no_loss_found().has_value(); });
+    CHECK(asked.wait_for(std::chrono::seconds(10)) == std::future_status::ready);
+  };
+  REQUIRE(rig.store().compact_to(dir.path() / "compacted", 0));
+  CHECK(asked.get());
 }
 
 TEST_CASE("an empty entry is applied even if the map has no room for removing many expired requests") {
