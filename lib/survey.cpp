@@ -86,10 +86,9 @@ Survey::Result Survey::ask() {
   for (const Address& address : options_.addresses) {
     if (const auto at = all.find(address); at != all.end()) answers.push_back(at->second.answer);
   }
-  for (auto& [address, asked] : all) {
-    if (asked.metrics) result.metrics.emplace(address, *asked.metrics);
+  for (const auto& [address, asked] : all) {
     const auto same = [&address = address](const MemberAnswer& answer) { return answer.address == address; };
-    if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(std::move(asked.answer));
+    if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(asked.answer);
   }
   result.health = assess(answers);
   if (result.health.condition != Condition::unavailable && result.health.working < result.health.needed) {
@@ -99,6 +98,15 @@ Survey::Result Survey::ask() {
       if (answer.status) answer = ask(answer.address).answer;
     }
     result.health = assess(answers);
+  }
+  // A member may answer at several addresses, and another cluster may answer at some.
+  for (const MemberHealth& member : result.health.members) {
+    for (const auto& [address, asked] : all) {
+      const bool is_its = member.status && asked.metrics && asked.answer.status->node_id == member.info.id &&
+                          asked.answer.status->cluster_id == member.status->cluster_id &&
+                          std::ranges::count(result.health.outsiders, address) == 0;
+      if (is_its) result.metrics.emplace(member.info.address, *asked.metrics);
+    }
   }
   return result;
 }

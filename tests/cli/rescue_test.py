@@ -240,6 +240,12 @@ class Rescue(unittest.TestCase):
         self.assertIn('Later calls are not shown', self.program.attempt('log', '--from', '1', member.directory).stderr)
         self.assertNotIn('not shown', self.program.attempt('log', '--last', '101', member.directory).stderr)
 
+    def test_a_member_with_two_names_or_of_another_cluster_adds_no_figures(self):
+        member, other = self.member('data'), self.member('other')
+        addresses = ','.join((member.address, member.address.replace('127.0.0.1', 'localhost'), other.address))
+        measured = self.program.attempt('bench', '--seconds', '1', '-c', addresses).stdout
+        self.assertEqual(measured.count('disk of '), 1)
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
