@@ -81,6 +81,7 @@ Result<std::string> read_private(const std::filesystem::path& path) {
     return fail(Errc::invalid_argument, "other users may read or change it, so it is not secret (chmod 600)");
   }
   std::ifstream in(path, std::ios::binary);
+  if (!in) return fail(Errc::invalid_argument, "it cannot be read: " + std::generic_category().message(errno));
   std::string text{std::istreambuf_iterator<char>(in), {}};
   if (!in) return fail(Errc::invalid_argument, "it cannot be read");
   return text;
@@ -240,18 +241,22 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
   void look(std::unique_lock<std::mutex>& lock) {
     lock.unlock();
     FileVersions now = versions_of(files);
-    if (now == versions_) return lock.lock();
+    if (now == versions_ && failure_.empty()) return lock.lock();
     Credentials read = known_;
     std::optional<Error> error = read_credentials(files, read);
     lock.lock();
+    // A failure may pass without a change of the files, for example a lack of descriptors. It is reported only once.
+    const std::string failure = error ? error->message() : "";
+    if (std::exchange(failure_, failure) == failure && now == versions_) return;
     if (read.secrets != known_.secrets || read.context != known_.context) changes_.credentials = read;
     changes_.error = std::move(error);
     known_ = std::move(read);
-    versions_ = std::move(now);  // also after an error, so that there is one warning for each change
+    versions_ = std::move(now);
   }
 
   // These belong to the thread that looks:
   FileVersions versions_;
+  std::string failure_;  ///< of the last read; empty if it succeeded
   Credentials known_;
   std::mutex mutex_;
   std::condition_variable wake_;

@@ -3,6 +3,7 @@
 #include <future>
 
 #include <doctest/doctest.h>
+#include <sys/resource.h>
 
 #include "net/authority.hpp"
 #include "net/port.hpp"
@@ -165,6 +166,25 @@ TEST_CASE("a missing key does not keep an old secret valid") {
   CHECK(file->current().secrets->front().key != old.secrets->front().key);
   CHECK(file->current().context == old.context);
   CHECK(file->problem());
+}
+
+TEST_CASE("a secret that changed while no file could be opened is read later") {
+  const TempDir directory;
+  net::CredentialFiles files;
+  files.secrets = directory.path() / "secret";
+  std::ofstream(files.secrets) << net::new_secret();
+  std::filesystem::permissions(files.secrets, std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
+  const auto file = SecretFile::open(files).value();
+  std::ofstream(files.secrets, std::ios::app) << net::new_secret();
+  rlimit before{};
+  REQUIRE(::getrlimit(RLIMIT_NOFILE, &before) == 0);
+  const rlimit none{0, before.rlim_max};
+  ::setrlimit(RLIMIT_NOFILE, &none);
+  static_cast<void>(file->current());
+  ::setrlimit(RLIMIT_NOFILE, &before);
+  CHECK(file->problem());
+  CHECK(file->current().secrets->size() == 2);
+  CHECK_FALSE(file->problem());
 }
 
 TEST_SUITE_END();
