@@ -128,7 +128,7 @@ class Client : public TypedCalls<Client> {
   using TypedCalls::command;
   using TypedCalls::get;
 
-  /// Starts to connect, but does not wait for a member. Error: invalid_argument.
+  /// Starts to connect, but does not wait for a member. Errors: invalid_argument; io_error, if descriptors or threads are short.
   [[nodiscard]] static Result<Client> open(ClientOptions options);
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;

@@ -126,7 +126,10 @@ std::shared_ptr<const Observer> Observer::hold() {
 
 void Observer::run() {
   for (auto next = std::chrono::steady_clock::now();;) {
-    look();
+    try {
+      look();
+    } catch (const std::exception&) {  // a lack of memory or threads must not end the member; the next look tries again
+    }
     next = std::max(next + std::chrono::seconds(1), std::chrono::steady_clock::now());
     std::unique_lock lock(mutex_);
     stopped_ = stop_.wait_until(lock, next, [this] { return stopped_; }) || held_.expired();

@@ -442,9 +442,13 @@ Result<Client> Client::open(ClientOptions options) {
     if (!opened) return fail(opened.error());
     secrets = std::move(*opened);
   }
-  auto impl = std::make_shared<detail::ClientImpl>(std::move(options), std::move(secrets));
-  impl->start();
-  return Client(std::move(impl));
+  try {
+    auto impl = std::make_shared<detail::ClientImpl>(std::move(options), std::move(secrets));
+    impl->start();
+    return Client(std::move(impl));
+  } catch (const std::exception& thrown) {  // for example, there is no descriptor or no thread left
+    return fail(Errc::io_error, std::string("this process could not open a client: ") + thrown.what());
+  }
 }
 
 Client::Client(std::shared_ptr<detail::ClientImpl> impl) : impl_(std::move(impl)) {}

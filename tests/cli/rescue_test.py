@@ -3,8 +3,10 @@
 
 usage: rescue_test.py PROGRAM [-k PART_OF_A_NAME]
 """
+import itertools
 import os
 import pathlib
+import resource
 import shutil
 import signal
 import socket
@@ -245,6 +247,19 @@ class Rescue(unittest.TestCase):
         addresses = ','.join((member.address, member.address.replace('127.0.0.1', 'localhost'), other.address))
         measured = self.program.attempt('bench', '--seconds', '1', '-c', addresses).stdout
         self.assertEqual(measured.count('disk of '), 1)
+
+    def test_the_status_page_survives_a_lack_of_descriptors(self):
+        member = self.member('data')
+        host, port = member.address.split(':')
+        page = self.enterContext(socket.create_connection((host, int(port)), timeout=30))
+        page.sendall(b'HEAD /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n')
+        self.assertTrue(page.recv(4096))
+        before = resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, (3, before[1]))
+        page.sendall(b'GET /status/events HTTP/1.1\r\nHost: localhost\r\n\r\n')
+        self.assertTrue(any('Too many open files' in line for line in itertools.islice(page.makefile(), 50)))
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, before)
+        self.assertIsNone(member.process.poll())
 
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
