@@ -81,9 +81,9 @@ Result<std::string> read_private(const std::filesystem::path& path) {
     return fail(Errc::invalid_argument, "other users may read or change it, so it is not secret (chmod 600)");
   }
   std::ifstream in(path, std::ios::binary);
-  if (!in) return fail(Errc::invalid_argument, "it cannot be read: " + std::generic_category().message(errno));
-  std::string text{std::istreambuf_iterator<char>(in), {}};
-  if (!in) return fail(Errc::invalid_argument, "it cannot be read");
+  std::string text;
+  for (char letter = 0; in.get(letter);) text += letter;  // an istreambuf_iterator would throw after a failed read
+  if (!in.eof()) return fail(Errc::invalid_argument, "it cannot be read: " + std::generic_category().message(errno));
   return text;
 }
 

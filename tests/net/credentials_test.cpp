@@ -187,6 +187,12 @@ TEST_CASE("a secret that changed while no file could be opened is read later") {
   CHECK_FALSE(file->problem());
 }
 
+TEST_CASE("a secret whose file opens but cannot be read is an error") {
+  net::CredentialFiles files;
+  files.secrets = "/proc/self/mem";  // reading its first byte fails with EIO
+  CHECK(SecretFile::open(files).error().message().find("Input/output error") != std::string::npos);
+}
+
 TEST_SUITE_END();
 
 }  // namespace credentials_test
