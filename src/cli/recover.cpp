@@ -202,6 +202,11 @@ int run_recover(const RecoverWords& words) {
     print(stdout, fmt::format("You named no directory for {}{}.\n"
                               "If one of these members still has data, answer no, and name its directory too.\n",
                               fmt::join(lost, ", "), nameless ? ", unless it is one without the file `node`" : ""));
+    const auto is_new = [&](const member::Examination& one) {
+      return !found.configuration.is_voter(one.identity->node_id);
+    };
+    if (!nameless && std::ranges::any_of(survivors, is_new))
+      print(stdout, "If one of them was started again with an empty directory, this means its earlier directory.\n");
   }
   for (const member::Examination& other : survivors) {
     if (&other != &found && other.needs_salvage) {
