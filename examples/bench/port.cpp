@@ -20,11 +20,12 @@
 
 #include <fmt/format.h>
 #include <unistd.h>
-#include <boost/asio.hpp>
 
 #include <flotilla/asio.hpp>
 #include <flotilla/flotilla.hpp>
 #include <flotilla/standard.hpp>
+
+#include <boost/asio.hpp>  // after flotilla/asio.hpp, which enables its coroutines for Clang
 
 using namespace flotilla;
 using namespace std::chrono_literals;
