@@ -534,7 +534,7 @@ TEST_CASE("an empty entry is applied even if the map has no room for removing ma
   Rig rig;
   REQUIRE(rig.command("put", {"t", "k", "v"}));
   commit_plan = {0, MDB_MAP_FULL, 1};
-  CHECK(rig.apply({{rig.store().applied().term, rig.next_index(), flotilla::raft::EntryType::noop}}));
+  CHECK(rig.apply({{rig.store().applied().term, Index{rig.next_index()}, flotilla::raft::EntryType::noop}}));
   CHECK(commit_plan.times == 0);
 }
 

@@ -215,7 +215,7 @@ TEST_CASE("an empty entry removes many expired requests, unless it begins a term
   REQUIRE(rig.apply(entries));
   const auto rows_after_empty_entry = [&] {
     REQUIRE(rig.apply(
-        {{entries.back().term.next(), rig.next_index(), flotilla::raft::EntryType::noop, rig.time + memory}}));
+        {{entries.back().term.next(), Index{rig.next_index()}, flotilla::raft::EntryType::noop, rig.time + memory}}));
     return rig.rows("request/");
   };
   CHECK(rows_after_empty_entry() == count - Requests::removed_per_entry);
@@ -225,7 +225,7 @@ TEST_CASE("an empty entry removes many expired requests, unless it begins a term
   std::vector<Entry> batch;
   for (std::uint64_t i = 0; i < 3; ++i)
     batch.push_back(
-        {entries.back().term.next(), rig.next_index() + i, flotilla::raft::EntryType::noop, rig.time + memory});
+        {entries.back().term.next(), Index{rig.next_index() + i}, flotilla::raft::EntryType::noop, rig.time + memory});
   REQUIRE(rig.apply(batch));
   CHECK(rig.rows("request/") == 0);
 }
