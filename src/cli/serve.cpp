@@ -121,10 +121,31 @@ Result<void> apply_setting(Options& options, std::string_view setting) {
   return set_option(options, name, setting.substr(equals + 1));
 }
 
+/// The parser takes all lines up to the next `]` for the rest of a list, even if one of them sets the secret.
+void check_lists(const std::string& text, const std::string& path) {
+  std::istringstream lines(text);
+  std::size_t number = 0;
+  std::size_t open_since = 0;
+  for (std::string line; std::getline(lines, line);) {
+    ++number;
+    const std::size_t equals = CLI::detail::trim(line).find('=');
+    const bool sets_option = equals < line.find_first_of("\"'#;");
+    if (open_since != 0 && sets_option) break;
+    if (open_since != 0 && line.ends_with(']')) open_since = 0;
+    if (!sets_option) continue;
+    const std::string value = CLI::detail::trim_copy(line.substr(0, line.find('#')).substr(equals + 1));
+    if (value.starts_with('[') && !value.ends_with(']')) open_since = number;
+  }
+  if (open_since == 0) return;
+  throw CLI::ConfigError(
+      fmt::format("{}: the list in line {} needs a ] at the end of its last line", path, open_since));
+}
+
 /// Takes the options that the command line does not have from the file.
 void read_config(CLI::App& verb, const std::string& path) {
   const auto text = read_small_file(path);
   if (!text) throw CLI::FileError(text.error().message());
+  check_lists(*text, path);
   std::istringstream lines(*text);
   for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
     CLI::Option* const option = verb.get_option_no_throw("--" + item.name);
