@@ -347,7 +347,9 @@ class Assessment {
     if (status.cannot_forward) {
       report(fmt::format("Calls through {} time out: {}", name, sentence(*status.cannot_forward)));
     }
-    if (available && !status.leader && status.no_leader && status.unwritten != Unwritten::snapshot) {
+    // A member that was just admitted may still have its reason from before.
+    if (available && !member.info.joining && !status.leader && status.no_leader &&
+        status.unwritten != Unwritten::snapshot) {
       report(fmt::format("{} finds no leader, so its calls fail: {}", name, sentence(*status.no_leader)));
     }
     if (status.refusing && !leads(status)) {

@@ -383,6 +383,17 @@ TEST_CASE("a member that has moved while the majority is down is named with both
   says(assess(cluster.answers), "The row of b describes the member that answers at moved.");
 }
 
+TEST_CASE("a member that the leader has just admitted does not repeat why it found no leader before") {
+  Cluster cluster;
+  cluster[0].members[2].voter = false;
+  cluster[0].members[2].joining = true;
+  cluster[2].leader.reset();
+  cluster[2].no_leader = Error(Errc::no_leader, "a has no leader");
+  const Health health = assess(cluster.answers);
+  says(health, "c is joining");
+  CHECK(health.problems.size() == 1);
+}
+
 TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
   cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
