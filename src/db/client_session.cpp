@@ -7,10 +7,10 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <thread>
 #include <utility>
 #include <vector>
 
-#include "base/detached.hpp"
 #include "base/hanging_write.hpp"
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
@@ -322,12 +322,16 @@ void ClientSession::summarize(const Request& request, Index at) {
     if (!txn) return self->answer(request, fail(txn.error()));
     auto claim = self->db_.claim_copying();  // only now, because the entry may never come
     if (!claim) return self->answer(request, fail(claim.error()));
-    run_detached(
-        [self, request, claim = std::move(*claim), txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
-          const auto content = content_of(*txn);
-          claim.reset();  // the client may ask again as soon as it has the answer
-          self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
-        });
+    try {
+      std::thread([self, request, claim = std::move(*claim),
+                   txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
+        const auto content = content_of(*txn);
+        claim.reset();  // the client may ask again as soon as it has the answer
+        self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
+      }).detach();
+    } catch (const std::system_error&) {  // this may be the apply thread, which must not wait for a free thread
+      self->answer(request, fail(Errc::io_error, "the member could not start a thread. Raise its limit of processes"));
+    }
   };
   at ? db_.read_at(at, seen) : seen(db_.read_local());
 }

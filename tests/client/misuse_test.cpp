@@ -1,4 +1,6 @@
 // A client that is used where it cannot work says so at once.
+#include <pthread.h>
+#include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -38,4 +40,28 @@ TEST_CASE("the future of a client's command fails with would_deadlock inside a c
     inner.set_value(client.command("put", {"k", "2"}).get());
   });
   CHECK(inner.get_future().get().error() == Errc::would_deadlock);
+}
+
+TEST_CASE("without a free thread, clients get errors, and the member and the signals stay usable") {
+  test::Cluster cluster(1);
+  Client client = Client::open(cluster[0].client_options()).value();
+  REQUIRE(client.command("put", {"k", "1"}).get());
+  pthread_attr_t usual;
+  pthread_attr_t impossible;
+  REQUIRE(::pthread_getattr_default_np(&usual) == 0);
+  REQUIRE(::pthread_attr_init(&impossible) == 0);
+  REQUIRE(::pthread_attr_setstacksize(&impossible, std::size_t{1} << 60) == 0);
+  REQUIRE(::pthread_setattr_default_np(&impossible) == 0);
+  const auto opened = Client::open(cluster[0].client_options());
+  const auto content = client.content(cluster[0].status().applied_index, {.timeout = std::chrono::seconds(10)});
+  const auto put = client.command("put", {"k", "2"}).get();
+  ::pthread_setattr_default_np(&usual);
+  ::pthread_attr_destroy(&usual);
+  ::pthread_attr_destroy(&impossible);
+  CHECK(opened.error() == Errc::io_error);
+  CHECK(content.error() == Errc::io_error);
+  CHECK(put);
+  sigset_t blocked;
+  ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
+  CHECK(::sigismember(&blocked, SIGTERM) == 0);
 }
