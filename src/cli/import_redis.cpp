@@ -383,8 +383,12 @@ Result<std::string> import_all(const ImportWords& words) {
   if (import.left_out() > 0)
     said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)
-    said += words.removes ? fmt::format("Keys that only this cluster had, and that were removed: {}.\n", more)
-                          : fmt::format("Keys that are only in this cluster: {}. --delete removes them.\n", more);
+    said +=
+        words.removes
+            ? fmt::format("Keys that only this cluster had, and that were removed: {}.\n", more)
+            : fmt::format(
+                  "Keys that are only in this cluster: {}. --delete removes them, and likewise function libraries.\n",
+                  more);
   const auto functions = import.copy_functions(words.removes);
   if (!functions) said += "However, " + functions.error().message() + "\n";
   if (import.refused_count() == 0) return functions ? Result<std::string>(said) : fail(Errc::command_failed, said);
@@ -411,7 +415,8 @@ void add_import(Program& program) {
       ->envname("FLOTILLA")
       ->transform([](const std::string& list) { return list.substr(0, list.find(',')); });
   verb.add_option("--source-password", words.source_password, "the password of the Redis server")->option_text("FILE");
-  verb.add_flag("--delete", words.removes, "then remove the keys that the Redis server does not have");
+  verb.add_flag("--delete", words.removes,
+                "then remove the keys and function libraries that the Redis server does not have");
   verb.add_flag("--continue", words.goes_on,
                 "copy only the rest after an interruption. What was changed since then in copied keys is missed");
   verb.add_option("--redis-password", words.password, "the password of this cluster; see flotilla serve")
