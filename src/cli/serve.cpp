@@ -2,6 +2,7 @@
 #include <cerrno>
 #include <csignal>
 #include <fstream>
+#include <set>
 #include <sstream>
 #include <string>
 #include <thread>
@@ -128,8 +129,10 @@ void check_lists(const std::string& text, const std::string& path) {
   std::size_t open_since = 0;
   for (std::string line; std::getline(lines, line);) {
     ++number;
-    const std::size_t equals = CLI::detail::trim(line).find('=');
-    const bool sets_option = equals < line.find_first_of("\"'#;");
+    const bool is_quoted = CLI::detail::trim(line).find_first_of("\"'`") == 0;  // a name, or an item of a list
+    const std::size_t after_name = is_quoted ? line.find(line.front(), 1) : 0;
+    const std::size_t equals = line.find('=', after_name);
+    const bool sets_option = equals < line.find_first_of("\"'#;", after_name + (is_quoted ? 1 : 0));
     if (open_since != 0 && sets_option) break;
     if (open_since != 0 && line.ends_with(']')) open_since = 0;
     if (!sets_option) continue;
@@ -147,11 +150,13 @@ void read_config(CLI::App& verb, const std::string& path) {
   if (!text) throw CLI::FileError(text.error().message());
   check_lists(*text, path);
   std::istringstream lines(*text);
+  std::set<const CLI::Option*> seen;
   for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
     CLI::Option* const option = verb.get_option_no_throw("--" + item.name);
     if (option == nullptr || !item.parents.empty()) {
       throw CLI::ConfigError(fmt::format("{} has the unknown option {}", path, item.fullname()));
     }
+    if (!seen.insert(option).second) throw CLI::ConfigError(fmt::format("{} has the option {} twice", path, item.name));
     if (option->count() > 0) continue;
     for (const std::string& value : item.inputs) option->add_result(value);
     option->run_callback();
