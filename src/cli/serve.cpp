@@ -153,7 +153,7 @@ void read_config(CLI::App& verb, const std::string& path) {
   std::set<const CLI::Option*> seen;
   for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
     CLI::Option* const option = verb.get_option_no_throw("--" + item.name);
-    if (option == nullptr || !item.parents.empty()) {
+    if (option == nullptr || !item.parents.empty() || item.name == "config") {
       throw CLI::ConfigError(fmt::format("{} has the unknown option {}", path, item.fullname()));
     }
     if (!seen.insert(option).second) throw CLI::ConfigError(fmt::format("{} has the option {} twice", path, item.name));

@@ -270,6 +270,7 @@ class Rescue(unittest.TestCase):
         for rest in '', 'http-token = "token"\n', 'secret = "secret"\ncluster = ["a:1"]\n':
             self.assertIn('line 2', refusal('http = true\nhttp-hosts = ["a.example"\n' + rest))
         self.assertIn('line 1', refusal('"http-hosts" = ["a.example"\n"secret" = "secret"\ncluster = ["a:1"]\n'))
+        self.assertIn('unknown option config', refusal('config = "other"\n'))
         self.assertIn('set twice', refusal('set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n'))
         self.assertIn('names all interfaces', refusal('http-hosts = ["a.example",\n  "b.example"\n]\nset = ["trailing_entries=9"]  # [\n'))
 
