@@ -81,9 +81,9 @@ asio::awaitable<void> Session::info(const Words& words) {
   };
   section("Server",
           fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:64\r\nprocess_id:{}\r\n"
-                      "tcp_port:{}\r\nuptime_in_seconds:{}\r\n",
+                      "tcp_port:{}\r\nuptime_in_seconds:{}\r\nflotilla_cluster_id:{:016x}{:016x}\r\n",
                       redis_version, ::getpid(), host_and_port(status.listen).second,
-                      (local_time() - server_->since) / 1000));
+                      (local_time() - server_->since) / 1000, status.cluster_id.high, status.cluster_id.low));
   section("Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\ntracking_clients:{}\r\n",
                                  server_->clients().size(), server_->blocked.load(), server_->tracking.clients()));
   section("Memory", fmt::format("used_memory:{}\r\nused_memory_human:{:.2f}M\r\nused_memory_rss:{}\r\nmaxmemory:0\r\n"

@@ -331,11 +331,23 @@ Result<void> check_target(RedisClient& target, const std::string& address) {
                           address));
 }
 
-Result<std::string> id_of(RedisClient& source) {
-  const auto info = source.ask(Words{"INFO", "server"});
+/// Returns "unknown" if INFO does not have the field. `name` includes the colon.
+Result<std::string> field_of(RedisClient& server, std::string_view name) {
+  const auto info = server.ask(Words{"INFO", "server"});
   if (!info) return fail(info.error());
-  const std::size_t at = info->bytes.find("run_id:");
-  return at == std::string::npos ? "unknown" : info->bytes.substr(at + 7, info->bytes.find('\r', at) - at - 7);
+  const std::size_t at = info->bytes.find(name);
+  if (at == std::string::npos) return "unknown";
+  return info->bytes.substr(at + name.size(), info->bytes.find('\r', at) - at - name.size());
+}
+
+/// A copy within one cluster would overwrite what its clients write meanwhile.
+Result<void> check_apart(RedisClient& source, RedisClient& target) {
+  const auto from = field_of(source, "flotilla_cluster_id:");
+  const auto to = field_of(target, "flotilla_cluster_id:");
+  if (!from || !to) return fail((from ? to : from).error());
+  if (*from == "unknown" || *from != *to) return {};
+  return fail(Errc::invalid_argument,
+              "SOURCE is a member of the same cluster. Nothing was written. Name the old Redis server instead");
 }
 
 Result<std::string> import_all(const ImportWords& words) {
@@ -348,7 +360,8 @@ Result<std::string> import_all(const ImportWords& words) {
   auto target = RedisClient::connect("the member", words.target, *password);
   if (!target) return fail(target.error());
   if (const auto checked = check_target(*target, words.target); !checked) return fail(checked.error());
-  const auto id = id_of(*source);
+  if (const auto apart = check_apart(*source, *target); !apart) return fail(apart.error());
+  const auto id = field_of(*source, "run_id:");
   if (!id) return fail(id.error());
   const auto all = databases(*source);
   if (!all) return fail(all.error());

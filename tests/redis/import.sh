@@ -62,6 +62,9 @@ done
 # Exchanged addresses change nothing.
 "$flotilla" import-redis 127.0.0.1:$to -c 127.0.0.1:$from 2>"$directory/said" && exit 1
 grep -q 'Nothing was written' "$directory/said"
+# A cluster is not its own source, because the copy would overwrite what its clients write meanwhile.
+"$flotilla" import-redis localhost:$to -c 127.0.0.1:$to 2>"$directory/said" && exit 1
+grep -q 'same cluster' "$directory/said"
 digest() {  # everything that the server on this port has
   local port=$1
   redis-cli -p "$port" keys '*' | sort
