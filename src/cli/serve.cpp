@@ -148,6 +148,11 @@ void check_lists(const std::string& text, const std::string& path) {
 void read_config(CLI::App& verb, const std::string& path) {
   const auto text = read_small_file(path);
   if (!text) throw CLI::FileError(text.error().message());
+  // An option that the parser takes for a part of another line would be lost, and it may be the secret.
+  const CLI::ConfigError not_apart(path + ": each option needs a line of its own, which ends with a line feed");
+  for (std::size_t at = text->find('\r'); at != text->npos; at = text->find('\r', at + 1)) {
+    if (at + 1 < text->size() && (*text)[at + 1] != '\n') throw not_apart;
+  }
   check_lists(*text, path);
   std::istringstream lines(*text);
   std::set<const CLI::Option*> seen;
@@ -156,6 +161,9 @@ void read_config(CLI::App& verb, const std::string& path) {
     if (option == nullptr || !item.parents.empty() || item.name == "config") {
       throw CLI::ConfigError(fmt::format("{} has the unknown option {}", path, item.fullname()));
     }
+    const auto is_setting = [](const std::string& value) { return value.find('=') != value.npos; };
+    const bool takes_one = option->get_items_expected_max() == 1;  // such as a path, which may have any characters
+    if (item.name != "set" && !takes_one && std::ranges::any_of(item.inputs, is_setting)) throw not_apart;
     if (!seen.insert(option).second) throw CLI::ConfigError(fmt::format("{} has the option {} twice", path, item.name));
     if (option->count() > 0) continue;
     for (const std::string& value : item.inputs) option->add_result(value);

@@ -271,6 +271,8 @@ class Rescue(unittest.TestCase):
             self.assertIn('line 2', refusal('http = true\nhttp-hosts = ["a.example"\n' + rest))
         self.assertIn('line 1', refusal('"http-hosts" = ["a.example"\n"secret" = "secret"\ncluster = ["a:1"]\n'))
         self.assertIn('unknown option config', refusal('config = "other"\n'))
+        for text in 'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"':
+            self.assertIn('a line of its own', refusal(text))
         self.assertIn('set twice', refusal('set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n'))
         self.assertIn('names all interfaces', refusal('http-hosts = ["a.example",\n  "b.example"\n]\nset = ["trailing_entries=9"]  # [\n'))
 
