@@ -122,7 +122,7 @@ Result<void> apply_setting(Options& options, std::string_view setting) {
   return set_option(options, name, setting.substr(equals + 1));
 }
 
-/// The parser takes all lines up to the next `]` for the rest of a list, even if one of them sets the secret.
+/// Refuses an unclosed list. The parser would treat the following lines as its items, even a line that sets the secret.
 void check_lists(const std::string& text, const std::string& path) {
   std::istringstream lines(text);
   std::size_t number = 0;
@@ -148,7 +148,7 @@ void check_lists(const std::string& text, const std::string& path) {
 void read_config(CLI::App& verb, const std::string& path) {
   const auto text = read_small_file(path);
   if (!text) throw CLI::FileError(text.error().message());
-  // An option that the parser takes for a part of another line would be lost, and it may be the secret.
+  // If two options share a line, the parser drops the second one, which may be the secret.
   const CLI::ConfigError not_apart(path + ": each option needs a line of its own, which ends with a line feed");
   for (std::size_t at = text->find('\r'); at != text->npos; at = text->find('\r', at + 1)) {
     if (at + 1 < text->size() && (*text)[at + 1] != '\n') throw not_apart;

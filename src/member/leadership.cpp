@@ -110,7 +110,7 @@ std::string Leadership::lacks(NodeId member) const {
   return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
 }
 
-/// Only entries remove expired request ids. Without this, a database that is full of them would refuse commands for good.
+/// Appends an empty entry, which removes expired request ids. A database that is full of them refuses commands.
 void Leadership::sweep() {
   constexpr std::uint64_t patience_us = 5'000'000;  // commands usually do the work
   raft::Core& core = parts_.driver.core();

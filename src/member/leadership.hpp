@@ -49,7 +49,7 @@ class Leadership {
   std::optional<Error> append(SharedBytes timed_command);
   /// Takes the next step of a change of the members or of the leader (see membership.hpp).
   ChangeAnswer carry_out(const Change& change);
-  /// Makes the changes of the members that need no request (see upkeep()), has expired request ids removed, and warns of
+  /// Makes the changes of the members that need no request (see upkeep()), sweeps out expired request ids, and warns of
   /// voters that do not answer.
   void tick();
   /// See Status::commands_without_version.

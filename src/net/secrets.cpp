@@ -245,7 +245,7 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
     Credentials read = known_;
     std::optional<Error> error = read_credentials(files, read);
     lock.lock();
-    // A failure may pass without a change of the files, for example a lack of descriptors. It is reported only once.
+    // Some failures, such as a lack of descriptors, end by themselves. So keep trying, but report each one only once.
     const std::string failure = error ? error->message() : "";
     if (std::exchange(failure_, failure) == failure && now == versions_) return;
     if (read.secrets != known_.secrets || read.context != known_.context) changes_.credentials = read;

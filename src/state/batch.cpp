@@ -117,7 +117,7 @@ void Batch::ran(const raft::Entry& entry) {
 Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
   switch (entry.type) {
     case raft::EntryType::noop:
-      // Not for the first entry of a term, because reads wait for it, even if there is little space.
+      // The first entry of a term does not sweep. Reads wait for it, so it must fit even when space is short.
       if (entry.term == applied_.term && !parts_.earlier_runs.sweep_failed) ++sweeps_;
       return BatchStep::done;
     case raft::EntryType::command: return apply_command(entry);

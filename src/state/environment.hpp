@@ -123,7 +123,7 @@ class Environment {
   [[nodiscard]] Result<void> check_nothing_lost() const;
   /// Fails if check_nothing_lost() has found a loss. The system does not report it again to a file that is opened later.
   [[nodiscard]] Result<void> check_no_loss_found() const;
-  /// The same, but it does not wait for a check that is running.
+  /// Like check_no_loss_found(), but never waits for a sync in progress.
   [[nodiscard]] Result<void> known_loss() const;
   /// Frees the slots of processes that died while they read.
   void sweep_readers() noexcept;

@@ -39,7 +39,7 @@ class Requests {
   /// Largest number of expired requests that are removed for each applied entry. An entry adds at most one, so a
   /// backlog always shrinks.
   static constexpr std::size_t removed_per_entry = 4;
-  /// So many more are removed for an empty entry within a term, which an idle leader appends for this purpose.
+  /// How many extra requests an empty entry removes. An idle leader appends such entries to clear a backlog.
   static constexpr std::size_t removed_per_sweep = 256;
 
   /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt

@@ -172,7 +172,7 @@ std::shared_ptr<const Nodes> StateMachine::nodes() const {
 
 void StateMachine::publish_applied() {
   next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
-  // A compacted database has the same requests, so the previous time holds until the next entry finds it out again.
+  // After a compaction, the expiry is unknown until the next entry. The requests are the same, so keep the old value.
   if (requests_.next_expiry() != 0) next_expiry_.store(requests_.next_expiry(), std::memory_order_relaxed);
   applied_time_.store(applied_.time, std::memory_order_relaxed);
   applied_index_.store(applied_.index.value, std::memory_order_release);

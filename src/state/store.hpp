@@ -101,8 +101,8 @@ class Store {
   /// The results that an open session still remembers; nullopt if the session is not open. Used for calls whose entries
   /// install() has skipped.
   std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
-  /// When the first stored request id expires, in log time. Returns no_timer if there is none, or if no entry was applied
-  /// since the start. Thread: any.
+  /// Returns the log time at which the next request id expires. The result is no_timer if no id is stored, and also
+  /// until this store has applied its first entry. Thread: any.
   std::uint64_t next_expiry() const;
 
   // ---- checkpoints
