@@ -2,8 +2,6 @@
 #include <cerrno>
 #include <csignal>
 #include <fstream>
-#include <set>
-#include <sstream>
 #include <string>
 #include <thread>
 #include <vector>
@@ -12,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "cli/config_file.hpp"
 #include "cli/connection.hpp"
 #include "cli/member_output.hpp"
 #include "cli/report.hpp"
@@ -38,7 +37,8 @@ All members need the same commands. The program `flotilla` has the standard ones
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
 SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.
 
-A file for --config has a line for each option, such as:
+A file for --config is in the TOML format, with a line for each option:
+  http = true
   listen = "10.0.0.1:7481"
   cluster = ["10.0.0.1:7481", "10.0.0.2:7481", "10.0.0.3:7481"]
 
@@ -120,55 +120,6 @@ Result<void> apply_setting(Options& options, std::string_view setting) {
     if (name == own) return fail(Errc::invalid_argument, fmt::format("other arguments decide {}", name));
   }
   return set_option(options, name, setting.substr(equals + 1));
-}
-
-/// Refuses an unclosed list. The parser would treat the following lines as its items, even a line that sets the secret.
-void check_lists(const std::string& text, const std::string& path) {
-  std::istringstream lines(text);
-  std::size_t number = 0;
-  std::size_t open_since = 0;
-  for (std::string line; std::getline(lines, line);) {
-    ++number;
-    const bool is_quoted = CLI::detail::trim(line).find_first_of("\"'`") == 0;  // a name, or an item of a list
-    const std::size_t after_name = is_quoted ? line.find(line.front(), 1) : 0;
-    const std::size_t equals = line.find('=', after_name);
-    const bool sets_option = equals < line.find_first_of("\"'#;", after_name + (is_quoted ? 1 : 0));
-    if (open_since != 0 && sets_option) break;
-    if (open_since != 0 && line.ends_with(']')) open_since = 0;
-    if (!sets_option) continue;
-    const std::string value = CLI::detail::trim_copy(line.substr(0, line.find('#')).substr(equals + 1));
-    if (value.starts_with('[') && !value.ends_with(']')) open_since = number;
-  }
-  if (open_since == 0) return;
-  throw CLI::ConfigError(
-      fmt::format("{}: the list in line {} needs a ] at the end of its last line", path, open_since));
-}
-
-/// Takes the options that the command line does not have from the file.
-void read_config(CLI::App& verb, const std::string& path) {
-  const auto text = read_small_file(path);
-  if (!text) throw CLI::FileError(text.error().message());
-  // If two options share a line, the parser drops the second one, which may be the secret.
-  const CLI::ConfigError not_apart(path + ": each option needs a line of its own, which ends with a line feed");
-  for (std::size_t at = text->find('\r'); at != text->npos; at = text->find('\r', at + 1)) {
-    if (at + 1 < text->size() && (*text)[at + 1] != '\n') throw not_apart;
-  }
-  check_lists(*text, path);
-  std::istringstream lines(*text);
-  std::set<const CLI::Option*> seen;
-  for (const CLI::ConfigItem& item : CLI::ConfigTOML().from_config(lines)) {
-    CLI::Option* const option = verb.get_option_no_throw("--" + item.name);
-    if (option == nullptr || !item.parents.empty() || item.name == "config") {
-      throw CLI::ConfigError(fmt::format("{} has the unknown option {}", path, item.fullname()));
-    }
-    const auto is_setting = [](const std::string& value) { return value.find('=') != value.npos; };
-    const bool takes_one = option->get_items_expected_max() == 1;  // such as a path, which may have any characters
-    if (item.name != "set" && !takes_one && std::ranges::any_of(item.inputs, is_setting)) throw not_apart;
-    if (!seen.insert(option).second) throw CLI::ConfigError(fmt::format("{} has the option {} twice", path, item.name));
-    if (option->count() > 0) continue;
-    for (const std::string& value : item.inputs) option->add_result(value);
-    option->run_callback();
-  }
 }
 
 std::string greeting(const ServeWords& words, const Status& status, const Commands& commands) {
@@ -359,7 +310,7 @@ void add_serve(Program& program) {
       ->option_text("NAME=VALUE")
       ->allow_extra_args(false)
       ->check(check_setting);
-  text("--config", words.config, "FILE", "a file with these options. Those of the command line are stronger");
+  text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
   verb.parse_complete_callback([&verb = verb, &words = words] {
     if (!words.config.empty()) read_config(verb, words.config);
   });

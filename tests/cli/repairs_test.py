@@ -417,6 +417,25 @@ class Repairs(unittest.TestCase):
     def test_serve_refuses_an_empty_name_for_its_secret(self):
         self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
 
+    def refusal_with_config(self, text):
+        """The wrong address ends the run if the file is accepted."""
+        (self.files / 'config').write_text(text, encoding='utf-8')
+        return self.program.attempt('serve', self.files / 'data', '--config', self.files / 'config', '--listen', '0.0.0.0:1').stderr
+
+    def test_serve_skips_no_part_of_its_configuration(self):
+        for text in ('http-hosts = ["a.example"\n', '"http-hosts" = ["a.example"\n"secret" = "s"\ncluster = ["a:1"]\n',
+                     'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"',
+                     'set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n', 'secret', '[=', 'join = [}'):
+            self.assertRegex(self.refusal_with_config(text), r'line \d: this is not TOML')
+        self.assertIn('line 2: unknown option config', self.refusal_with_config('\nconfig = "other"\n'))
+        self.assertIn('unknown option serve', self.refusal_with_config('[serve]\nsecret = "s"\n'))
+        for text in 'secret = []', 'secret = true', '[secret]\nfile = "s"', 'plain-text = "no"', 'join = [["a:1"]]':
+            self.assertIn('must be', self.refusal_with_config(text))
+
+    def test_serve_accepts_any_spelling_of_toml(self):
+        text = '\ufeffhttp-hosts = [  # [\r\n "a.example",  # a = 1\r\n \'b.example\',\r\n]\r\njoin = []\r\nconnections = 1_000\r\nlearner = false'
+        self.assertIn('names all interfaces', self.refusal_with_config(text))
+
     def test_serve_refuses_huge_files_with_settings(self):
         (self.files / 'huge').write_bytes(bytes(2 << 20))
         for option in '--config', '--http-token', '--redis-password':

@@ -261,21 +261,6 @@ class Rescue(unittest.TestCase):
         resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, before)
         self.assertIsNone(member.process.poll())
 
-    def test_serve_refuses_a_list_that_would_swallow_later_options(self):
-        # The wrong address ends the run if the file is accepted.
-        def refusal(text):
-            (self.files / 'config').write_text(text)
-            return self.program.attempt('serve', self.files / 'data', '--config', self.files / 'config', '--listen', '0.0.0.0:1').stderr
-
-        for rest in '', 'http-token = "token"\n', 'secret = "secret"\ncluster = ["a:1"]\n':
-            self.assertIn('line 2', refusal('http = true\nhttp-hosts = ["a.example"\n' + rest))
-        self.assertIn('line 1', refusal('"http-hosts" = ["a.example"\n"secret" = "secret"\ncluster = ["a:1"]\n'))
-        self.assertIn('unknown option config', refusal('config = "other"\n'))
-        for text in 'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"':
-            self.assertIn('a line of its own', refusal(text))
-        self.assertIn('set twice', refusal('set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n'))
-        self.assertIn('names all interfaces', refusal('http-hosts = ["a.example",\n  "b.example"\n]\nset = ["trailing_entries=9"]  # [\n'))
-
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
