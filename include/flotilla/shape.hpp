@@ -9,6 +9,7 @@
 #include <iterator>
 #include <limits>
 #include <string>
+#include <string_view>
 #include <tuple>
 #include <type_traits>
 
@@ -83,31 +84,9 @@ void add_shape(std::string& shape) {
   }
 }
 
-/// Describes the values whose shape begins with `kind`.
-constexpr std::string_view describe_shape(char kind) {
-  switch (kind) {
-    case 'b': return "true or false";
-    case 'f': return "a number";
-    case 's': return "text";
-    case 'i':
-    case 'u': return "an integer in the range of its type";
-    case '{':
-    case '#': return "a map with keys and values of the declared types";
-    case '<':
-      return "a map of its named fields, each of the declared type, with all that are not optional and no others";
-    case '(': return "a list of its fields, in their order";
-    default: return "a list with elements of the declared type and number";
-  }
-}
-
-/// The error of a call whose argument does not fit. The first argument has number 1. `kind` is the first character of
-/// the parameter's shape that is not '?'.
-inline Error wrong_argument(std::size_t number, char kind) {
-  return {Errc::invalid_argument, std::string("argument ")
-                                      .append(std::to_string(number))
-                                      .append(" does not fit the type of its parameter. It must be ")
-                                      .append(describe_shape(kind))};
-}
+/// Returns the error of a call whose argument does not fit `shape`. It names the wrong part. The first argument has
+/// number 1.
+Error wrong_argument(std::size_t number, std::string_view shape, std::string_view argument);
 
 /// Returns the shapes of these parameters, one after the other.
 template <class... P>

@@ -318,7 +318,7 @@ class Command<R(P...)> {
     const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
     if (right) return {};
     const std::string shapes[] = {std::string(), detail::shape_of<P>()...};
-    return fail(detail::wrong_argument(wrong, shapes[wrong][shapes[wrong].find_first_not_of('?')]));
+    return fail(detail::wrong_argument(wrong, shapes[wrong], args[wrong - 1]));
   }
 
   std::string_view name_;

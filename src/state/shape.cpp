@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/printable.hpp"
 #include "flotilla/shape.hpp"
 
 namespace flotilla::state {
@@ -109,31 +110,61 @@ std::optional<Shape> Shape::parse(std::string_view text) {
   return shape;
 }
 
-Result<void> Shape::check(std::span<const std::string_view> args) const {
+Result<void> Shape::check(std::span<const std::string_view> args, std::size_t first) const {
   if (auto count = Args(args).expect(parameters_.size()); !count) return count;
   for (std::size_t i = 0; i < args.size(); ++i) {
     ValueReader in(args[i]);
-    const Type* type = &types_[parameters_[i]];
-    if (read(in, *type) && in.at_end()) continue;
-    while (type->kind == '?') type = &types_[type->parts[0]];
-    return fail(detail::wrong_argument(i + 1, type->kind));
+    Fit fit = read(in, types_[parameters_[i]]);
+    if (fit && !in.at_end()) fit = misfit("must be a single value in the MessagePack format");
+    if (fit) continue;
+    const Misfit& wrong = fit.error();
+    return fail(Errc::invalid_argument,
+                fmt::format("argument {} does not fit the type of its parameter. {}{} {}", first + i,
+                            wrong.path.empty() ? "It" : "The value at ", wrong.path, wrong.problem));
   }
   return {};
 }
 
-bool Shape::read(ValueReader& in, const Type& type) const {
+Shape::Fit Shape::misfit(std::string problem) {
+  return tl::unexpected(Misfit{std::move(problem)});
+}
+
+Shape::Fit Shape::within(std::string_view step, Fit wrong) {
+  wrong.error().path.insert(0, step);
+  return wrong;
+}
+
+Shape::Fit Shape::must_be(const Type& type) {
+  const std::uint64_t largest = type.number >= 64 ? UINT64_MAX : (std::uint64_t{1} << type.number) - 1;
+  switch (type.kind) {
+    case 'b': return misfit("must be true or false");
+    case 'f': return misfit("must be a number");
+    case 's': return misfit("must be text");
+    case 'i': return misfit(fmt::format("must be an integer from -{} to {}", largest + 1, largest));
+    case 'u': return misfit(fmt::format("must be an integer from 0 to {}", largest));
+    case '{':
+    case '#': return misfit("must be a map with keys and values of the declared types");
+    case '<': return misfit("must be a map of its named fields");
+    case '(': return misfit(fmt::format("must be a list of its fields ({} in all), in their order", type.parts.size()));
+    case 'a': return misfit(fmt::format("must be a list of length {}", type.number));
+    default: return misfit("must be a list");
+  }
+}
+
+Shape::Fit Shape::read(ValueReader& in, const Type& type) const {
+  const auto fits_if = [&](bool fits) { return fits ? Fit() : must_be(type); };
   bool truth = false;
   double number = 0;
   std::int64_t integer = 0;
   std::uint64_t natural = 0;
   std::string_view text;
   switch (type.kind) {
-    case 'b': return in.boolean(truth);
-    case 'f': return in.number(number);
-    case 's': return in.text(text);
-    case 'i': return in.integer(integer) && has_bits(integer, type.number);
-    case 'u': return in.natural(natural) && has_bits(natural, type.number);
-    case '?': return in.nothing() || read(in, types_[type.parts[0]]);
+    case 'b': return fits_if(in.boolean(truth));
+    case 'f': return fits_if(in.number(number));
+    case 's': return fits_if(in.text(text));
+    case 'i': return fits_if(in.integer(integer) && has_bits(integer, type.number));
+    case 'u': return fits_if(in.natural(natural) && has_bits(natural, type.number));
+    case '?': return in.nothing() ? Fit() : read(in, types_[type.parts[0]]);
     case '{':
     case '#': return read_map(in, type);
     case '<': return read_named(in, type);
@@ -141,54 +172,59 @@ bool Shape::read(ValueReader& in, const Type& type) const {
   }
 }
 
-bool Shape::read_map(ValueReader& in, const Type& type) const {
+Shape::Fit Shape::read_map(ValueReader& in, const Type& type) const {
   const Type& key = types_[type.parts[0]];
   const auto read_key = [&] {
     std::string_view text;
-    if (type.kind != '#' || !in.text(text)) return read(in, key);
+    if (type.kind != '#' || !in.text(text)) return read(in, key).has_value();
     return key.kind == 'i' ? is_integer_text<std::int64_t>(text, key.number)
                            : is_integer_text<std::uint64_t>(text, key.number);
   };
   std::size_t size = 0;
-  if (!in.map(size)) return false;
+  if (!in.map(size)) return must_be(type);
   for (; size > 0; --size) {
-    if (!read_key() || !read(in, types_[type.parts[1]])) return false;
+    if (!read_key()) return misfit("has a key of the wrong type");
+    if (Fit fit = read(in, types_[type.parts[1]]); !fit) return within(".*", std::move(fit));
   }
   in.leave();
-  return true;
+  return {};
 }
 
-bool Shape::read_list(ValueReader& in, const Type& type) const {
+Shape::Fit Shape::read_list(ValueReader& in, const Type& type) const {
   std::size_t size = 0;
-  if (!in.list(size) || (type.kind == 'a' && size != type.number)) return false;
+  if (!in.list(size) || (type.kind == 'a' && size != type.number)) return must_be(type);
   if (type.kind == '(') {
-    if (size > type.parts.size()) return false;
+    if (size > type.parts.size()) return must_be(type);
     const auto is_optional = [this](std::size_t part) { return types_[part].kind == '?'; };
-    if (!std::ranges::all_of(std::span(type.parts).subspan(size), is_optional)) return false;
+    if (!std::ranges::all_of(std::span(type.parts).subspan(size), is_optional)) return must_be(type);
   }
   for (std::size_t i = 0; i < size; ++i) {
-    if (!read(in, types_[type.parts[type.kind == '(' ? i : 0]])) return false;
+    Fit fit = read(in, types_[type.parts[type.kind == '(' ? i : 0]]);
+    if (!fit) return within(fmt::format("[{}]", i), std::move(fit));
   }
   in.leave();
-  return true;
+  return {};
 }
 
-bool Shape::read_named(ValueReader& in, const Type& type) const {
+Shape::Fit Shape::read_named(ValueReader& in, const Type& type) const {
   std::vector<bool> seen(type.names.size());
   std::size_t size = 0;
-  if (!in.map(size)) return false;
+  if (!in.map(size)) return must_be(type);
   for (; size > 0; --size) {
     std::string_view name;
-    if (!in.text(name)) return false;
+    if (!in.text(name)) return must_be(type);
     const auto at = static_cast<std::size_t>(std::ranges::find(type.names, name) - type.names.begin());
-    if (at == seen.size() || seen[at] || !read(in, types_[type.parts[at]])) return false;
+    if (at == seen.size()) return misfit(fmt::format("has the unknown field {}", in_quotes(name)));
+    if (seen[at]) return misfit(fmt::format("has the field {} twice", in_quotes(name)));
+    if (Fit fit = read(in, types_[type.parts[at]]); !fit) return within(fmt::format(".{}", name), std::move(fit));
     seen[at] = true;
   }
   in.leave();
   for (std::size_t i = 0; i < seen.size(); ++i) {
-    if (!seen[i] && types_[type.parts[i]].kind != '?') return false;
+    if (!seen[i] && types_[type.parts[i]].kind != '?')
+      return misfit(fmt::format("lacks the field {}", in_quotes(type.names[i])));
   }
-  return true;
+  return {};
 }
 
 Shapes shapes_of(const Commands& commands) {
@@ -209,3 +245,14 @@ Error other_parameters(NodeId voter, std::string_view command) {
 }
 
 }  // namespace flotilla::state
+
+namespace flotilla::detail {
+
+Error wrong_argument(std::size_t number, std::string_view shape, std::string_view argument) {
+  if (const auto parsed = state::Shape::parse(shape)) {
+    if (auto checked = parsed->check({&argument, 1}, number); !checked) return checked.error();
+  }
+  return {Errc::invalid_argument, fmt::format("argument {} does not fit the type of its parameter", number)};
+}
+
+}  // namespace flotilla::detail

@@ -20,8 +20,9 @@ class Shape {
   /// Returns nullopt if the text is malformed.
   static std::optional<Shape> parse(std::string_view text);
 
-  /// Returns the error that the typed command would return for arguments that do not fit.
-  [[nodiscard]] Result<void> check(std::span<const std::string_view> args) const;
+  /// Returns the error that the typed command would return for arguments that do not fit. `first` is the number
+  /// that the error gives to the first argument.
+  [[nodiscard]] Result<void> check(std::span<const std::string_view> args, std::size_t first = 1) const;
 
  private:
   /// Types refer to each other by their positions in `types_`, because a structure may contain itself.
@@ -32,11 +33,19 @@ class Shape {
     std::vector<std::string> names = {};  ///< of the parts, if they have names
   };
   class Parser;
+  struct Misfit {
+    std::string problem;    ///< continues a sentence about the value, such as "must be text"
+    std::string path = {};  ///< of the value within its argument, such as ".items[2]"
+  };
+  using Fit = tl::expected<void, Misfit>;
 
-  bool read(ValueReader& in, const Type& type) const;
-  bool read_map(ValueReader& in, const Type& type) const;
-  bool read_list(ValueReader& in, const Type& type) const;
-  bool read_named(ValueReader& in, const Type& type) const;
+  static Fit misfit(std::string problem);
+  static Fit within(std::string_view step, Fit wrong);
+  static Fit must_be(const Type& type);
+  Fit read(ValueReader& in, const Type& type) const;
+  Fit read_map(ValueReader& in, const Type& type) const;
+  Fit read_list(ValueReader& in, const Type& type) const;
+  Fit read_named(ValueReader& in, const Type& type) const;
 
   std::vector<Type> types_;
   std::vector<std::size_t> parameters_;

@@ -88,6 +88,18 @@ TEST_CASE("a shape says what a wrong argument must be") {
   CHECK(checked.error().message().find("must be a map of its named fields") != std::string::npos);
 }
 
+TEST_CASE("the error of a wrong argument names the wrong field") {
+  using Fields = std::map<std::string, int>;
+  const auto says = [](const Fields& second, std::string_view text) {
+    const Bytes bytes = encode_value(std::vector<Fields>{{{"count", 1}}, second});
+    CHECK(detail::wrong_argument(3, "*<5:counti7:>", bytes).message() ==
+          std::string("argument 3 does not fit the type of its parameter. ").append(text));
+  };
+  says({{"count", 300}}, "The value at [1].count must be an integer from -128 to 127");
+  says({{"cuont", 1}}, "The value at [1] has the unknown field \"cuont\"");
+  says({}, "The value at [1] lacks the field \"count\"");
+}
+
 TEST_CASE("a shape accepts integer keys as strings, like the decoder") {
   const Shape shape = Shape::parse(detail::shape_of<std::map<std::uint8_t, bool>>()).value();
   for (const auto& [key, accepted] : {std::pair("255", true), {"256", false}, {"-1", false}, {"x", false}}) {

@@ -294,7 +294,7 @@ TEST_CASE("a wrong number or type of arguments is refused before the command run
   refused("transfer", Command<void(std::string, std::string)>::arguments("alice", "bob"));
   CHECK(refused("transfer", Command<void(std::string, int, int)>::arguments("alice", 5, 1)).find("argument 2") !=
         std::string::npos);
-  CHECK(refused("small", Command<void(int)>::arguments(128)).ends_with("must be an integer in the range of its type"));
+  CHECK(refused("small", Command<void(int)>::arguments(128)).ends_with("must be an integer from -128 to 127"));
   refused("nothing", Command<void(int)>::arguments(1));
   CHECK(runs == 0);
   CHECK(rig.read().tables().empty());
