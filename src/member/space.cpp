@@ -67,7 +67,7 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
                           options.data_dir.string()));
   }
   // An idle member would otherwise look healthy until its next checkpoint.
-  if (const auto sound = store.check_no_loss_found(); !sound && !found.gone) {
+  if (const auto sound = store.known_loss(); !sound && !found.gone) {
     found.gone = Error(Errc::io_error, sound.error().message() +
                                            ". Nothing acknowledged is lost: fix the disk, then restart this member");
   }

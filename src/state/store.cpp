@@ -468,7 +468,7 @@ std::uint64_t Store::free_disk_bytes() const {
   return free.value_or(std::numeric_limits<std::uint64_t>::max());
 }
 
-Result<void> Store::check_no_loss_found() const {
+Result<void> Store::known_loss() const {
   return parts_->databases.get()->environment().known_loss();
 }
 

@@ -217,7 +217,7 @@ class Store {
 
   FileState file_state() const;
   /// Fails if a copy or a checkpoint has found that the disk may have lost pages. The member must then stop.
-  [[nodiscard]] Result<void> check_no_loss_found() const;
+  [[nodiscard]] Result<void> known_loss() const;
   /// Creates the lost files again from the open data file, with a checkpoint of what is applied now. Later commits may not
   /// reach them, so the store must not be changed any more. Requires: no other thread writes to the store.
   [[nodiscard]] Result<void> write_files_again();

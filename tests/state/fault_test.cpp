@@ -512,10 +512,10 @@ TEST_CASE("a copy does not call a failed file system full") {
   const TempDir dir;
   map_page_plan = {0, ENOMEM, 1};
   CHECK(rig.store().compact_to(dir.path() / "first", 0).error() == Errc::disk_full);
-  CHECK(rig.store().check_no_loss_found());
+  CHECK(rig.store().known_loss());
   map_page_plan = {0, EIO, 1};
   CHECK(rig.store().compact_to(dir.path() / "second", 0).error() == Errc::io_error);
-  CHECK_FALSE(rig.store().check_no_loss_found());
+  CHECK_FALSE(rig.store().known_loss());
 }
 
 TEST_CASE("asking for a known loss does not wait for a slow sync") {
@@ -523,7 +523,7 @@ TEST_CASE("asking for a known loss does not wait for a slow sync") {
   const TempDir dir;
   std::future<bool> asked;
   during_page_sync = [&] {
-    asked = std::async(std::launch::async, [&] { return rig.store().check_no_loss_found().has_value(); });
+    asked = std::async(std::launch::async, [&] { return rig.store().known_loss().has_value(); });
     CHECK(asked.wait_for(std::chrono::seconds(10)) == std::future_status::ready);
   };
   REQUIRE(rig.store().compact_to(dir.path() / "compacted", 0));
