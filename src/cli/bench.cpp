@@ -27,7 +27,7 @@ small write durable. The file is removed again.
 Without DIR, it sends commands to a running cluster that change no data: first one at a time, then many at the same time.
 They take the way of every other command, through the disks and the network of a majority. They also push older entries
 out of the log, which `flotilla replay` needs to go back to before a mistake. So take a backup afterwards.
-For 70 seconds, each command takes about 250 bytes in the database.
+For about 80 seconds, each command takes about 250 bytes in the database.
 
 Exit status: 0 good enough; 1 too slow, or an error; 64 wrong usage.)";
 
