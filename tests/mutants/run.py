@@ -112,6 +112,7 @@ def checks(seeds):
         Check("recovery", "tests/member/test_recovery", times=2),
         Check("doctor", "tests/member/test_doctor", times=2),
         Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
+        Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
         Check("misuse", "tests/member/test_misuse", times=2),
         Check("space", "tests/member/test_space", times=2),
         Check("shortage", "tests/member/test_shortage", times=2),
