@@ -29,7 +29,8 @@ the lost members do not come back.
 
 If the log of the chosen member is damaged or missing, --salvage continues with its checkpoint and the entries that
 follow it up to the damage. If a table has a wrong checksum, --salvage keeps the table as it is now. Both also work for a
-cluster of one member. Data that differed from that of a majority also needs --salvage.
+cluster of one member. You also need --salvage if the data differed from that of a majority, or if the log of another
+member is damaged, because that log may have been the newest.
 
 If the newest log has no usable database, it prints the `flotilla replay` command that rebuilds it. A lost or damaged
 file `node` only causes a warning. A directory whose member stopped with rolled_back is an old copy: use it only if no
@@ -67,6 +68,8 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
                 found.log_after_gap->first_index.value, found.checkpointed().index.value);
     } else if (found.needs_salvage) {
       lines.add("WARNING", "the log is damaged or missing, so later entries may be lost. `flotilla doctor` says more");
+      if (const auto [term, last] = found.damaged_log_end; found.last && last > found.last->index)
+        lines.add("", "it had reached at least entry {} (term {})", last.value, term.value);
     } else if (const auto doubt = found.log ? member::doubt_about(*found.log, found.directory) : std::nullopt) {
       lines.add("WARNING", "{}", *doubt);
     }
@@ -150,6 +153,15 @@ Error offer_salvage(const member::Examination& found) {
                   found.directory.string(), found.last->index.value)};
 }
 
+/// The end of a damaged log is unknown, so it may have been the newest one.
+Error offer_other_log(const member::Examination& damaged, const member::Examination& chosen) {
+  return {Errc::damaged,
+          fmt::format("the log of {} is damaged or missing, and may have had acknowledged commands that {} lacks. "
+                      "Nothing was changed. If no other member, copy or backup has newer data, repeat this with "
+                      "--salvage, which saves the data up to entry {}",
+                      damaged.directory.string(), chosen.directory.string(), chosen.last->index.value)};
+}
+
 std::string consequences(const member::Examination& found) {
   if (found.needs_salvage) {
     return fmt::format(
@@ -195,6 +207,9 @@ int run_recover(const RecoverWords& words) {
   const member::Examination* const better = member::better_for_replay(survivors, found);
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
+  for (const member::Examination& other : survivors) {
+    if (other.needs_salvage && !other.log_after_gap && !words.salvage) return refuse(offer_other_log(other, found));
+  }
   print(stdout, consequences(found));
   // A directory without its file `node` may be that of any member.
   const bool nameless = std::ranges::any_of(survivors, &member::Examination::lacks_identity);

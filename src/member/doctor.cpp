@@ -233,7 +233,8 @@ class Examiner {
     found_.needs_salvage = true;
     auto usable = usable_log(files_, found_);
     if (!usable) return problem("log", usable.error());
-    log_ = std::move(*usable);
+    log_ = std::move(usable->log);
+    found_.damaged_log_end = usable->end_of_last_part;
     if (!log_) return finish_without_entries(applied_at_start());
     found_.log = log_->recovered();
     replay(applied_at_start());

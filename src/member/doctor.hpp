@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "flotilla/error.hpp"
@@ -50,6 +51,8 @@ struct Examination {
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
   /// Such a log, if it begins after the end of the database. A salvage cannot use it, but a replay with a backup can.
   std::optional<log::Log::Recovered> log_after_gap;
+  /// The term and the index of the last entry that a damaged log still has, even if a salvage cannot reach it.
+  std::pair<Term, Index> damaged_log_end;
   std::optional<TornTail> torn_tail;
   bool lacks_synced = false;    ///< log/synced is missing, and ExamineOptions::for_recovery allows that
   bool lacks_identity = false;  ///< the same for a lost or damaged file `node`; `identity` then has no ids

@@ -29,11 +29,11 @@ Result<void> write_salvaged_log(files::FileSystem& files, const Examination& fou
   const auto made = log::Log::open(files, {.directory = directory, .prepare_ahead = false});
   if (!made) return fail(made.error());
   const state::Applied base = found.checkpointed();
-  const Term term = *usable ? (*usable)->recovered().hard_state.term : base.term;
+  const Term term = usable->log ? usable->log->recovered().hard_state.term : base.term;
   const log::Log::Write write{raft::HardState{term, NodeId{}}, {}, Index{}};
   if (auto written = (*made)->append({&write, 1}); !written) return written;
   if (auto begun = (*made)->reset(base.index, base.term); !begun) return begun;
-  return *usable ? copy_later_entries(**usable, **made) : Result<void>();
+  return usable->log ? copy_later_entries(*usable->log, **made) : Result<void>();
 }
 
 }  // namespace
@@ -43,18 +43,20 @@ std::string damaged_log_path(const Examination& found) {
                      found.lacks_identity ? found.checkpointed().index.value : found.identity->cluster_id.high);
 }
 
-Result<std::unique_ptr<log::Log>> usable_log(files::FileSystem& files, const Examination& found) {
+Result<UsableLog> usable_log(files::FileSystem& files, const Examination& found) {
   const auto in_place = files.exists(log_path(found.directory));  // an interrupted replace_log() may have moved it
   if (!in_place) return fail(in_place.error());
   const log::LogOptions options{.directory = *in_place ? log_path(found.directory) : damaged_log_path(found)};
   const auto parts = log::readable_parts(files, options);
   if (!parts) return fail(parts.error());
-  for (auto part = parts->rbegin(); part != parts->rend(); ++part) {
+  UsableLog usable;
+  if (!parts->empty()) usable.end_of_last_part = {parts->back().map.last_term(), parts->back().map.last_index()};
+  for (auto part = parts->rbegin(); part != parts->rend() && !usable.log; ++part) {
     auto log = log::Log::read_only(files, options, *part);
     const TermAt term_at = [&](Index index) { return log->term_at(index); };
-    if (check_against_log(found.checkpointed(), log->recovered(), term_at)) return log;
+    if (check_against_log(found.checkpointed(), log->recovered(), term_at)) usable.log = std::move(log);
   }
-  return std::unique_ptr<log::Log>();
+  return usable;
 }
 
 Result<void> replace_log(files::FileSystem& files, const Examination& found) {

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
@@ -17,8 +18,12 @@ namespace flotilla::member {
 /// Returns where replace_log() keeps the damaged log. Each recovery uses another name.
 std::string damaged_log_path(const Examination& found);
 
-/// Returns the newest undamaged part of the log that continues from the checkpoint, for reading; nullptr if no part does.
-[[nodiscard]] Result<std::unique_ptr<log::Log>> usable_log(files::FileSystem& files, const Examination& found);
+struct UsableLog {
+  /// The newest undamaged part that continues from the checkpoint, for reading; nullptr if no part does.
+  std::unique_ptr<log::Log> log;
+  std::pair<Term, Index> end_of_last_part;  ///< even if that part is not usable
+};
+[[nodiscard]] Result<UsableLog> usable_log(files::FileSystem& files, const Examination& found);
 
 /// Replaces the log with one that has the entries of usable_log() after the checkpoint. It can be repeated after an
 /// interruption. Requires: no member can start in the directory.
