@@ -532,9 +532,7 @@ class Assessment {
   Health health_;
 };
 
-}  // namespace
-
-Health assess(const std::vector<MemberAnswer>& answers) {
+Health assess_answers(const std::vector<MemberAnswer>& answers) {
   if (const Status* best = best_informed(answers)) return Assessment(answers, *best).run();
   Health health;
   for (const MemberAnswer& answer : answers) {
@@ -552,43 +550,19 @@ Health assess(const std::vector<MemberAnswer>& answers) {
   return health;
 }
 
-std::string summary(const Health& health) {
-  if (health.members.empty())
-    return "UNAVAILABLE: each member that was asked is silent, refuses this program, or has no cluster yet";
-  const std::string working = fmt::format("{} of {} {}", health.working, count(health.voters, "voter", "voters"),
-                                          health.working == 1 ? "works" : "work");
-  if (health.condition == Condition::unavailable) {
-    if (health.working >= health.needed) return fmt::format("UNAVAILABLE, although {}", working);
-    return fmt::format("UNAVAILABLE, {}, {} needed", working, count(health.needed, "is", "are"));
-  }
-  if (health.working < health.needed) {
-    return fmt::format("degraded, the leader hears from a majority, but only {}", working);
-  }
-  return fmt::format("{}, {}, {} may fail", to_string(health.condition), working,
-                     health.may_fail == 0 ? "none" : fmt::to_string(health.may_fail));
-}
+}  // namespace
 
-std::string_view role_of(const MemberHealth& member) noexcept {
-  if (member.lost) return member.foreign ? "other cluster" : "data lost";
-  if (!member.status) return "no answer";
-  if (member.status->fault) return "stopped";
-  if (!member.works && has_full_disk(*member.status)) return shortage_of(*member.status).role;
-  if (has_full_map(*member.status)) return "map full";
-  if (has_hanging_disk(*member.status)) return "disk hangs";
-  if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
-  if (member.info.joining) return "joining";
-  if (!member.info.voter) return "learner";
-  const Role role = member.status->role;
-  return to_string(role == Role::pre_candidate ? Role::candidate : role);
-}
-
-std::string_view to_string(Condition condition) noexcept {
-  switch (condition) {
-    case Condition::healthy: return "healthy";
-    case Condition::degraded: return "degraded";
-    case Condition::unavailable: return "unavailable";
+Health assess(const std::vector<MemberAnswer>& answers) {
+  Health health = assess_answers(answers);
+  const auto was_not_asked = [](const MemberAnswer& one) { return !one.status && lacks_files(one.status.error()); };
+  if (health.condition != Condition::healthy && std::ranges::any_of(answers, was_not_asked)) {
+    health.problems.insert(
+        health.problems.begin(),
+        {"The process that asks the members has no free file descriptors, so they may work although "
+         "they seem not to answer.",
+         "Raise its limit of open files, or ask from another process. Change no member until then."});
   }
-  return "";
+  return health;
 }
 
 }  // namespace flotilla

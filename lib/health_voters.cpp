@@ -1,9 +1,12 @@
-// Which voters could elect a leader, and how many of them may fail.
+// Which voters could elect a leader, how many of them may fail, and the short texts that say so.
 #include <algorithm>
 #include <chrono>
 
+#include <fmt/format.h>
+
 #include "flotilla/health.hpp"
 #include "symptoms.hpp"
+#include "wording.hpp"
 
 namespace flotilla {
 
@@ -31,6 +34,46 @@ std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
     if (one.info.voter && one.works) failures = std::min(failures, std::ranges::count_if(members, is_reached) - needed);
   }
   return static_cast<std::size_t>(std::max<std::ptrdiff_t>(failures, 0));
+}
+
+std::string summary(const Health& health) {
+  if (health.members.empty())
+    return "UNAVAILABLE: each member that was asked is silent, refuses this program, or has no cluster yet";
+  const std::string working =
+      fmt::format("{} of {} {}", health.working, wording::count(health.voters, "voter", "voters"),
+                  health.working == 1 ? "works" : "work");
+  if (health.condition == Condition::unavailable) {
+    if (health.working >= health.needed) return fmt::format("UNAVAILABLE, although {}", working);
+    return fmt::format("UNAVAILABLE, {}, {} needed", working, wording::count(health.needed, "is", "are"));
+  }
+  if (health.working < health.needed) {
+    return fmt::format("degraded, the leader hears from a majority, but only {}", working);
+  }
+  return fmt::format("{}, {}, {} may fail", to_string(health.condition), working,
+                     health.may_fail == 0 ? "none" : fmt::to_string(health.may_fail));
+}
+
+std::string_view role_of(const MemberHealth& member) noexcept {
+  if (member.lost) return member.foreign ? "other cluster" : "data lost";
+  if (!member.status) return "no answer";
+  if (member.status->fault) return "stopped";
+  if (!member.works && symptoms::has_full_disk(*member.status)) return symptoms::shortage_of(*member.status).role;
+  if (symptoms::has_full_map(*member.status)) return "map full";
+  if (symptoms::has_hanging_disk(*member.status)) return "disk hangs";
+  if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
+  if (member.info.joining) return "joining";
+  if (!member.info.voter) return "learner";
+  const Role role = member.status->role;
+  return to_string(role == Role::pre_candidate ? Role::candidate : role);
+}
+
+std::string_view to_string(Condition condition) noexcept {
+  switch (condition) {
+    case Condition::healthy: return "healthy";
+    case Condition::degraded: return "degraded";
+    case Condition::unavailable: return "unavailable";
+  }
+  return "";
 }
 
 }  // namespace flotilla

@@ -27,6 +27,11 @@ inline bool has_full_disk(const Status& status) {
   return status.unwritten != Unwritten::nothing || status.free_disk_bytes < Options().segment_bytes;
 }
 
+inline bool lacks_files(const Error& error) {
+  const auto says = [&](int number) { return error.message().find(std::strerror(number)) != std::string::npos; };
+  return says(EMFILE) || says(ENFILE);
+}
+
 /// What a member lacks that refuses commands with disk_full, which stands for several shortages.
 struct Shortage {
   std::string_view role;
@@ -37,8 +42,7 @@ struct Shortage {
 inline Shortage shortage_of(const Status& status) {
   const auto says = [&](std::string_view text) { return status.refusing->message().find(text) != std::string::npos; };
   if (says("too little memory") || says(std::strerror(ENOMEM))) return {"low memory", "Give it more memory."};
-  if (says(std::strerror(EMFILE)) || says(std::strerror(ENFILE)))
-    return {"file limit", "Raise its limit of open files."};
+  if (lacks_files(*status.refusing)) return {"file limit", "Raise its limit of open files."};
   return {"disk full", "Make room on its disk."};
 }
 
