@@ -307,7 +307,7 @@ int run_transfer(const MemberWords& words) {
   if (!words.member.empty()) {
     const auto member = find(*health, words.member);
     if (!member) return refuse(member.error());
-    if (member->status && !member->works) {
+    if (!member->works) {
       return refuse(Error(Errc::invalid_argument,
                           fmt::format("{} cannot lead now ({}). Nothing was changed. `flotilla status` says more",
                                       member->info.address, role_of(*member))));

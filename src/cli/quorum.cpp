@@ -1,8 +1,28 @@
 #include "cli/quorum.hpp"
 
+#include <tuple>
+
 #include <fmt/format.h>
 
 namespace flotilla::cli {
+namespace {
+
+/// The leader may still hear from a voter that accepts no new connections, for example because its secret has changed.
+/// The others could not pass calls on to that voter.
+Result<std::optional<NodeId>> avoid_silent(const Health& health, std::optional<NodeId> wanted) {
+  const auto is_silent = [](const MemberHealth& one) { return one.info.voter && !one.status; };
+  if (wanted || std::ranges::none_of(health.members, is_silent)) return wanted;
+  const auto rank = [&](const MemberHealth& one) {
+    const bool can_lead = one.info.voter && one.works && !one.status->fenced && one.info.id != health.leader->id;
+    return std::tuple(can_lead, one.has_room, one.status ? one.status->applied_index : Index{});
+  };
+  const MemberHealth& best = *std::ranges::max_element(health.members, {}, rank);
+  if (std::get<0>(rank(best))) return best.info.id;
+  return fail(Errc::invalid_argument,
+              "No other voter answers and can lead now. Nothing was changed. `flotilla status` says more.");
+}
+
+}  // namespace
 
 Quorum Quorum::of(const std::vector<MemberHealth>& members) {
   Quorum quorum;
@@ -50,7 +70,7 @@ Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<
   const auto lacks_link = [&](const MemberHealth& one) {
     return std::ranges::any_of(health.members, [&](const MemberHealth& other) { return is_link_broken(one, other); });
   };
-  if (std::ranges::none_of(health.members, lacks_link)) return wanted;
+  if (std::ranges::none_of(health.members, lacks_link)) return avoid_silent(health, wanted);
   for (const MemberHealth& one : health.members) {
     const bool is_candidate = wanted ? one.info.id == wanted : one.info.id != health.leader->id;
     if (is_candidate && Quorum::of(health.members).can_win(health, one)) return one.info.id;

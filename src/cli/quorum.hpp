@@ -31,7 +31,8 @@ struct Quorum {
 };
 
 /// A transfer to a voter that cannot win the election stops all writes, and the leader does not know the links between
-/// its followers. So if one of them is broken, this checks `wanted`, or chooses a voter that can win.
+/// its followers. So if one of them is broken, this checks `wanted`, or chooses a voter that can win. It never
+/// chooses a voter that has not answered.
 /// Requires: the cluster has a leader.
 Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<NodeId> wanted);
 

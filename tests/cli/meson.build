@@ -7,3 +7,4 @@ test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp',
   include_directories: lib_include, dependencies: [db_dep, test_dep]), suite: 'unit')
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
+test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)

@@ -24,6 +24,9 @@ TEST_CASE("leadership goes only to a voter that reaches a majority") {
     }
   };
   CHECK(cli::choose_leader(health, std::nullopt).value() == std::nullopt);  // the leader chooses
+  Health with_silent = health;
+  with_silent.members[1] = {.info = health.members[1].info};
+  CHECK(cli::choose_leader(with_silent, std::nullopt).value() == NodeId{3});
   isolate(1);
   CHECK_FALSE(cli::choose_leader(health, NodeId{2}));
   CHECK(cli::choose_leader(health, NodeId{4}).value() == NodeId{4});

@@ -6,30 +6,18 @@ usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
 import contextlib
 import http.client
 import os
-import pathlib
 import re
 import signal
 import socket
 import subprocess
 import sys
-import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
-from program import Member, Program, free_ports, wait_until
+from program_case import Member, ProgramCase, wait_until
 
 
-class Repairs(unittest.TestCase):
-    def setUp(self):
-        self.program = Program(sys.argv[1])
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-
-    def member(self, name, *options):
-        member = self.enterContext(Member(self.program, self.files / name, *options))
-        member.wait()
-        return member
-
+class Repairs(ProgramCase):
     def check_recovery_without_synced(self, survivor, *lost):
         survivor.run('put', 'accounts', 'alice', '90')
         for member in (survivor, *lost):
@@ -407,40 +395,6 @@ class Repairs(unittest.TestCase):
         wait_until('both vote', lambda: [one['voter'] for one in member.status()['members']] == [True, True])
         member.run('compare', *files)
 
-    def test_serve_warns_if_only_some_protocols_are_protected(self):
-        self.program.run('secret', self.files / 'secret')
-        member = self.member('open', '--secret', self.files / 'secret')
-        wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
-        self.assertIn('without --http-token', member.log.read_text())
-        self.assertNotIn('without --secret', member.log.read_text())
-
-    def test_serve_refuses_an_empty_name_for_its_secret(self):
-        self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
-
-    def refusal_with_config(self, text):
-        """The wrong address ends the run if the file is accepted."""
-        (self.files / 'config').write_text(text, encoding='utf-8')
-        return self.program.attempt('serve', self.files / 'data', '--config', self.files / 'config', '--listen', '0.0.0.0:1').stderr
-
-    def test_serve_skips_no_part_of_its_configuration(self):
-        for text in ('http-hosts = ["a.example"\n', '"http-hosts" = ["a.example"\n"secret" = "s"\ncluster = ["a:1"]\n',
-                     'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"',
-                     'set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n', 'secret', '[=', 'join = [}'):
-            self.assertRegex(self.refusal_with_config(text), r'line \d: this is not TOML')
-        self.assertIn('line 2: unknown option config', self.refusal_with_config('\nconfig = "other"\n'))
-        self.assertIn('unknown option serve', self.refusal_with_config('[serve]\nsecret = "s"\n'))
-        for text in 'secret = []', 'secret = true', '[secret]\nfile = "s"', 'plain-text = "no"', 'join = [["a:1"]]':
-            self.assertIn('must be', self.refusal_with_config(text))
-
-    def test_serve_accepts_any_spelling_of_toml(self):
-        text = '\ufeffhttp-hosts = [  # [\r\n "a.example",  # a = 1\r\n \'b.example\',\r\n]\r\njoin = []\r\nconnections = 1_000\r\nlearner = false'
-        self.assertIn('names all interfaces', self.refusal_with_config(text))
-
-    def test_serve_refuses_huge_files_with_settings(self):
-        (self.files / 'huge').write_bytes(bytes(2 << 20))
-        for option in '--config', '--http-token', '--redis-password':
-            self.assertIn('more than 1 MiB', self.program.attempt('serve', self.files / 'data', option, self.files / 'huge').stderr)
-
     def test_a_secret_in_place_of_its_file_is_not_printed(self):
         self.program.run('secret', self.files / 'secret')
         secret = (self.files / 'secret').read_text().strip()
@@ -454,36 +408,6 @@ class Repairs(unittest.TestCase):
             self.assertIn('takes the name of a file', refused.stderr)
             self.assertNotIn(secret, refused.stderr)
 
-    def test_serve_refuses_a_blank_password(self):
-        for text in b' \n', b'\r\n':
-            (self.files / 'blank').write_bytes(text)
-            for option in '--http-token', '--redis-password':
-                self.assertIn('in its first line', self.program.attempt('serve', self.files / 'data', option, self.files / 'blank').stderr)
-
-    def test_serve_does_not_write_through_a_linked_lock(self):
-        (self.files / 'other').write_text('precious')
-        (self.files / 'data').mkdir()
-        (self.files / 'data/LOCK').symlink_to(self.files / 'other')
-        self.assertIn('is a link', self.program.attempt('serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}').stderr)
-        self.assertEqual((self.files / 'other').read_text(), 'precious')
-
-    def test_serve_does_not_write_through_a_link_in_its_log(self):
-        member = self.member('linked')
-        member.close()
-        (self.files / 'other').write_text('precious' * 20)
-        (member.directory / 'log/synced').unlink()
-        (member.directory / 'log/synced').symlink_to(self.files / 'other')
-        self.assertIn('is a link', self.program.attempt('serve', member.directory, '--listen', member.address).stderr)
-        self.assertEqual((self.files / 'other').read_text(), 'precious' * 20)
-
-    def test_serve_sets_any_option_by_its_name(self):
-        (self.files / 'config').write_text('set = ["entry_bytes_max=5000", "apply_interval_ms=1"]')
-        for name, *how in ('line', '--set', 'entry_bytes_max=5000'), ('file', '--config', self.files / 'config'):
-            member = self.member(name, *how)
-            self.assertIn('entry_bytes_max is 5000', self.program.attempt('put', '-c', member.address, 't', 'k', 'v' * 6000).stderr)
-        for wrong in 'entry_bytes_max', 'entry_bytes_max=much', 'colour=red', 'listen=127.0.0.1:1':
-            self.assertEqual(self.program.attempt('serve', self.files / 'unused', '--set', wrong).returncode, 64)
-
     def test_status_reports_a_changed_secret_that_cannot_be_used(self):
         secret, copy = self.files / 'secret', self.files / 'copy'
         self.program.run('secret', secret)
@@ -496,6 +420,19 @@ class Repairs(unittest.TestCase):
         secret.write_text(copy.read_text())
         wait_until('it is healthy again', lambda: status().returncode == 0)
 
+    def test_leadership_does_not_go_to_a_member_with_a_wrong_secret(self):
+        right, wrong, own = self.files / 'right', self.files / 'wrong', self.files / 'own'
+        for secret in right, wrong:
+            self.program.run('secret', secret)
+        subprocess.run(['cp', '-p', right, own], check=True)
+        first = self.member('first', '--secret', right)
+        second = self.member('second', '--secret', own, '--join', first.address)
+        wait_until('both vote', lambda: [one['voter'] for one in first.status()['members']] == [True, True])
+        own.write_text(wrong.read_text())  # the connections for Raft stay open
+        wait_until('it has the wrong secret', lambda: self.program.attempt('members', '-c', second.address, '--secret', wrong).returncode == 0)
+        for named in [second.address], []:
+            self.assertIn('Nothing was changed', ' '.join(self.program.attempt('transfer', *named, '-c', first.address, '--secret', right).stderr.split()))
+
     def test_a_follower_that_cannot_dial_the_leader_is_not_ready(self):
         old, new, own = self.files / 'old', self.files / 'new', self.files / 'own'
         for secret in old, new:
@@ -507,7 +444,7 @@ class Repairs(unittest.TestCase):
         own.write_text(new.read_text())  # the connections for Raft stay open
         members = lambda: self.program.attempt('members', '-c', first.address, '--secret', new)
         wait_until('it has the new secret', lambda: members().returncode == 0)
-        self.program.attempt('transfer', '-c', first.address, '--secret', new, second.address)
+        first.http('POST', '/transfer')
         wait_until('it is not ready', lambda: 'cannot pass commands on' in first.http('GET', '/readyz')[1])
         self.assertEqual(first.http('GET', '/readyz')[0], 503)
         own.write_text(old.read_text())

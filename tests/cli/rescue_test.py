@@ -3,49 +3,22 @@
 
 usage: rescue_test.py PROGRAM [-k PART_OF_A_NAME]
 """
-import itertools
 import os
-import pathlib
-import resource
+import re
 import shutil
 import signal
 import socket
 import sys
-import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / 'formats'))
-from program import Member, Program, wait_until
+from program_case import Member, ProgramCase, wait_until
 
 
-class Rescue(unittest.TestCase):
-    def setUp(self):
-        self.program = Program(sys.argv[1])
-        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
-        self.keys = []
-
-    def member(self, name, *options):
-        member = self.enterContext(Member(self.program, self.files / name, *options))
-        member.wait()
-        return member
-
-    def write(self, member, *keys):
-        for key in keys:
-            self.assertEqual(member.http('PUT', f'/tables/t/{key}', f'value of {key}')[0], 204)
-        self.keys += keys
-
-    def wait_for_voters(self, member, count):
-        wait_until('all vote', lambda: [one['voter'] for one in member.status()['members']] == [True] * count)
-
+class Rescue(ProgramCase):
     def check_has_all(self, name):
         member = self.member(name)
         self.assertEqual([member.http('GET', f'/tables/t/{key}')[0] for key in self.keys], [200] * len(self.keys))
-
-    def refusal(self, *words):
-        done = self.program.attempt(*words)
-        self.assertNotEqual(done.returncode, 0)
-        return ' '.join(done.stderr.split())
 
     def recover(self, *words):
         return self.program.run('recover', '--yes', '--ignore-answers', *words)
@@ -56,6 +29,7 @@ class Rescue(unittest.TestCase):
         stale, newer = (self.member(name, '--join', lost.address) for name in ('stale', 'newer'))
         self.wait_for_voters(lost, 3)
         self.write(lost, 'a')
+        stale.wait()
         stale.close()
         self.write(lost, 'b')
         newer.kill()
@@ -218,49 +192,6 @@ class Rescue(unittest.TestCase):
         original.close()
         self.assertIn('another history', self.refusal('replay', '--backup', self.files / 'backup', original.directory, self.files / 'new'))
 
-    def test_redis_clients_can_remove_data_at_the_limit_of_the_file(self):
-        limit = '--set', 'state_bytes_max=2000000'
-        leader = self.member('leader', *limit)
-        follower = self.member('follower', '--join', leader.address, *limit)
-        clients = [self.enterContext(member.redis()) for member in (leader, follower)]
-        for key in 'ab':
-            clients[0].ask('SET', key, 'v')
-        self.assertEqual(leader.http('PUT', '/tables/t/large', 'v' * 3_000_000)[0], 204)
-        wait_until('both are full', lambda: self.program.attempt('status', '-c', leader.address).stdout.count('state_bytes_max is') == 2)
-        self.assertEqual([client.ask('DEL', key) for client, key in zip(clients, 'ab')], [b':1'] * 2)
-
-    def test_a_benchmark_ends_when_it_has_filled_the_database(self):
-        member = self.member('small', '--map-size', '1MiB')
-        self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
-        self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
-
-    def test_the_log_says_when_it_leaves_calls_out(self):
-        member = self.member('data')
-        self.write(member, *range(101))
-        member.close()
-        self.assertIn('--last 101 shows all', self.program.attempt('log', member.directory).stderr)
-        self.assertIn('Later calls are not shown', self.program.attempt('log', '--from', '1', member.directory).stderr)
-        self.assertNotIn('not shown', self.program.attempt('log', '--last', '101', member.directory).stderr)
-
-    def test_a_member_with_two_names_or_of_another_cluster_adds_no_figures(self):
-        member, other = self.member('data'), self.member('other')
-        addresses = ','.join((member.address, member.address.replace('127.0.0.1', 'localhost'), other.address))
-        measured = self.program.attempt('bench', '--seconds', '1', '-c', addresses).stdout
-        self.assertEqual(measured.count('disk of '), 1)
-
-    def test_the_status_page_survives_a_lack_of_descriptors(self):
-        member = self.member('data')
-        host, port = member.address.split(':')
-        page = self.enterContext(socket.create_connection((host, int(port)), timeout=30))
-        page.sendall(b'HEAD /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n')
-        self.assertTrue(page.recv(4096))
-        before = resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE)
-        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, (3, before[1]))
-        page.sendall(b'GET /status/events HTTP/1.1\r\nHost: localhost\r\n\r\n')
-        self.assertTrue(any('Too many open files' in line for line in itertools.islice(page.makefile(), 50)))
-        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, before)
-        self.assertIsNone(member.process.poll())
-
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
@@ -407,6 +338,18 @@ class Rescue(unittest.TestCase):
         segment.write_bytes(segment.read_bytes().replace(b'value of early', b'value of ear1y'))
         self.recover('--salvage', member.directory)
         self.check_has_all('one')
+
+    def test_a_damaged_log_is_not_taken_for_a_short_one(self):
+        stale, newer = self.stale_and_newer()
+        listed = self.program.attempt('recover', newer).stdout
+        last = re.search(r'last entry (\d+)', listed)[1]
+        segment = min(newer.glob('log/*.seg'))
+        segment.write_bytes(segment.read_bytes().replace(b'value of a', b'value of A'))
+        refused = self.program.attempt('recover', '--yes', '--ignore-answers', stale, newer)
+        self.assertIn('--salvage', refused.stderr)
+        self.assertIn(f'reached at least entry {last} ', refused.stdout)
+        self.assertFalse((newer / 'rolled_back').exists())
+        self.recover('--salvage', stale, newer)
 
     def test_a_running_member_may_have_the_newest_log(self):
         stale, _ = self.stale_and_newer()

@@ -113,6 +113,7 @@ def checks(seeds):
         Check("doctor", "tests/member/test_doctor", times=2),
         Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
         Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
+        Check("usage", program, times=2, script="tests/cli/usage_test.py"),
         Check("misuse", "tests/member/test_misuse", times=2),
         Check("space", "tests/member/test_space", times=2),
         Check("shortage", "tests/member/test_shortage", times=2),

@@ -1,0 +1,125 @@
+#!/usr/bin/env python3
+"""The options, the output and the limits of the program in everyday use.
+
+usage: usage_test.py PROGRAM [-k PART_OF_A_NAME]
+"""
+import itertools
+import resource
+import socket
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from program_case import ProgramCase, free_ports, wait_until
+
+
+class Usage(ProgramCase):
+    def test_serve_warns_if_only_some_protocols_are_protected(self):
+        self.program.run('secret', self.files / 'secret')
+        member = self.member('open', '--secret', self.files / 'secret')
+        wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
+        self.assertIn('without --http-token', member.log.read_text())
+        self.assertNotIn('without --secret', member.log.read_text())
+
+    def test_serve_refuses_an_empty_name_for_its_secret(self):
+        self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
+
+    def refusal_with_config(self, text):
+        """The wrong address ends the run if the file is accepted."""
+        (self.files / 'config').write_text(text, encoding='utf-8')
+        return self.program.attempt('serve', self.files / 'data', '--config', self.files / 'config', '--listen', '0.0.0.0:1').stderr
+
+    def test_serve_skips_no_part_of_its_configuration(self):
+        for text in ('http-hosts = ["a.example"\n', '"http-hosts" = ["a.example"\n"secret" = "s"\ncluster = ["a:1"]\n',
+                     'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"',
+                     'set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n', 'secret', '[=', 'join = [}'):
+            self.assertRegex(self.refusal_with_config(text), r'line \d: this is not TOML')
+        self.assertIn('line 2: unknown option config', self.refusal_with_config('\nconfig = "other"\n'))
+        self.assertIn('unknown option serve', self.refusal_with_config('[serve]\nsecret = "s"\n'))
+        for text in 'secret = []', 'secret = true', '[secret]\nfile = "s"', 'plain-text = "no"', 'join = [["a:1"]]':
+            self.assertIn('must be', self.refusal_with_config(text))
+
+    def test_serve_accepts_any_spelling_of_toml(self):
+        text = '\ufeffhttp-hosts = [  # [\r\n "a.example",  # a = 1\r\n \'b.example\',\r\n]\r\njoin = []\r\nconnections = 1_000\r\nlearner = false'
+        self.assertIn('names all interfaces', self.refusal_with_config(text))
+
+    def test_serve_refuses_huge_files_with_settings(self):
+        (self.files / 'huge').write_bytes(bytes(2 << 20))
+        for option in '--config', '--http-token', '--redis-password':
+            self.assertIn('more than 1 MiB', self.program.attempt('serve', self.files / 'data', option, self.files / 'huge').stderr)
+
+    def test_serve_refuses_a_blank_password(self):
+        for text in b' \n', b'\r\n':
+            (self.files / 'blank').write_bytes(text)
+            for option in '--http-token', '--redis-password':
+                self.assertIn('in its first line', self.program.attempt('serve', self.files / 'data', option, self.files / 'blank').stderr)
+
+    def test_serve_does_not_write_through_a_linked_lock(self):
+        (self.files / 'other').write_text('precious')
+        (self.files / 'data').mkdir()
+        (self.files / 'data/LOCK').symlink_to(self.files / 'other')
+        self.assertIn('is a link', self.program.attempt('serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}').stderr)
+        self.assertEqual((self.files / 'other').read_text(), 'precious')
+
+    def test_serve_does_not_write_through_a_link_in_its_log(self):
+        member = self.member('linked')
+        member.close()
+        (self.files / 'other').write_text('precious' * 20)
+        (member.directory / 'log/synced').unlink()
+        (member.directory / 'log/synced').symlink_to(self.files / 'other')
+        self.assertIn('is a link', self.program.attempt('serve', member.directory, '--listen', member.address).stderr)
+        self.assertEqual((self.files / 'other').read_text(), 'precious' * 20)
+
+    def test_serve_sets_any_option_by_its_name(self):
+        (self.files / 'config').write_text('set = ["entry_bytes_max=5000", "apply_interval_ms=1"]')
+        for name, *how in ('line', '--set', 'entry_bytes_max=5000'), ('file', '--config', self.files / 'config'):
+            member = self.member(name, *how)
+            self.assertIn('entry_bytes_max is 5000', self.program.attempt('put', '-c', member.address, 't', 'k', 'v' * 6000).stderr)
+        for wrong in 'entry_bytes_max', 'entry_bytes_max=much', 'colour=red', 'listen=127.0.0.1:1':
+            self.assertEqual(self.program.attempt('serve', self.files / 'unused', '--set', wrong).returncode, 64)
+
+    def test_redis_clients_can_remove_data_at_the_limit_of_the_file(self):
+        limit = '--set', 'state_bytes_max=2000000'
+        leader = self.member('leader', *limit)
+        follower = self.member('follower', '--join', leader.address, *limit)
+        clients = [self.enterContext(member.redis()) for member in (leader, follower)]
+        for key in 'ab':
+            clients[0].ask('SET', key, 'v')
+        self.assertEqual(leader.http('PUT', '/tables/t/large', 'v' * 3_000_000)[0], 204)
+        wait_until('both are full', lambda: self.program.attempt('status', '-c', leader.address).stdout.count('state_bytes_max is') == 2)
+        self.assertEqual([client.ask('DEL', key) for client, key in zip(clients, 'ab')], [b':1'] * 2)
+
+    def test_a_benchmark_ends_when_it_has_filled_the_database(self):
+        member = self.member('small', '--map-size', '1MiB')
+        self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
+        self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
+
+    def test_the_log_says_when_it_leaves_calls_out(self):
+        member = self.member('data')
+        self.write(member, *range(101))
+        member.close()
+        self.assertIn('--last 101 shows all', self.program.attempt('log', member.directory).stderr)
+        self.assertIn('Later calls are not shown', self.program.attempt('log', '--from', '1', member.directory).stderr)
+        self.assertNotIn('not shown', self.program.attempt('log', '--last', '101', member.directory).stderr)
+
+    def test_a_member_with_two_names_or_of_another_cluster_adds_no_figures(self):
+        member, other = self.member('data'), self.member('other')
+        addresses = ','.join((member.address, member.address.replace('127.0.0.1', 'localhost'), other.address))
+        measured = self.program.attempt('bench', '--seconds', '1', '-c', addresses).stdout
+        self.assertEqual(measured.count('disk of '), 1)
+
+    def test_the_status_page_survives_a_lack_of_descriptors(self):
+        member = self.member('data')
+        host, port = member.address.split(':')
+        page = self.enterContext(socket.create_connection((host, int(port)), timeout=30))
+        page.sendall(b'HEAD /healthz HTTP/1.1\r\nHost: localhost\r\n\r\n')
+        self.assertTrue(page.recv(4096))
+        before = resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE)
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, (3, before[1]))
+        page.sendall(b'GET /status/events HTTP/1.1\r\nHost: localhost\r\n\r\n')
+        self.assertTrue(any('has no free file descriptors' in line for line in itertools.islice(page.makefile(), 50)))
+        resource.prlimit(member.process.pid, resource.RLIMIT_NOFILE, before)
+        self.assertIsNone(member.process.poll())
+
+
+unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
