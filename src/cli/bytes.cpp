@@ -2,8 +2,10 @@
 
 #include <algorithm>
 
+#include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "cli/report.hpp"
+#include "flotilla/call_json.hpp"
 
 namespace flotilla::cli {
 
@@ -19,6 +21,20 @@ std::string text_or_escaped(std::string_view bytes) {
   if (!has_control && is_utf8(bytes)) return std::string(bytes);
   const std::string quoted = in_quotes(bytes, std::string_view::npos);
   return quoted.substr(1, quoted.size() - 2);
+}
+
+bool is_typed(const Commands& commands, std::string_view label) {
+  const auto [name, version] = parse_label(label);
+  const auto found = commands.all().find(name);
+  return found != commands.all().end() && found->second.contains(version) && found->second.at(version).types;
+}
+
+std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max) {
+  if (!typed) return in_quotes(bytes, bytes_max);
+  const std::string json = text_or_escaped(json_result(Bytes(bytes), true));
+  if (json.size() <= bytes_max) return json;
+  while (bytes_max > 0 && (json[bytes_max] & 0xc0) == 0x80) --bytes_max;  // keeps a character of UTF-8 whole
+  return fmt::format("{}... ({} bytes)", json.substr(0, bytes_max), bytes.size());
 }
 
 std::optional<std::string> end_of_prefix(std::string prefix) {

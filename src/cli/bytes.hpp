@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "flotilla/command.hpp"
 #include "flotilla/write.hpp"
 
 namespace flotilla::cli {
@@ -15,6 +16,12 @@ inline constexpr std::size_t shown_bytes_max = 100;
 
 /// Returns a text as it is, and other bytes as \xHH.
 std::string text_or_escaped(std::string_view bytes);
+
+/// Whether this program has a typed command with this label.
+bool is_typed(const Commands& commands, std::string_view label);
+
+/// Returns an argument or a result in quotes, or as JSON if it is `typed`. Long ones are cut off.
+std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max);
 
 /// Returns the first key after all keys that begin with `prefix`; nullopt if there is none.
 std::optional<std::string> end_of_prefix(std::string prefix);

@@ -36,6 +36,7 @@ struct DataWords {
   bool local = false;
   bool json = false;
   bool raw = false;
+  bool typed = false;
 
   Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
 };
@@ -54,9 +55,13 @@ Result<Bytes> run_command(Client& client, const DataWords& words, std::string_vi
                                             : "Repeat it with the same --request-id to learn its outcome."));
 }
 
+std::string json_of(const DataWords& words, std::string_view value) {
+  return words.typed ? json_result(Bytes(value), true) : json_bytes(value);
+}
+
 void print_value(const DataWords& words, std::string_view value) {
   if (words.raw) return print(stdout, value);
-  print(stdout, (words.json ? json_bytes(value) : text_or_escaped(value)) + "\n");
+  print(stdout, (words.json || words.typed ? json_of(words, value) : text_or_escaped(value)) + "\n");
 }
 
 int run_call(const DataWords& words) {
@@ -131,8 +136,9 @@ int run_ls(const DataWords& words) {
     const auto page = client->read(words.table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      print(stdout, words.json ? object({{"key", json_bytes(key)}, {"value", json_bytes(value)}}) + "\n"
-                               : fmt::format("{}  {}\n", in_quotes(key), in_quotes(value)));
+      print(stdout, words.json ? object({{"key", json_bytes(key)}, {"value", json_of(words, value)}}) + "\n"
+                               : fmt::format("{}  {}\n", in_quotes(key),
+                                             words.typed ? json_of(words, value) : in_quotes(value)));
     }
     left -= std::min(left, page->rows.size());
     if (!page->more || page->rows.empty()) return Exit::done;
@@ -175,6 +181,10 @@ void add_data(Program& program) {
     part.verb.add_flag("--local", part.words.local,
                        "read what the member knows, which may be old. This works without a majority");
   };
+  const auto add_typed = [](const Part& part) {
+    return part.verb.add_flag("--typed", part.words.typed,
+                              "print the values of a TableOf as JSON. Not for strings, which are stored as they are");
+  };
   const auto add_key = [](const Part& part) {
     part.verb.add_option("TABLE", part.words.table, "the table")->required();
     part.verb.add_option("KEY", part.words.key, "the key")->required();
@@ -207,6 +217,7 @@ void add_data(Program& program) {
   add_key(get);
   add_local(get);
   add_output(get);
+  add_typed(get)->excludes("--raw");
 
   const Part put = add_writer("put", "store a value, with the standard command `put`", run_put);
   add_key(put);
@@ -222,6 +233,7 @@ void add_data(Program& program) {
       ->option_text("N")
       ->check(at_least_one());
   add_local(ls);
+  add_typed(ls);
   ls.verb.add_flag("--json", ls.words.json, "print one JSON object per line");
 }
 

@@ -16,7 +16,8 @@ To find the writes, this runs the commands in the log again. It needs room for t
 temporary files (TMPDIR). The installed program has only the built-in commands. For other commands, it prints what the
 log says, but no writes. The header flotilla/replay.hpp shows how to build a program that has yours.
 
-Bytes that are not printable ASCII are printed as \xHH.
+The arguments and results of this program's typed commands are printed as JSON. Elsewhere, bytes that are not printable
+ASCII are printed as \xHH.
 
 Exit status: 0 explained; 1 refused, or the writes are not known; 64 wrong usage.)";
 
@@ -37,10 +38,10 @@ std::string_view text_of(CommandEffect::Run run) {
   return {};
 }
 
-void add_effect(Lines& lines, const CommandEffect& effect, std::size_t bytes_max) {
+void add_effect(Lines& lines, const CommandEffect& effect, bool typed, std::size_t bytes_max) {
   lines.add("effect", "{}", text_of(effect.run));
   if (effect.result) {
-    lines.add("result", "{}", in_quotes(*effect.result, bytes_max));
+    lines.add("result", "{}", value_text(*effect.result, typed, bytes_max));
   } else {
     lines.add("error", "{}", in_quotes(effect.result.error().message(), bytes_max));
   }
@@ -53,16 +54,16 @@ void add_effect(Lines& lines, const CommandEffect& effect, std::size_t bytes_max
   }
 }
 
-void add_command(Lines& lines, const Explanation& explained, std::size_t bytes_max) {
+void add_command(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
   lines.add("command", "{}", explained.command);
   for (const Bytes& argument : explained.args) {
-    lines.add(&argument == &explained.args.front() ? "arguments" : "", "{}", in_quotes(argument, bytes_max));
+    lines.add(&argument == &explained.args.front() ? "arguments" : "", "{}", value_text(argument, typed, bytes_max));
   }
   if (!explained.request_id.empty() && explained.timer)
     lines.add("timer", "{}", in_quotes(explained.request_id, bytes_max));
   if (!explained.request_id.empty() && !explained.timer)
     lines.add("request id", "{}", in_quotes(explained.request_id, bytes_max));
-  if (explained.effect) add_effect(lines, *explained.effect, bytes_max);
+  if (explained.effect) add_effect(lines, *explained.effect, typed, bytes_max);
 }
 
 int run_explain(const ExplainWords& words, const Commands& commands) {
@@ -76,7 +77,8 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
   lines.add("time", "{}", exact_time_text(explained->time));
   switch (explained->kind) {
     case Explanation::Kind::command:
-      add_command(lines, *explained, words.full ? std::string_view::npos : shown_bytes_max);
+      add_command(lines, *explained, is_typed(commands, explained->command),
+                  words.full ? std::string_view::npos : shown_bytes_max);
       break;
     case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
     case Explanation::Kind::session: lines.add("kind", "the member {} has started", hex(explained->member)); break;

@@ -5,7 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
-#include "base/printable.hpp"
+#include "cli/bytes.hpp"
 #include "cli/redis_entry.hpp"
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
@@ -17,7 +17,7 @@ namespace {
 
 constexpr auto log_details =
     R"(Prints the entry, its time in UTC, the command and its arguments. This finds the entry that `flotilla explain` and
-`flotilla replay` need. It changes nothing.
+`flotilla replay` need. It changes nothing. The arguments of this program's typed commands are printed as JSON.
 
 An entry may have several Redis commands. Each gets a line with the number of its database, such as redis[0] DEL("a").
 --command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
@@ -34,7 +34,8 @@ struct LogWords {
 constexpr std::size_t argument_bytes_max = 40;
 constexpr std::size_t line_bytes_max = 160;
 
-std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args) {
+std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args,
+                    bool typed = false) {
   std::string arguments;
   for (const std::string_view argument : args) {
     if (!arguments.empty()) arguments += ", ";
@@ -42,18 +43,19 @@ std::string line_of(const raft::Entry& entry, std::string_view name, std::span<c
       arguments += "...";
       break;
     }
-    arguments += in_quotes(argument, argument_bytes_max);
+    arguments += value_text(argument, typed, argument_bytes_max);
   }
   return fmt::format("{:>10}  {}  {}({})\n", entry.index.value,
                      exact_time_text(LogTime(std::chrono::microseconds(entry.time))), name, arguments);
 }
 
 /// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
-std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted) {
+std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted,
+                     const Commands& commands) {
   const bool all = wanted.empty() || command.name == wanted;
   const std::string label = command_label(command.name, entry.revision + 1u);
   const auto redis = decode_redis_entry(command.name, command.args);
-  if (!redis) return all ? line_of(entry, label, command.args) : "";
+  if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";
   std::string lines;
   for (const RedisEntry::Command& one : redis->commands) {
     if (all || one.is(wanted))
@@ -62,7 +64,7 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
   return lines;
 }
 
-int run_log(const LogWords& words) {
+int run_log(const LogWords& words, const Commands& commands) {
   const bool first = words.from && !words.last;
   const std::uint64_t count = words.last.value_or(100);
   ReplayOptions options;
@@ -80,7 +82,7 @@ int run_log(const LogWords& words) {
       if (entry.type != raft::EntryType::command) continue;
       const auto command = state::decode_command(entry.payload.view());
       if (!command) continue;
-      std::string found = lines_of(entry, *command, words.command);
+      std::string found = lines_of(entry, *command, words.command, commands);
       if (found.empty()) continue;
       if (++matches > count && first) break;
       lines.push_back(std::move(found));
@@ -100,8 +102,9 @@ int run_log(const LogWords& words) {
 }  // namespace
 
 void add_log(Program& program) {
+  const auto run = [&commands = program.commands](const LogWords& words) { return run_log(words, commands); };
   auto [verb, words] =
-      program.add<LogWords>("log", "list the commands in the log of a member that does not run", log_details, run_log);
+      program.add<LogWords>("log", "list the commands in the log of a member that does not run", log_details, run);
   add_path(verb, "DIR", words.directory, "the data directory");
   verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")->option_text("INDEX");
   verb.add_option("--command", words.command, "only calls of this command")->option_text("NAME");
