@@ -23,7 +23,8 @@ constexpr auto import_details =
 change there in the meantime may be copied before or after the change. So copy once while they work, then stop them, and copy
 again with --delete: then both have the same data.
 
-Keys that exist here are replaced. An interrupted copy begins again, unless you use --continue. Connections are not encrypted.
+Keys that exist here are replaced. An interrupted copy begins again, unless you use --continue. A copy with --delete
+always reads all keys. Connections are not encrypted.
 Function libraries are copied too, but ACL users and cached scripts are not.
 Streams need Redis 6 or newer. Keys of the types that modules add are left out, and counted at the end.
 
@@ -40,6 +41,7 @@ struct ImportWords {
 
 using Words = RedisClient::Words;
 
+constexpr int database_count = 16;
 constexpr auto page_size = "1000";
 /// How many elements are written by one command, and how many bytes at once.
 constexpr std::size_t elements_max = 1000;
@@ -101,18 +103,22 @@ class Import {
       if (page->elements.size() != 2) return fail(Errc::invalid_argument, "SCAN has an answer that is not known");
       if (const auto copied = copy(page->elements[1].elements); !copied) return copied;
       cursor = page->elements[0].bytes;
-      // The place is a key among the others, so that it goes when somebody empties the database.
-      write({"SET", place_, fmt::format("{} {}", source_id_, cursor == "0" ? "done" : cursor)});
+      // A pipeline goes on after an error, so the place must wait for the replies to the data.
       if (const auto written = flush(); !written) return written;
+      if (const auto noted = note_place(cursor); !noted) return noted;
       show(database);
     } while (cursor != "0");
     return {};
   }
-  /// Forgets how far the copy of this database is.
-  Result<void> finish(const std::string& database) {
-    if (const auto selected = select(database); !selected) return selected;
-    write({"DEL", place_});
-    return flush();
+
+  /// Forgets how far the copy of each database is.
+  Result<void> forget_places() {
+    for (int database = 0; database < database_count; ++database) {
+      for (const Words& command : {Words{"SELECT", std::to_string(database)}, Words{"DEL", place_}}) {
+        if (const auto done = target_.ask(command); !done) return fail(done.error());
+      }
+    }
+    return {};
   }
 
   /// The cursor at which an interrupted copy of this database can go on; "0": at its beginning; "done": nowhere.
@@ -126,6 +132,10 @@ class Import {
 
   /// Looks at all keys here, and counts those that the source does not have. Removes them if `removes` is set.
   Result<std::uint64_t> compare_database(const std::string& database, bool removes) {
+    const auto size =
+        target_.ask(Words{"SELECT", database}).and_then([&](const auto&) { return target_.ask(Words{"DBSIZE"}); });
+    if (!size) return fail(size.error());
+    if (size->bytes == "0") return 0;  // the source may not have this database at all
     if (const auto selected = select(database); !selected) return fail(selected.error());
     std::uint64_t more = 0;
     std::string cursor = "0";
@@ -175,6 +185,14 @@ class Import {
   std::uint64_t refused_count() const { return refused_count_; }
 
  private:
+  /// The place is a key among the others, so that it goes when somebody empties the database. It stays before the first
+  /// key that was not copied, so that a continued copy reports that key too.
+  Result<void> note_place(const std::string& cursor) {
+    if (refused_count_ > 0 || left_out_ > 0) return {};
+    write({"SET", place_, fmt::format("{} {}", source_id_, cursor == "0" ? "done" : cursor)});
+    return flush();
+  }
+
   Result<void> select(const std::string& database) {
     for (RedisClient* const side : {&source_, &target_}) {
       if (const auto selected = side->ask(Words{"SELECT", database}); !selected) return fail(selected.error());
@@ -366,11 +384,12 @@ Result<std::string> import_all(const ImportWords& words) {
   const auto all = databases(*source);
   if (!all) return fail(all.error());
   for (const auto& [database, keys] : *all) {
-    if (std::atoi(database.c_str()) > 15)
+    if (std::atoi(database.c_str()) >= database_count)
       return fail(Errc::invalid_argument,
                   fmt::format("the source has keys in database {}, and this cluster has only 0 to 15", database));
   }
   Import import(*source, *target, words.source, *id);
+  if (const auto begun = words.goes_on ? Result<void>() : import.forget_places(); !begun) return fail(begun.error());
   std::uint64_t more = 0;
   for (const auto& [database, keys] : *all) {
     const auto place = words.goes_on ? import.place(database) : Result<std::string>("0");
@@ -380,19 +399,19 @@ Result<std::string> import_all(const ImportWords& words) {
     if (::isatty(STDERR_FILENO) != 0) print(stderr, "\n");
     if (!done)
       return fail(Errc::command_failed,
-                  done.error().message() +
-                      "\nThe copy is not complete. Run the same command again, or with --continue, to "
-                      "copy only the rest.");
+                  fmt::format("{}\nThe copy is not complete. Run the same command again{}.", done.error().message(),
+                              words.removes || words.goes_on ? "" : ", or add --continue to copy only the rest"));
   }
-  for (const auto& [database, keys] : *all) {
-    if (const auto finished = import.finish(database); !finished) return fail(finished.error());
-  }
-  for (int database = 0; database < 16; ++database) {
+  if (const auto finished = import.forget_places(); !finished) return fail(finished.error());
+  for (int database = 0; database < database_count; ++database) {
     const auto compared = import.compare_database(std::to_string(database), words.removes);
     if (!compared) return fail(compared.error());
     more += *compared;
   }
   std::string said = fmt::format("Keys copied from {}: {}.\n", words.source, import.total() - import.left_out());
+  if (words.goes_on) said += "Keys that were copied before the interruption were not read again.\n";
+  if (field_of(*source, "redis_mode:") == "cluster")
+    said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";
   if (import.left_out() > 0)
     said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
   if (more > 0)
@@ -405,7 +424,8 @@ Result<std::string> import_all(const ImportWords& words) {
   const auto functions = import.copy_functions(words.removes);
   if (!functions) said += "However, " + functions.error().message() + "\n";
   if (import.refused_count() == 0) return functions ? Result<std::string>(said) : fail(Errc::command_failed, said);
-  said += fmt::format("{} keys were refused, and are missing or incomplete here:\n", import.refused_count());
+  said += fmt::format("Refused writes: {}. Their keys are missing or incomplete here, including:\n",
+                      import.refused_count());
   for (const std::string& key : import.refused()) said += "  " + key + "\n";
   return fail(Errc::command_failed, said);
 }
@@ -431,7 +451,8 @@ void add_import(Program& program) {
   verb.add_flag("--delete", words.removes,
                 "then remove the keys and function libraries that the Redis server does not have");
   verb.add_flag("--continue", words.goes_on,
-                "copy only the rest after an interruption. What was changed since then in copied keys is missed");
+                "copy only the rest after an interruption. It misses changes to keys that were already copied")
+      ->excludes("--delete");
   verb.add_option("--redis-password", words.password, "the password of this cluster; see flotilla serve")
       ->option_text("FILE");
 }

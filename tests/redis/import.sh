@@ -7,7 +7,7 @@ directory=$(mktemp -d)
 processes=()
 trap 'kill "${processes[@]}" 2>/dev/null || true; wait; rm -rf "$directory"' EXIT
 from=$((22000 + RANDOM % 4000)) to=$((26000 + RANDOM % 4000))
-redis-server --port $from --save '' --dir "$directory" >/dev/null &
+redis-server --port $from --save '' --databases 4 --dir "$directory" >/dev/null &
 processes+=($!)
 "$flotilla" serve "$directory/data" --listen 127.0.0.1:$to --redis >"$directory/log" 2>&1 &
 processes+=($!)
@@ -59,6 +59,36 @@ for command in pttl type exists; do
   grep -qi "refused $command" "$directory/said"
   redis-cli -p $from acl setuser default +$command >/dev/null
 done
+# A continued copy skips only what the interrupted one has stored.
+import_until_refused() {  # KEY_PATTERN: the copy ends at the first key that does not match
+  redis-cli -p $from acl setuser default resetkeys "~$1" >/dev/null
+  import >/dev/null 2>&1 && exit 1
+  redis-cli -p $from acl setuser default allkeys >/dev/null
+}
+# Through this proxy, the cluster refuses one command in the middle of a pipeline.
+read -r proxy < <(python3 -c '
+import socket, sys, threading
+socket.setdefaulttimeout(120)
+listener = socket.create_server(("127.0.0.1", 0))
+print(listener.getsockname()[1], flush=True)
+client, member = listener.accept()[0], socket.create_connection(("127.0.0.1", int(sys.argv[1])))
+def answer():
+    while data := member.recv(65536):
+        client.sendall(data)
+threading.Thread(target=answer, daemon=True).start()
+for line in client.makefile("rb"):
+    member.sendall(line.replace(b"SADD", b"NONE"))
+' $to)
+to=$proxy import_until_refused '[^o]*'
+[ "$(redis-cli -p $to scard set)" = 0 ]
+import --continue
+[ "$(redis-cli -p $to scard set)" = 3 ]
+import_until_refused '[^o]*'
+redis-cli -p $from set s1 changed >/dev/null
+import_until_refused nothing
+import --continue
+[ "$(redis-cli -p $to get s1)" = changed ]
+import --continue --delete 2>/dev/null && exit 1
 # Exchanged addresses change nothing.
 "$flotilla" import-redis 127.0.0.1:$to -c 127.0.0.1:$from 2>"$directory/said" && exit 1
 grep -q 'Nothing was written' "$directory/said"
