@@ -91,15 +91,7 @@ void Healing::transfer_leadership() {
   const Duration now = parts_.loop.now();
   if (now - transferred_at_ < options_.election_timeout) return;
   transferred_at_ = now;
-  // Another voter may refuse to take over, because it needs a copy as well. So each attempt asks the next voter.
-  const raft::Configuration configuration = parts_.driver.core().configuration();
-  std::vector<NodeId> others = configuration.ids();
-  std::erase_if(others, [&](NodeId id) { return id == parts_.driver.core().id() || !configuration.is_voter(id); });
-  for (std::size_t tries = 0; tries < others.size(); ++tries) {
-    const auto next = std::upper_bound(others.begin(), others.end(), successor_);
-    successor_ = next == others.end() ? others.front() : *next;
-    if (parts_.leadership.carry_out(Change::transfer(successor_)).verdict == ChangeAnswer::Verdict::begun) return;
-  }
+  parts_.leadership.transfer_to_next([](NodeId) { return true; });
 }
 
 void Healing::end(const DigestAt& copy) {

@@ -62,7 +62,6 @@ class Healing {
   Index at_least_;
   Duration ask_at_{};
   Duration transferred_at_{};
-  NodeId successor_;  ///< the voter that was last asked to lead
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
   std::optional<Error> damage_;

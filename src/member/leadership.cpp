@@ -77,6 +77,19 @@ std::optional<Error> Leadership::propose(raft::EntryType type, SharedBytes paylo
   return position ? std::nullopt : std::optional(position.error());
 }
 
+void Leadership::transfer_to_next(const std::function<bool(NodeId)>& is_suitable) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  const raft::Core& core = parts_.driver.core();
+  std::vector<NodeId> others = core.configuration().ids();
+  std::erase_if(others,
+                [&](NodeId id) { return id == core.id() || !core.configuration().is_voter(id) || !is_suitable(id); });
+  for (std::size_t tries = 0; tries < others.size(); ++tries) {
+    const auto next = std::upper_bound(others.begin(), others.end(), successor_);
+    successor_ = next == others.end() ? others.front() : *next;
+    if (carry_out(Change::transfer(successor_)).verdict == ChangeAnswer::Verdict::begun) return;
+  }
+}
+
 ChangeAnswer Leadership::carry_out(const Change& change) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   parts_.driver.schedule();

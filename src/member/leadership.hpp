@@ -49,6 +49,9 @@ class Leadership {
   std::optional<Error> append(SharedBytes timed_command);
   /// Takes the next step of a change of the members or of the leader (see membership.hpp).
   ChangeAnswer carry_out(const Change& change);
+  /// Begins a transfer of leadership to a suitable voter. That voter may refuse or lose its election, so each call asks
+  /// the next one.
+  void transfer_to_next(const std::function<bool(NodeId)>& is_suitable);
   /// Makes the changes of the members that need no request (see upkeep()), sweeps out expired request ids, and warns of
   /// voters that do not answer.
   void tick();
@@ -67,6 +70,7 @@ class Leadership {
 
   const Parts parts_;
   const Options& options_;
+  NodeId successor_;  ///< the voter that transfer_to_next() has last considered
   const Address& advertised_;
   CommandSets command_sets_;
   SilentVoters silent_voters_;

@@ -112,13 +112,11 @@ void SpaceWatch::tick() {
   if (now - transferred_at_ < transfer_pause_) return;
   transferred_at_ = now;
   transfer_pause_ = std::min(2 * transfer_pause_, transfer_pause_max);
-  for (const MemberInfo& member : core.configuration().members) {
-    const std::optional<Errc> lacks = shortage(member.id);
+  parts_.leadership.transfer_to_next([this](NodeId voter) {
+    const std::optional<Errc> lacks = shortage(voter);
     // With a full map, a leader can still remove data. With a full disk, it cannot.
-    const bool is_better = !lacks || (lacks == Errc::map_full && *parts_.space.refusal() == Errc::disk_full);
-    if (!member.voter || member.id == core.id() || !is_better) continue;
-    if (parts_.leadership.carry_out(Change::transfer(member.id)).verdict == ChangeAnswer::Verdict::begun) return;
-  }
+    return !lacks || (lacks == Errc::map_full && *parts_.space.refusal() == Errc::disk_full);
+  });
 }
 
 }  // namespace flotilla::member

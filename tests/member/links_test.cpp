@@ -150,4 +150,28 @@ TEST_CASE("a new leader stays in office although its first append is large and t
   CHECK(leader.pending_calls() == 0);
 }
 
+TEST_CASE("a full leader tries another voter if the first one cannot win an election") {
+  Members members([](MemberOptions& options) {
+    if (options.bootstrap) {
+      options.state_bytes_max = 4u << 20;
+    } else {
+      options.election_timeout *= 10;  // so that no other voter wins by chance
+    }
+  });
+  SimMember& full = *members.leader();
+  for (int added = 0; added < 2; ++added) members.add({full.address()});
+  members.scheduler.run_for(60s);
+  const SimMember& first = **std::ranges::min_element(members.all.begin() + 1, members.all.end(), {}, &SimMember::id);
+  for (const auto& other : members.all) {
+    if (other.get() != &full && other.get() != &first) members.network.partition(first.host(), other->host());
+  }
+  const Term term = full.status().term;
+  for (int i = 0; i < 10'000 && !full.status().refusing; ++i) {
+    full.append(std::to_string(i).append(400, 'k'), false, 30s);
+    members.scheduler.run_for(2ms);
+  }
+  REQUIRE(members.scheduler.run_until([&] { return members.leader() != nullptr && members.leader() != &full; }, 120s));
+  CHECK(members.leader()->status().term.value <= term.value + 3);
+}
+
 TEST_SUITE_END();
