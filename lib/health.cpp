@@ -69,7 +69,7 @@ class Assessment {
     const bool available = judge_cluster();
     const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
     if (available && leads(best_) && std::ranges::count_if(health_.members, could_lead) == 1 &&
-        health_.working > health_.needed) {
+        storing() > health_.needed) {
       report("Only the leader has room for new commands.",
              "Until another voter has room, do not restart or remove the leader, or transfer its leadership.");
     }
@@ -127,11 +127,16 @@ class Assessment {
     return fmt::format("it has stored none of the leader's new entries for {} s", whole(known->stalled));
   }
 
-  /// A member whose database cannot be written may have room left in its log, and then still helps to commit.
+  /// A member whose disk is full may have room left in its log, and then still helps to commit.
   bool still_stores(const MemberHealth& member) const {
     const MemberProgress* known = progress(member.info.id);
     return member.status && has_full_disk(*member.status) && known != nullptr && known->stalled < silence_max &&
-           known->silent < silence_max && member.status->unwritten == Unwritten::database;
+           known->silent < silence_max && member.status->unwritten != Unwritten::log;
+  }
+
+  std::size_t storing() const {
+    const auto stores = [this](const MemberHealth& one) { return one.info.voter && (one.works || still_stores(one)); };
+    return static_cast<std::size_t>(std::ranges::count_if(health_.members, stores));
   }
 
   void add(const MemberInfo& info) {
@@ -235,11 +240,7 @@ class Assessment {
     const auto full = std::count_if(health_.members.begin(), health_.members.end(), [](const MemberHealth& member) {
       return member.info.voter && member.status && has_full_disk(*member.status);
     });
-    const auto storing = std::count_if(
-        health_.members.begin(), health_.members.end(),
-        [this](const MemberHealth& member) { return member.info.voter && (member.works || still_stores(member)); });
-    if (static_cast<std::size_t>(storing) < health_.needed &&
-        health_.working + static_cast<std::size_t>(full) >= health_.needed) {
+    if (storing() < health_.needed && health_.working + static_cast<std::size_t>(full) >= health_.needed) {
       report(fmt::format("Commands need {} of the {} voters, and {} cannot store them.", health_.needed, health_.voters,
                          full),
              "Give them what they lack, as described below. Local reads still work, and the members then continue by "
@@ -355,9 +356,10 @@ class Assessment {
     if (status.refusing && !leads(status)) {
       const std::string_view effect = has_full_map(status)     ? "applies no commands"
                                       : !has_full_disk(status) ? "would refuse new commands if it led"
-                                      : still_stores(member)
-                                          ? "completes no calls, and will soon be unable to store new commands"
-                                          : "cannot store new commands";
+                                      : !still_stores(member)  ? "cannot store new commands"
+                                      : status.unwritten == Unwritten::nothing
+                                          ? "will soon be unable to store new commands"
+                                          : "completes no calls, and will soon be unable to store new commands";
       report(fmt::format("{} {}: {}", name, effect, sentence(*status.refusing)),
              has_full_disk(status) ? std::string(shortage_of(status).advice) : "");
     }

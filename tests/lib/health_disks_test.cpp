@@ -34,6 +34,9 @@ TEST_CASE("a leader without room for new commands is unavailable, and a follower
 TEST_CASE("if the disks of a majority are full, the cluster is unavailable, although the leader's is not") {
   Cluster cluster;
   cluster[1].refusing = cluster[2].refusing = Error(Errc::disk_full, "only 12 MiB are free");
+  CHECK(assess(cluster.answers).condition == Condition::degraded);  // their logs still have room
+  says(assess(cluster.answers), "do not restart or remove the leader");
+  cluster[1].unwritten = cluster[2].unwritten = Unwritten::log;
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
   says(health, "b cannot store new commands: only 12 MiB are free. Make room on its disk.");
