@@ -65,7 +65,8 @@ std::string object_schema(std::type_identity<std::tuple<T...>>, unsigned depth) 
   SchemaParts parts;
   std::size_t next = 0;
   (parts.add<T>(depth + 1, names[next++]), ...);
-  return R"({"type":"object","properties":{)" + parts.schemas + R"(},"required":[)" + parts.needed + "]}";
+  return R"({"type":"object","properties":{)" + parts.schemas + R"(},"required":[)" + parts.needed +
+         R"(],"additionalProperties":false})";
 }
 
 }  // namespace detail

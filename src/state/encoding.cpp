@@ -46,7 +46,8 @@ constexpr unsigned char small_negative = 0xe0;
 /// Whole numbers are written as integers. msgpack-c would do that too, but its result for 2^64 depends on the processor.
 template <class Bits, class Number>
 void pack_number(Bytes& bytes, unsigned char first, Number value) {
-  if (value == std::trunc(value) && value >= Number(-0x1p63) && value < Number(0x1p64)) {
+  const bool is_negative_zero = value == 0 && std::signbit(value);  // an integer would lose the sign
+  if (!is_negative_zero && value == std::trunc(value) && value >= Number(-0x1p63) && value < Number(0x1p64)) {
     return pack(bytes, [value](auto& to) {
       value < 0 ? to.pack_int64(static_cast<std::int64_t>(value)) : to.pack_uint64(static_cast<std::uint64_t>(value));
     });

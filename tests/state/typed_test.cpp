@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <array>
+#include <cmath>
 #include <cstdint>
 #include <limits>
 #include <map>
@@ -153,6 +154,12 @@ TEST_CASE("values arrive unchanged, in the format of msgpack") {
   check_value(Tree{{Tree{}, Tree{{Tree{}}}}});
   check_value(Colour::green);
   check_value(std::pair(std::chrono::seconds(5), flotilla::LogTime(std::chrono::seconds(6))));
+}
+
+TEST_CASE("a negative zero keeps its sign") {
+  double value = 0;
+  REQUIRE(flotilla::decode_value(flotilla::encode_value(-0.0), value));
+  CHECK(std::signbit(value));
 }
 
 TEST_CASE("msgpack-c's encoding of the same values is understood") {
@@ -334,8 +341,10 @@ TEST_CASE("a type is described as it is encoded") {
   CHECK(schema_of<std::map<int, double>>() == R"({"type":"object","additionalProperties":{"type":"number"}})");
   CHECK(schema_of<std::pair<bool, std::string>>() ==
         R"({"type":"array","prefixItems":[{"type":"boolean"},)" + text + R"(],"minItems":2,"maxItems":2})");
-  CHECK(schema_of<Named>() == R"({"type":"object","properties":{"name":)" + text +
-                                  R"(,"known":{"anyOf":[{"type":"boolean"},{"type":"null"}]}},"required":["name"]})");
+  CHECK(
+      schema_of<Named>() ==
+      R"({"type":"object","properties":{"name":)" + text +
+          R"(,"known":{"anyOf":[{"type":"boolean"},{"type":"null"}]}},"required":["name"],"additionalProperties":false})");
   CHECK(schema_of<Tree>().size() < 1000);  // it contains itself
 }
 
