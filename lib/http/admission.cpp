@@ -76,7 +76,7 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, co
                      "this member is not known under the name in `Host`; add it to HttpOptions::hosts or --http-hosts"};
   }
   if (is_from_other_site(request, host)) {
-    return Objection{beast::status::forbidden, "web pages of other hosts must not use this member"};
+    return Objection{beast::status::forbidden, "web pages on another host or port must not use this member"};
   }
   if (is_probe(request)) return std::nullopt;
   if (options.token.empty()) {

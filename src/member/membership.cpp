@@ -254,8 +254,8 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   }
   if (!others) return refused(change.to ? name_of(change.to) + " is not a voter" : "there is no other voter");
   if (!best) {
-    return later(
-        fmt::format("{} is silent, is behind or has wrong data", change.to ? name_of(change.to) : "every other voter"));
+    return later(fmt::format("{} is silent, is behind or has wrong data. Check its disk and network first",
+                             change.to ? name_of(change.to) : "every other voter"));
   }
   if (auto ordered = core.transfer_leadership(best); !ordered) return later(ordered.error().message());
   if (view.transfers != nullptr) (*view.transfers)[best] = {core.term(), core.last_index()};

@@ -69,7 +69,7 @@ std::string advice_without_database(const Examination& found, const std::vector<
   const bool is_complete = found.log->first_index == Index{1};
   return fmt::format(
       "Its log is intact{}. `flotilla replay {} NEW --include-uncertain{}` rebuilds the data from it{}. {}",
-      survivors.size() > 1 ? ", and is the newest one" : "", found.directory.string(),
+      survivors.size() > 1 ? ", and is the newest usable one" : "", found.directory.string(),
       is_complete ? "" : " --backup FILE",
       is_complete ? "" : fmt::format(", with a backup that reaches entry {}", found.log->first_index.previous().value),
       survivors.size() > 1 ? "If that is impossible, leave it out. That loses the commands that only it has"
