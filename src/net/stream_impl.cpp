@@ -35,6 +35,11 @@ Bytes ReadAhead::take(std::size_t max) {
   return bytes;
 }
 
+void ReadAhead::clear() {
+  Bytes().swap(buffer_);
+  offset_ = 0;
+}
+
 void ReadAhead::put_back(const Bytes& bytes) {
   buffer_.replace(0, offset_, bytes);
   offset_ = 0;
@@ -158,7 +163,10 @@ void StreamImpl::close() {
 
 void StreamImpl::end() {
   Lock lock(mutex_);
-  if (!std::exchange(closed_, true)) end_operations(lock);
+  if (std::exchange(closed_, true)) return;
+  read_ahead_.clear();  // now, because the owner of the stream may keep it for some more turns
+  read_ahead_memory_.set(0);
+  end_operations(lock);
 }
 
 void StreamImpl::drop() {
@@ -193,6 +201,7 @@ std::function<void()> StreamImpl::expulsion() {
 void StreamImpl::on_data(std::string_view bytes) {
   Lock lock(mutex_);
   if (ended_badly()) return;
+  if (read_ahead_memory_.is_expelled()) return connection_->pause();  // the expulsion closes it soon
   try {
     read_ahead_.append(bytes);
   } catch (const std::bad_alloc&) {  // these bytes are lost, so the reader must not get later ones

@@ -29,6 +29,7 @@ class ReadAhead {
   Bytes take(std::size_t max);
   /// Requires: `bytes` were taken last. The next take() begins with them.
   void put_back(const Bytes& bytes);
+  void clear();
 
  private:
   std::string buffer_;

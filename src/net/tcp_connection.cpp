@@ -17,6 +17,8 @@ namespace flotilla::net {
 namespace {
 
 constexpr int reads_per_turn = 4;  // of AsioLoop::scratch_bytes each, so that other connections get their turn
+/// The first bytes wait for the thread of their service, where no limit counts them. Thousands of connections may wait.
+constexpr std::size_t first_read_bytes = 4096;
 constexpr std::size_t parts_per_write = 64;
 constexpr std::size_t joined_part_bytes_max = 1024;
 constexpr std::size_t joined_bytes_max = 64u << 10;
@@ -296,11 +298,13 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
 
   void read() {
     for (int round = 0; round < reads_per_turn && wants_data(); ++round) {
-      const ssize_t count = ::recv(socket_.native_handle(), loop_->scratch(), AsioLoop::scratch_bytes, MSG_DONTWAIT);
+      const std::size_t wanted = has_read_ ? AsioLoop::scratch_bytes : first_read_bytes;
+      const ssize_t count = ::recv(socket_.native_handle(), loop_->scratch(), wanted, MSG_DONTWAIT);
       if (count > 0) {
+        has_read_ = true;
         handler_->on_data(std::string_view(loop_->scratch(), static_cast<std::size_t>(count)));
         // A read that did not fill the buffer has emptied the socket.
-        if (static_cast<std::size_t>(count) < AsioLoop::scratch_bytes) return;
+        if (static_cast<std::size_t>(count) < wanted) return;
         continue;
       }
       if (count == 0) {
@@ -349,6 +353,7 @@ class TcpSocket final : public Endpoint, public std::enable_shared_from_this<Tcp
   // system may still have an operation of each.
 
   bool paused_ = false;
+  bool has_read_ = false;
   bool reading_ = false;
   bool ended_ = false;
   bool told_end_ = false;
