@@ -83,6 +83,7 @@ std::optional<Document> Document::parse(std::string_view input, Json::input_form
 std::optional<Document> Document::from_json(std::string_view text) {
   constexpr std::size_t depth_max = 16;  // as deep as typed commands accept (typed.hpp)
   constexpr std::size_t bytes_max = 64u << 20;
+  if (text.find('\0') != text.npos) return std::nullopt;  // the parser would ignore the rest
   return parse(text, Json::input_format_t::json, depth_max, bytes_max);
 }
 

@@ -142,6 +142,7 @@ void Session::reset(const Words&, Writer& out) {
   database_ = 0;
   protocol_ = 2;
   authenticated_ = server_->options.password.empty();
+  detail::set_stranger(client_.stream(), !authenticated_);
   server_->change(id_, [](Server::Client& client) { client.user = default_user; });
   out.status("RESET");
 }

@@ -122,6 +122,7 @@ std::optional<std::string> refuse(const Change& change, const std::vector<Member
     if (store.was_removed(line.id)) {
       return name_of(line.id) + " was removed before, and an id is never used again: start it with an empty directory";
     }
+    if (line.address.empty() && find(members, line.id) == nullptr) return name_of(line.id) + " has no address";
     if (line.address.empty()) continue;  // a database of one member may have none; see refuse_goal()
     if (auto parsed = net::parse_address(line.address); !parsed) return parsed.error().message();
   }

@@ -100,7 +100,7 @@ class WithMember(unittest.TestCase):
 
 class Strangers(WithMember):
     def test_strangers_give_way_to_clients_with_credentials(self):
-        for data in request('GET /healthz', token=''), request('GET /', token=''), b'*1\r\n$4\r\nPING\r\n':
+        for data in request('GET /healthz', token=''), request('GET /', token=''), b'*1\r\n$4\r\nPING\r\n', f'auth "{PASSWORD}"\r\nreset\r\n'.encode():
             for source in '127.0.0.1', '127.0.0.2':
                 with self.subTest(data=data, source=source):
                     self.start('--connections', '64', secret=True)
@@ -122,6 +122,19 @@ class Strangers(WithMember):
         for _ in range(70):
             self.send(b'')
         self.sign_in()
+
+    def test_a_burst_of_strangers_stays_within_the_limit_of_memory(self):
+        self.start('--client-memory-bytes-max', '16MiB')
+        before = self.peak_bytes()
+        self.member.process.send_signal(signal.SIGSTOP)  # so that all arrive at once
+        for _ in range(900):
+            connection = self.send(b'')
+            connection.send(b'auth x\r\n' * 60 + b'a' * 300_000)
+        self.member.process.send_signal(signal.SIGCONT)
+        with contextlib.suppress(ConnectionError):
+            connection.recv(1)
+        self.sign_in()
+        self.assertLess(self.peak_bytes() - before, 3 * 16 * MIB + 900 * 32 * 1024)
 
     def test_a_stranger_cannot_send_a_body_with_a_probe(self):
         self.start()
@@ -284,6 +297,17 @@ class Memory(WithMember):
         most = int(self.redis.ask('CONFIG', 'GET', 'proto-max-bulk-len')[1])
         self.assertIn(b'proto-max-bulk-len', self.redis.ask('SETRANGE', 'long', most, 'x'))
         self.assertEqual(self.redis.ask('SETRANGE', 'long', most - 1, 'x'), b':%d' % most)
+
+
+class Input(WithMember):
+    def setUp(self):
+        self.start()
+
+    def test_json_does_not_end_at_a_zero_byte(self):
+        self.assertEqual(self.status_of(request('POST /commands/put', b'["t","k","v"]\0]')), 400)
+
+    def test_a_new_member_needs_an_address(self):
+        self.assertEqual(self.status_of(request('PUT /members', b'[{"id":"1","address":""}]')), 400)
 
 
 class Credentials(WithMember):
