@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdlib>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,9 +52,12 @@ constexpr std::size_t part_bytes = std::size_t{4} << 20;
 /// How often a key is read again whose type changes at the same time.
 constexpr int attempts_max = 20;
 
-std::int64_t now_ms() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
+/// Turns a reply to PTTL into a time for PEXPIREAT; nullopt if the key does not expire. Some clients use the largest time
+/// for "never", so the sum must not overflow.
+std::optional<std::int64_t> expiry_of(const std::string& time_left) {
+  if (time_left.starts_with('-')) return std::nullopt;
+  const std::int64_t now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+  return now + std::min<std::int64_t>(std::atoll(time_left.c_str()), INT64_MAX - now);
 }
 
 /// Asks questions whose answers decide what is copied or removed. An error, such as BUSY, must not count as an answer.
@@ -214,6 +218,7 @@ class Import {
       if (!known) return fail(known.error());
       const std::string& type = (*known)[0].bytes;
       const std::string& time_left = (*known)[1].bytes;
+      const auto expiry = expiry_of(time_left);  // now, because a large key takes long to copy
       const Words question = type == "string"   ? Words{"GET", key}
                              : type == "list"   ? Words{"LRANGE", key, "0", "-1"}
                              : type == "set"    ? Words{"SMEMBERS", key}
@@ -238,8 +243,7 @@ class Import {
       ++copied_;
       ++total_;
       if (const auto written = write_value(key, type, found); !written) return written;
-      if (!time_left.starts_with('-'))
-        write({"PEXPIREAT", key, std::to_string(now_ms() + std::atoll(time_left.c_str()))});
+      if (expiry) write({"PEXPIREAT", key, std::to_string(*expiry)});
       return bytes_ > write_bytes ? flush() : Result<void>();
     }
     return fail(Errc::command_failed, fmt::format("the key {} changes its type all the time", key));

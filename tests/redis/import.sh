@@ -23,6 +23,7 @@ commands += [f'HSET hash f{i} v{i}' for i in range(3000)] + [f'ZADD scores {i % 
 commands += [f'XADD stream {i}-1 a {i}' for i in range(3000)] + ['XGROUP CREATE stream g 0', 'XGROUP CREATECONSUMER stream g idle']
 commands += ['XREADGROUP GROUP g alice COUNT 20 STREAMS stream >', 'XCLAIM stream g bob 0 9-1', 'XDEL stream 12-1 2999-1']
 commands += ['XTRIM stream MINID 4', 'XGROUP CREATE empty g $ MKSTREAM']
+commands += [f'PEXPIREAT {key} {2**63 - 1}' for key in ('list', 'hash', 'scores', 'stream')]
 commands += ['SADD set a b c', 'SET soon x EX 1000', 'SELECT 3', 'SET other 3']
 with socket.create_connection(('127.0.0.1', int(sys.argv[1]))) as server:
     server.sendall(''.join(command + '\r\n' for command in commands).encode())
