@@ -61,8 +61,7 @@ bool is_unchanged(Space& space, Reader& in) {
     space.select(static_cast<unsigned>(in.number()));
     const std::string_view key = in.word();
     const std::uint64_t modified = in.number(8);
-    const auto row = space.find(key);
-    unchanged = unchanged && (row ? row->modified : 0) == modified;
+    unchanged = space.last_change(key) == modified && unchanged;
   }
   return unchanged;
 }

@@ -25,7 +25,7 @@ using Words = std::vector<std::string_view>;
 struct Watched {
   unsigned database = 0;
   std::string key;
-  std::uint64_t modified = 0;  ///< Row::modified; 0 if there was no such key
+  std::uint64_t modified = 0;  ///< see Space::last_change()
 };
 
 inline constexpr std::string_view marks_topic = "redis:marks";

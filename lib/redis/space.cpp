@@ -50,6 +50,10 @@ std::string elements_of(unsigned stored) {
   return fmt::format("redis:e{}", stored);
 }
 
+std::string swap_row(unsigned database) {
+  return fmt::format("swapped{}", database);
+}
+
 }  // namespace
 
 std::string_view name_of(Type type) {
@@ -84,9 +88,12 @@ void Space::select(unsigned database) {
   open_tables();
 }
 
+std::optional<std::string_view> Space::meta(std::string_view name) const {
+  return write_ != nullptr ? write_->table(meta_table).get(name) : read_->table(meta_table).get(name);
+}
+
 unsigned Space::stored_as(unsigned database) const {
-  const auto swapped =
-      write_ != nullptr ? write_->table(meta_table).get(databases_row) : read_->table(meta_table).get(databases_row);
+  const auto swapped = meta(databases_row);
   return swapped ? static_cast<unsigned char>(swapped->at(database)) : database;
 }
 
@@ -319,7 +326,18 @@ void Space::swap(unsigned one, unsigned other) {
   for (unsigned database = 0; database < databases_max; ++database) stored += static_cast<char>(stored_as(database));
   std::swap(stored[one], stored[other]);
   write_->table(meta_table).put(databases_row, stored);
+  if (one != other) {
+    for (const unsigned database : {one, other})
+      write_->table(meta_table).put(swap_row(database), sortable(write_->index().value));
+  }
   select(selected_);
+}
+
+std::uint64_t Space::last_change(std::string_view key) {
+  const auto row = find(key);
+  if (!row) return 0;
+  const auto swapped = meta(swap_row(selected_));
+  return std::max(row->modified, swapped ? unsortable(*swapped) : 0);
 }
 
 /// There is one timer, for the earliest time.

@@ -85,6 +85,8 @@ class Space {
   void set_expiry(std::string_view key, const Row& row, std::int64_t expires, std::string_view event);
   void clear();
   void swap(unsigned one, unsigned other);
+  /// For WATCH: the log entry that last changed the key or swapped its database; 0 if there is no such key.
+  std::uint64_t last_change(std::string_view key);
 
   /// The number of keys. It includes those that have expired since the last sweep.
   std::uint64_t size() const { return rows().size(); }
@@ -108,6 +110,7 @@ class Space {
   static Result<Bytes> sweep(WriteTxn& txn);
 
  private:
+  std::optional<std::string_view> meta(std::string_view name) const;
   unsigned stored_as(unsigned database) const;
   void select_stored(unsigned stored);
   void open_tables();

@@ -160,8 +160,7 @@ asio::awaitable<void> Session::watch(const Words& words) {
   require_rights(words);
   Space space(*txn, database_);
   for (std::size_t i = 1; i < words.size(); ++i) {
-    const auto row = space.find(words[i]);
-    if (watched_.try_emplace({database_, std::string(words[i])}, row ? row->modified : 0).second)
+    if (watched_.try_emplace({database_, std::string(words[i])}, space.last_change(words[i])).second)
       mailbox_->hold_more(Held::watches, indexed_bytes(words[i]));
   }
   status("OK");

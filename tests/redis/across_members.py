@@ -81,6 +81,15 @@ class AcrossMembers(unittest.TestCase):
             self.there.ask(*words)
             self.assertEqual(invalidated(), keys)
 
+    def test_watch_notices_a_swap_that_was_undone(self):
+        self.there.ask('SET', 'balance', 100)
+        for swaps, outcome in (2, None), (0, []):
+            self.here.ask('WATCH', 'balance')
+            for _ in range(swaps):
+                self.there.ask('SWAPDB', 0, 9)
+            self.here.ask('MULTI')
+            self.assertEqual(self.here.ask('EXEC'), outcome)
+
     def test_client_caching_applies_within_a_transaction(self):
         invalidated = self.track('OPTIN')
         for words in ['MULTI'], ['CLIENT', 'CACHING', 'YES'], ['GET', 'k'], ['EXEC']:
