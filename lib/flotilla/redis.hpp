@@ -96,6 +96,7 @@ struct Arguments {
 
 /// The commands that clients can call. Their names are compared without regard to case. Your command replaces a command
 /// for data of the same name, such as GET. serve() refuses the name of one for the connection or the member, such as INFO.
+/// Scripts never call your commands. In EVAL and FCALL, a replaced name still means the command of Redis.
 ///
 /// The commands that you add with write() are also commands of the database, with exactly the names that you pass. So
 /// DB::command(), timers (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error
@@ -103,7 +104,7 @@ struct Arguments {
 /// Only Redis clients can call the commands that you add with read().
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
-/// write. A transaction (MULTI) can have any commands of Redis, but only one kind of your own.
+/// write. A transaction (MULTI) can have any commands of Redis, but only one kind of those that you add with write().
 class Commands {
  public:
   using WriteFn = std::function<Reply(WriteTxn&, const Args&)>;
@@ -118,7 +119,8 @@ class Commands {
     return write(name, 1, arguments, std::move(run));
   }
   Commands& write(std::string_view name, unsigned version, Arguments arguments, WriteFn run);
-  /// Adds a command that only reads. It runs on the member to which the client is connected.
+  /// Adds a command that only reads. It runs on the member to which the client is connected, so it need not be
+  /// deterministic. A transaction (MULTI) runs on all members, and refuses it. If you need it there, add it with write().
   Commands& read(std::string_view name, Arguments arguments, ReadFn run);
 
   /// Returns the commands that DB::open() needs. Add the application's other commands to them.

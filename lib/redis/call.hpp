@@ -80,6 +80,8 @@ inline bool fits(std::size_t words, int arity) {
 
 /// The database's command that runs the commands of Redis.
 inline constexpr std::string_view common_entry = "redis";
+/// For a read command of the application. It may differ between members, so it never runs in a log entry.
+inline constexpr std::string_view no_entry;
 /// Runs those that adds_nothing() names, and is accepted even if the database is full.
 inline constexpr std::string_view removing_entry = "redis_remove";
 

@@ -1,5 +1,7 @@
 #include "flotilla/redis.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "redis/call.hpp"
@@ -119,12 +121,9 @@ Commands& Commands::write(std::string_view name, unsigned version, Arguments arg
 }
 
 Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run) {
-  Command added{lower(name), arguments.words, Command::reads, [run = std::move(run)](Call& call) {
-                  const View view = call.txn != nullptr ? View(*call.txn) : View(*call.read);
-                  call.out.append(run(view, call.args).encoded());
-                }};
-  added.entry = fmt::format("{}:{}", common_entry, added.name);
-  own_.push_back(std::make_shared<const Own>(Own{added, 1, std::string(name)}));
+  Command added{lower(name), arguments.words, Command::reads,
+                [run = std::move(run)](Call& call) { call.out.append(run(View(*call.read), call.args).encoded()); }};
+  added.entry = no_entry;
   table_->add(std::move(added));
   return *this;
 }
@@ -204,13 +203,14 @@ flotilla::Commands Commands::for_database() const {
       }
     };
   };
-  CommandTable common = *table_;
-  for (const auto& own : own_) common.remove(own->command.name);
+  // An entry must have the same effect in all programs, whichever commands they offer to their clients or replace.
+  CommandTable common = *data_types().table();
   const auto with_scripts = std::make_shared<const CommandTable>(common);
   for (const auto& [name, command] : with_scripts->all()) {
     if (command.entry == scripts_entry) common.remove(name);
   }
-  if (common.all().size() < with_scripts->all().size())
+  const auto runs_scripts = [](const auto& named) { return named.second.entry == scripts_entry; };
+  if (std::ranges::any_of(table_->all(), runs_scripts))
     commands.add(std::string(scripts_entry), entries_of(with_scripts));
   commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
   const auto removing = std::make_shared<CommandTable>();
@@ -224,7 +224,6 @@ flotilla::Commands Commands::for_database() const {
     CommandTable table = common;
     table.add(command);
     commands.add(command.entry, own->version, entries_of(std::make_shared<const CommandTable>(std::move(table))));
-    if (command.kind != Command::writes) continue;
     commands.add(own->name, own->version, [own](WriteTxn& txn, const Args& args) -> Result<Bytes> {
       if (!own->command.accepts(args.size() + 1))
         return tl::unexpected(Error(Errc::invalid_argument, "the number of arguments is wrong"));

@@ -23,6 +23,11 @@ const Session::Own* Session::find_own(std::string_view name) {
 /// Keeps a command for EXEC. It has passed check().
 void Session::queue(const Words& words) {
   const Command* const command = server_->table->find(words[0]);
+  if (command != nullptr && command->entry == no_entry) {
+    spoilt_ = true;
+    return refuse(fmt::format(
+        "ERR '{}' runs only on this member, but a transaction runs on all. Call it outside of MULTI", command->name));
+  }
   const auto is_another = [&](const std::vector<std::string>& other) {
     const Command* const queued = server_->table->find(other[0]);
     return queued != nullptr && queued->entry != common_entry && queued->entry != command->entry;

@@ -340,7 +340,7 @@ TEST_CASE("a transaction can have any commands of Redis and one of the applicati
   CHECK(client.ask({"EXEC"}) == "[1 nil 2 nil]");
   CHECK(client.ask({"MULTI"}) == "OK");
   CHECK(client.ask({"visit", "alice"}) == "QUEUED");
-  CHECK(client.ask({"visits", "alice"}).starts_with("-ERR a transaction can have only one kind"));
+  CHECK(client.ask({"remind", "alice"}).starts_with("-ERR a transaction can have only one kind"));
   CHECK(client.ask({"EXEC"}).starts_with("-EXECABORT"));
 }
 
