@@ -101,7 +101,8 @@ Result<Secrets> read_secrets(const std::filesystem::path& path) {
   auto secrets = read_private(path).and_then(parse_secrets);
   if (secrets) return secrets;
   return fail(Errc::invalid_argument,
-              fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one, so copy "
+              fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one. If the "
+                          "file is lost or wrong, copy "
                           "it from another member. For a new cluster, `flotilla secret FILE` makes one",
                           shown(path), secrets.error().message()));
 }

@@ -161,7 +161,10 @@ std::string rehearse(ssl_ctx_st& context) {
 Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& files) {
   const std::shared_ptr<SSL_CTX> context(make_context(), FreeContext());
   const auto unusable = [](const std::filesystem::path& path) {
-    return flotilla::fail(Errc::invalid_argument, fmt::format("{} cannot be used: {}", path.string(), last_error()));
+    const std::string why = last_error();
+    return flotilla::fail(Errc::invalid_argument,
+                          fmt::format("{} cannot be used: {}", path.string(),
+                                      why == "PEM lib" ? "its content is not in the expected PEM format" : why));
   };
   ERR_clear_error();
   SSL_CTX_set_ciphersuites(context.get(), "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256");
