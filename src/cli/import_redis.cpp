@@ -52,11 +52,14 @@ constexpr std::size_t part_bytes = std::size_t{4} << 20;
 /// How often a key is read again whose type changes at the same time.
 constexpr int attempts_max = 20;
 
+std::int64_t steady_ms() {
+  return std::chrono::steady_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
+}
+
 /// Turns a reply to PTTL into a time for PEXPIREAT; nullopt if the key does not expire. Some clients use the largest time
 /// for "never", so the sum must not overflow.
-std::optional<std::int64_t> expiry_of(const std::string& time_left) {
+std::optional<std::int64_t> expiry_of(const std::string& time_left, std::int64_t now) {
   if (time_left.starts_with('-')) return std::nullopt;
-  const std::int64_t now = std::chrono::system_clock::now().time_since_epoch() / std::chrono::milliseconds(1);
   return now + std::min<std::int64_t>(std::atoll(time_left.c_str()), INT64_MAX - now);
 }
 
@@ -99,6 +102,7 @@ class Import {
 
   Result<void> copy_database(const std::string& database, std::uint64_t keys, std::string cursor) {
     if (const auto selected = select(database); !selected) return selected;
+    if (const auto read = read_clock(); !read) return read;
     keys_ = keys;
     copied_ = 0;
     do {
@@ -189,6 +193,17 @@ class Import {
   std::uint64_t refused_count() const { return refused_count_; }
 
  private:
+  /// The clock of this machine may be wrong, so expiry times come from that of the cluster.
+  Result<void> read_clock() {
+    const std::int64_t asked = steady_ms();  // so that a slow answer never makes keys expire early
+    const auto time = target_.ask(Words{"TIME"});
+    if (!time) return fail(time.error());
+    if (time->elements.size() != 2) return fail(Errc::invalid_argument, "TIME has an answer that is not known");
+    const auto part = [&](std::size_t i) { return std::atoll(time->elements[i].bytes.c_str()); };
+    target_ahead_ms_ = part(0) * 1000 + part(1) / 1000 - asked;
+    return {};
+  }
+
   /// The place is a key among the others, so that it goes when somebody empties the database. It stays before the first
   /// key that was not copied, so that a continued copy reports that key too.
   Result<void> note_place(const std::string& cursor) {
@@ -218,7 +233,7 @@ class Import {
       if (!known) return fail(known.error());
       const std::string& type = (*known)[0].bytes;
       const std::string& time_left = (*known)[1].bytes;
-      const auto expiry = expiry_of(time_left);  // now, because a large key takes long to copy
+      const auto expiry = expiry_of(time_left, steady_ms() + target_ahead_ms_);  // a large key takes long to copy
       const Words question = type == "string"   ? Words{"GET", key}
                              : type == "list"   ? Words{"LRANGE", key, "0", "-1"}
                              : type == "set"    ? Words{"SMEMBERS", key}
@@ -322,6 +337,7 @@ class Import {
   RedisClient& target_;
   const std::string place_;
   const std::string source_id_;
+  std::int64_t target_ahead_ms_ = 0;  ///< of steady_ms()
   std::vector<Words> writes_;
   std::size_t bytes_ = 0;
   std::uint64_t keys_ = 0, copied_ = 0, total_ = 0, left_out_ = 0, refused_count_ = 0;
@@ -339,6 +355,21 @@ Result<std::map<std::string, std::uint64_t>> databases(RedisClient& source) {
     all[info->bytes.substr(at + 3, colon - at - 3)] = std::strtoull(info->bytes.c_str() + colon + 6, nullptr, 10);
   }
   return all;
+}
+
+/// Newer servers can expire single fields of a hash. Here, such a field would stay for ever.
+Result<void> check_no_field_expires(RedisClient& source) {
+  const auto info = source.ask(Words{"INFO", "keyspace"});
+  if (!info) return fail(info.error());
+  for (const std::string_view count : {"subexpiry=", "keys_with_volatile_items="}) {  // of Redis, and of Valkey
+    for (std::size_t at = 0; (at = info->bytes.find(count, at)) != std::string::npos; ++at) {
+      if (info->bytes[at + count.size()] == '0') continue;
+      return fail(Errc::invalid_argument,
+                  "the source has hash fields that expire (HEXPIRE), which Flotilla does not support. Nothing was "
+                  "written. First remove those fields, or make them permanent with HPERSIST");
+    }
+  }
+  return {};
 }
 
 /// Checks that the target is a cluster of ours, so that exchanged addresses do no harm.
@@ -383,6 +414,7 @@ Result<std::string> import_all(const ImportWords& words) {
   if (!target) return fail(target.error());
   if (const auto checked = check_target(*target, words.target); !checked) return fail(checked.error());
   if (const auto apart = check_apart(*source, *target); !apart) return fail(apart.error());
+  if (const auto known = check_no_field_expires(*source); !known) return fail(known.error());
   const auto id = field_of(*source, "run_id:");
   if (!id) return fail(id.error());
   const auto all = databases(*source);
@@ -417,7 +449,8 @@ Result<std::string> import_all(const ImportWords& words) {
   if (field_of(*source, "redis_mode:") == "cluster")
     said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";
   if (import.left_out() > 0)
-    said += fmt::format("{} were left out, because their types belong to modules.\n", import.left_out());
+    said += fmt::format("{} were left out, because their types belong to modules or are newer than Redis 7.0.\n",
+                        import.left_out());
   if (more > 0)
     said +=
         words.removes

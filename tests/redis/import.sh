@@ -66,20 +66,25 @@ import_until_refused() {  # KEY_PATTERN: the copy ends at the first key that doe
   import >/dev/null 2>&1 && exit 1
   redis-cli -p $from acl setuser default allkeys >/dev/null
 }
-# Through this proxy, the cluster refuses one command in the middle of a pipeline.
-read -r proxy < <(python3 -c '
+start_proxy() {  # PORT: garbles SADD in the middle of a pipeline, and lets INFO report a field that expires
+  read -r proxy < <(python3 -c '
 import socket, sys, threading
 socket.setdefaulttimeout(120)
 listener = socket.create_server(("127.0.0.1", 0))
 print(listener.getsockname()[1], flush=True)
 client, member = listener.accept()[0], socket.create_connection(("127.0.0.1", int(sys.argv[1])))
 def answer():
-    while data := member.recv(65536):
-        client.sendall(data)
+    for line in member.makefile("rb"):
+        client.sendall(line.replace(b"expires=0,avg_ttl=0", b"subexpiry=1,other=0"))
 threading.Thread(target=answer, daemon=True).start()
 for line in client.makefile("rb"):
     member.sendall(line.replace(b"SADD", b"NONE"))
-' $to)
+' "$1")
+}
+start_proxy $from
+from=$proxy import 2>"$directory/said" && exit 1
+grep -q HEXPIRE "$directory/said"
+start_proxy $to
 to=$proxy import_until_refused '[^o]*'
 [ "$(redis-cli -p $to scard set)" = 0 ]
 import --continue
