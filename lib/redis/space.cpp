@@ -334,7 +334,8 @@ void Space::swap(unsigned one, unsigned other) {
 }
 
 std::uint64_t Space::last_change(std::string_view key) {
-  const auto row = find(key);
+  auto row = find(key);
+  if (const auto due = row || write_ != nullptr ? std::nullopt : rows().get(row_name(key))) row = decode(*due);
   if (!row) return 0;
   const auto swapped = meta(swap_row(selected_));
   return std::max(row->modified, swapped ? unsortable(*swapped) : 0);

@@ -86,6 +86,7 @@ class Space {
   void clear();
   void swap(unsigned one, unsigned other);
   /// For WATCH: the log entry that last changed the key or swapped its database; 0 if there is no such key.
+  /// For a reader, a key exists until the log has removed it.
   std::uint64_t last_change(std::string_view key);
 
   /// The number of keys. It includes those that have expired since the last sweep.

@@ -13,6 +13,18 @@ namespace {
 /// A log entry is smaller by default (Options::entry_bytes_max).
 constexpr std::size_t transaction_bytes_max = std::size_t{64} << 20;
 
+/// Returns the keys of WATCH that have expired by this member's clock, which may be ahead.
+std::vector<Watched> due_keys(DB& db, unsigned database, const Words& words) {
+  std::vector<Watched> due;
+  const ReadResult txn = db.read();
+  if (!txn) return due;
+  Space space(*txn, database);
+  for (const std::string_view key : std::span(words).subspan(1)) {
+    if (!space.find(key) && space.last_change(key) != 0) due.push_back({database, std::string(key)});
+  }
+  return due;
+}
+
 }  // namespace
 
 const Session::Own* Session::find_own(std::string_view name) {
@@ -157,6 +169,11 @@ asio::awaitable<void> Session::watch(const Words& words) {
     co_return;
   }
   const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
+  if (const std::vector<Watched> due = due_keys(db_, database_, words); reached && !due.empty()) {
+    // An empty transaction removes those that have expired in the log's time. If it fails, EXEC may find them changed.
+    const Entry entry(database_, due);
+    [[maybe_unused]] const Result<Bytes> settled = co_await run_entry(entry, removing_entry);
+  }
   const ReadResult txn = db_.read();
   if (!reached || !txn) {
     refuse(text_of(reached ? txn.error() : reached.error()));

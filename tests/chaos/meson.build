@@ -15,3 +15,6 @@ test('chaos', chaos, args: [meson.project_build_root(), '--minutes', '0.4', '--n
 # Stale reads that a member gives on purpose must be found.
 test('chaos_weakened', chaos, args: [meson.project_build_root(), '--weakened'], depends: chaos_programs, suite: 'release',
   timeout: 60, priority: 1)
+if not sanitized  # a sanitizer must be the first library of a process
+  test('redis_wrong_clock', find_program('../redis/wrong_clock.py'), args: [flotilla_program, chaos_clock], suite: 'release', timeout: 120)
+endif
