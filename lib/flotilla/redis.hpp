@@ -96,7 +96,8 @@ struct Arguments {
 
 /// The commands that clients can call. Their names are compared without regard to case. Your command replaces a command
 /// for data of the same name, such as GET. serve() refuses the name of one for the connection or the member, such as INFO.
-/// Scripts never call your commands. In EVAL and FCALL, a replaced name still means the command of Redis.
+/// Scripts never call your commands. In EVAL and FCALL, a replaced name still means the command of Redis. EVAL_RO and
+/// FCALL_RO may refuse it.
 ///
 /// The commands that you add with write() are also commands of the database, with exactly the names that you pass. So
 /// DB::command(), timers (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error

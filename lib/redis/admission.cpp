@@ -30,7 +30,7 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
     throw Refusal{fmt::format("ERR wrong number of arguments for '{}' command", name)};
   }
   if ((when & Own::has_subcommands) != 0) subcommand_of(name, Args(std::span(words).subspan(1)));
-  if (const auto objection = user_ ? user_->rights.objection(words) : std::nullopt)
+  if (const auto objection = user_ ? user_->rights.objection(words, *server_->table) : std::nullopt)
     throw Refusal{"NOPERM " + *objection};
   if (only_listens() && name != "ping" && (when & Own::while_subscribed) == 0) {
     throw Refusal{

@@ -103,6 +103,7 @@ struct Command {
   std::string entry = std::string(common_entry);
   /// Outside of a transaction, each call gets a log entry of its own, because the command may use WriteTxn::index() as an id.
   bool runs_alone = false;
+  bool is_of_application = false;
 
   bool accepts(std::size_t words) const { return fits(words, arity); }
 };

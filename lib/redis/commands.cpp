@@ -115,6 +115,7 @@ Commands& Commands::write(std::string_view name, unsigned version, Arguments arg
                 [run = std::move(run)](Call& call) { call.out.append(run(*call.txn, call.args).encoded()); }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
   added.runs_alone = true;
+  added.is_of_application = true;
   own_.push_back(std::make_shared<const Own>(Own{added, version, std::string(name)}));
   table_->add(std::move(added));
   return *this;
@@ -124,6 +125,7 @@ Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run)
   Command added{lower(name), arguments.words, Command::reads,
                 [run = std::move(run)](Call& call) { call.out.append(run(View(*call.read), call.args).encoded()); }};
   added.entry = no_entry;
+  added.is_of_application = true;
   table_->add(std::move(added));
   return *this;
 }

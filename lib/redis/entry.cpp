@@ -66,10 +66,10 @@ bool is_unchanged(Space& space, Reader& in) {
   return unchanged;
 }
 
-bool allow_all(const CurrentRights& rights, Reader in) {
+bool allow_all(const CurrentRights& rights, const CommandTable& table, Reader in) {
   for (Words words; rights.user() != nullptr && in.more();) {
     in.command(words);
-    if (!words.empty() && !rights.allow(words)) return false;
+    if (!words.empty() && !rights.allow(words, table)) return false;
   }
   return true;
 }
@@ -122,7 +122,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   const Caller caller = Caller::decode(args.size() > 2 ? args[2] : "");
   const CurrentRights rights(txn, caller);
   if (exec) {
-    if (!allow_all(rights, Reader(args[1]))) {
+    if (!allow_all(rights, table, Reader(args[1]))) {
       out.error(rights_lost_since_multi);
       return out.take();
     }
@@ -144,7 +144,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
     const Command* command = words.empty() ? nullptr : table.find(words[0]);
     if (command == nullptr || !command->accepts(words.size()))
       return tl::unexpected(Error(Errc::invalid_argument, "this member lacks a Redis command"));
-    if (!exec && !rights.allow(words)) {
+    if (!exec && !rights.allow(words, table)) {
       out.error(rights_lost);
       continue;
     }

@@ -48,7 +48,9 @@ class CurrentRights {
   /// Returns nullptr for the default user.
   const User* user() const { return user_ ? &*user_ : nullptr; }
   /// Returns false if the user has lost the right to run this command.
-  bool allow(std::span<const std::string_view> words) const { return !user_ || !user_->objection(words); }
+  bool allow(std::span<const std::string_view> words, const CommandTable& table) const {
+    return !user_ || !user_->objection(words, table);
+  }
 
  private:
   std::optional<User> user_;

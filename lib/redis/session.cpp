@@ -273,7 +273,8 @@ asio::awaitable<void> Session::answer_all() {
 bool Session::belongs_to_group(const Command* command, const Words& words) const {
   return command != nullptr && command->accepts(words.size()) && !waits(*command, words) && !in_transaction_ &&
          authenticated_ && command->name != std::string_view("select") && !only_listens() &&
-         replies_ != Replies::skip && !server_->is_paused() && !(user_ && user_->rights.objection(words));
+         replies_ != Replies::skip && !server_->is_paused() &&
+         !(user_ && user_->rights.objection(words, *server_->table));
 }
 
 asio::awaitable<void> Session::answer(const Command* command, const Words& words) {
@@ -405,8 +406,9 @@ asio::awaitable<void> Session::run_reads(std::size_t first, std::size_t last, bo
       for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && out_.size() <= out_bytes_max;
            ++next) {
         // The user's rights may have changed while the group waited.
-        if (const auto objection =
-                rights_changed_ && user_ ? user_->rights.objection(group_.words(next)) : std::nullopt) {
+        if (const auto objection = rights_changed_ && user_
+                                       ? user_->rights.objection(group_.words(next), *server_->table)
+                                       : std::nullopt) {
           refuse("NOPERM " + *objection);
           continue;
         }
@@ -484,9 +486,7 @@ namespace {
 
 /// A client that means a command of the application must not get one of Redis unnoticed.
 Result<void> check_names(const DB& db, const CommandTable& table, const Options& options) {
-  const auto is_built_in = [](const Command* command) {
-    return command != nullptr && (command->entry == common_entry || command->entry == scripts_entry);
-  };
+  const auto is_built_in = [](const Command* command) { return command != nullptr && !command->is_of_application; };
   const auto hidden = [](std::string_view name, std::string_view advice) {
     return fail(
         Errc::invalid_argument,

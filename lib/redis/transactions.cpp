@@ -114,7 +114,8 @@ asio::awaitable<void> Session::exec(const Words&) {
   std::vector<Words> commands;
   for (const auto& command : queued) {
     commands.emplace_back(command.begin(), command.end());
-    if (user_ && user_->rights.objection(commands.back())) throw Refusal{std::string(rights_lost_since_multi)};
+    if (user_ && user_->rights.objection(commands.back(), *server_->table))
+      throw Refusal{std::string(rights_lost_since_multi)};
   }
   in_exec_ = true;
   co_await run_transaction(commands, watched);

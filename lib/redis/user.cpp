@@ -42,7 +42,7 @@ void move_to_end(std::vector<Rule>& rules, Rule rule) {
 }
 
 bool may_still_run(WriteTxn& txn, std::string_view caller, std::string_view subcommand) {
-  return CurrentRights(txn, Caller::decode(caller)).allow(Words{"acl", subcommand});
+  return CurrentRights(txn, Caller::decode(caller)).allow(Words{"acl", subcommand}, CommandTable());
 }
 
 }  // namespace
@@ -168,11 +168,12 @@ bool User::has_all_keys(bool to_write) const {
 
 /// A command of the application, such as put, can change any table, even that of the users. So it is allowed only by its
 /// name, or to a user who has no restrictions.
-bool User::may_run(std::span<const std::string_view> words) const {
+bool User::may_run(std::span<const std::string_view> words, const CommandTable& table) const {
   const std::string lowered = lower(words[0]);
   const std::string_view name = lowered;  // a view compares the sizes first
   if (name == "auth" || name == "hello" || name == "quit" || name == "reset") return true;
-  const Description* const known = describe(words);
+  const Command* const command = table.find(name);
+  const Description* const known = command != nullptr && command->is_of_application ? nullptr : describe(words);
   bool restricted = !has_all_keys(true);
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
     const bool allows = rule->front() == '+';
@@ -224,8 +225,9 @@ bool User::may_use_channels(std::span<const std::string_view> words, Matcher& ma
   return true;
 }
 
-std::optional<std::string> User::objection(std::span<const std::string_view> words, Matcher& matcher) const {
-  if (!may_run(words)) {
+std::optional<std::string> User::objection(std::span<const std::string_view> words, const CommandTable& table,
+                                           Matcher& matcher) const {
+  if (!may_run(words, table)) {
     const Description* const known = describe(words);
     return fmt::format("this user has no permissions to run the '{}' command",
                        known != nullptr ? known->name : lower(words[0].substr(0, 128)));

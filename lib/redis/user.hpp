@@ -14,6 +14,8 @@
 
 namespace flotilla::redis {
 
+class CommandTable;
+
 inline constexpr std::string_view users_table = "redis:users";
 /// This user may do everything. Its password is redis::Options::password.
 inline constexpr std::string_view default_user = "default";
@@ -46,12 +48,14 @@ class User {
   void write(Writer& out) const;
   bool accepts(std::string_view password) const;
   /// Returns why the user may not run this command, or nullopt.
-  std::optional<std::string> objection(std::span<const std::string_view> words) const {
+  /// `table` tells whether the application has replaced the command of Redis, whose categories then do not apply.
+  std::optional<std::string> objection(std::span<const std::string_view> words, const CommandTable& table) const {
     Matcher matcher;
-    return objection(words, matcher);
+    return objection(words, table, matcher);
   }
   /// A pattern for which `matcher` has too few steps allows nothing.
-  std::optional<std::string> objection(std::span<const std::string_view> words, Matcher& matcher) const;
+  std::optional<std::string> objection(std::span<const std::string_view> words, const CommandTable& table,
+                                       Matcher& matcher) const;
   /// Returns nullopt if `matcher` has too few steps.
   std::optional<bool> may_read(std::string_view key, Matcher& matcher) const;
 
@@ -66,7 +70,7 @@ class User {
   void apply_word(std::string_view rule);
   void add_keys(std::string_view rule);
   std::string key_rules() const;
-  bool may_run(std::span<const std::string_view> words) const;
+  bool may_run(std::span<const std::string_view> words, const CommandTable& table) const;
   bool may_use_keys(std::span<const std::string_view> words, Matcher& matcher) const;
   bool may_use_channels(std::span<const std::string_view> words, Matcher& matcher) const;
   bool has_all_keys(bool to_write) const;

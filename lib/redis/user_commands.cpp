@@ -71,7 +71,7 @@ void describe_users(const Server& server, const std::string& what, const Words& 
   const std::optional<std::string> rules = server.rules_of(words[2]);
   if (what == "getuser") return rules ? User(*rules).write(out) : out.null();
   if (!rules) refuse(fmt::format("ERR User '{}' not found", words[2].substr(0, 128)));
-  const auto objection = User(*rules).objection(std::span(words).subspan(3));
+  const auto objection = User(*rules).objection(std::span(words).subspan(3), *server.table);
   objection ? out.bulk(*objection) : out.status("OK");
 }
 
@@ -124,7 +124,7 @@ bool Session::may_keep_subscriptions() const {
   for (std::size_t kind = 0; kind < commands.size(); ++kind) {
     Words words{commands[kind]};
     words.insert(words.end(), channels_[kind].begin(), channels_[kind].end());
-    if (words.size() > 1 && user_->rights.objection(words)) return false;
+    if (words.size() > 1 && user_->rights.objection(words, *server_->table)) return false;
   }
   return true;
 }
@@ -150,7 +150,7 @@ void Session::disconnect() {
 }
 
 bool Session::may_still_run(const Words& words) {
-  return refresh_user() && !(user_ && user_->rights.objection(words));
+  return refresh_user() && !(user_ && user_->rights.objection(words, *server_->table));
 }
 
 void Session::require_rights(const Words& words) {

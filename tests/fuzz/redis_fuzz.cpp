@@ -14,6 +14,7 @@
 #include "flotilla/testing.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
+#include "redis/call.hpp"
 #include "redis/catalogue.hpp"
 #include "redis/parser.hpp"
 #include "redis/payload.hpp"
@@ -100,7 +101,7 @@ class Runner {
   /// Reads a command as a session does outside the log.
   void examine(const Words& words) {
     static const User user("on ~[a-k]* %R~z &c? +@all -@admin");
-    user.objection(words);
+    user.objection(words, flotilla::redis::CommandTable());
     for (const KeyUse& key : keys_of(words)) check(key.position > 0 && key.position < words.size());
     const redis::Command* const command = table().find(words[0]);
     const auto rest = std::span(words).subspan(1);

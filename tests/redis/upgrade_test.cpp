@@ -26,6 +26,19 @@ TEST_CASE("a read command of the application never gets into the log") {
   CHECK(client.ask({"EXEC"}).starts_with("-EXECABORT"));
 }
 
+TEST_CASE("a replacement does not inherit the ACL categories of the command of Redis") {
+  const auto mine = [](auto&, const Args&) { return redis::Reply::status("mine"); };
+  const redis::Commands served = redis::data_types().write("touch", 1, mine).read("get", 1, mine);
+  const test::TempDir directory;
+  DB db = DB::open(test::RedisServer::options_in(directory), served.for_database()).value();
+  REQUIRE(redis::serve(db, served));
+  test::RedisClient client(db.status().listen);
+  REQUIRE(client.ask({"ACL", "SETUSER", "reader", "on", "nopass", "%R~*", "+@read", "+get"}) == "OK");
+  REQUIRE(client.ask({"AUTH", "reader", "any"}) == "OK");
+  CHECK(client.ask({"TOUCH", "k"}).starts_with("-NOPERM"));
+  CHECK(client.ask({"GET", "k"}) == "mine");
+}
+
 TEST_SUITE_END();
 
 }  // namespace redis_upgrade_test

@@ -41,7 +41,7 @@ std::optional<std::string> objection(const Run& run, const Words& words) {
   const User* const user = run.call->context->user;
   if (user == nullptr) return std::nullopt;
   redis::Matcher matcher;
-  std::optional<std::string> why = user->objection(words, matcher);
+  std::optional<std::string> why = user->objection(words, run.call->context->table, matcher);
   Machine::of_this_thread().charge(matcher.steps());
   return why;
 }
