@@ -42,7 +42,7 @@ class FrameStream : public std::enable_shared_from_this<FrameStream> {
   void hold();
   void release();
   bool is_open() const { return open_ && !unsent_memory_.is_expelled(); }
-  /// Ends the connection. `closed` is called later.
+  /// Ends the connection. `closed` is called later, or within this call if the port is closing.
   void close() { stream_.close(); }
   /// Runs `task` on the thread that serves the stream, unless that thread has ended.
   void post(Task task) { stream_.impl()->post(std::move(task)); }

@@ -146,8 +146,11 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
                  attempt](net::ReceivedFrame frame) { self->receive(attempt, std::move(frame)); },
        .closed = [self = shared_from_this(), attempt](const Error& error) { self->lost(attempt, error); }});
   {
-    const std::lock_guard lock(mutex_);
-    if (attempt != attempt_) return frames->close();
+    std::unique_lock lock(mutex_);
+    if (attempt != attempt_) {
+      lock.unlock();  // close() may call lost()
+      return frames->close();
+    }
     state_ = State::greeting;
     heard_ = asked_ = Clock::now();
     frames_ = frames;

@@ -11,10 +11,13 @@
 #include <doctest/doctest.h>
 
 #include "client/frame_stream.hpp"
+#include "client/link.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
 #include "flotilla/client.hpp"
 #include "net/mux.hpp"
+#include "net/port.hpp"
+#include "net/service_threads.hpp"
 #include "support/eventually.hpp"
 #include "support/temp_dir.hpp"
 
@@ -222,6 +225,24 @@ TEST_CASE("a compaction ends with its connection, and is not sent to another mem
   REQUIRE_FALSE(result);
   CHECK(result.error() == Errc::io_error);
   CHECK(other.commands() == 0);
+}
+
+TEST_CASE("a link that is closed during a dial ends, even if completions run in their caller") {
+  FakeMember member;
+  const auto port = net::Port::start(
+      {.service_threads = 1}, [](const Error&) {}, {}, 0);
+  StreamMux mux = net::make_stream_mux(port, true, false);
+  port->services().next()->gate->close();  // as in the last moments of a client
+  std::weak_ptr<client::Link> weak;
+  port->run_and_wait([&] {
+    const auto link =
+        std::make_shared<client::Link>(mux, client::Link::Options{{member.address()}}, client::Link::Events{});
+    weak = link;
+    link->tick(std::chrono::steady_clock::now());
+    link->close();
+  });
+  const std::function<bool()> ended = [&] { return weak.expired(); };
+  CHECK(eventually(ended));
 }
 
 TEST_CASE("a call ends at its deadline, even if the client was idle before") {
