@@ -380,7 +380,8 @@ class Assessment {
     }
     if (!status.expiring_certificate.empty()) {
       report(fmt::format("On {}, {}.", name, status.expiring_certificate),
-             "Replace the file, which needs no restart. New connections fail once a certificate has expired.");
+             "Renew it as docs/troubleshooting.md describes, which needs no restart. New connections fail once a "
+             "certificate has expired.");
     }
     if (available && status.timers_overdue >= timer_delay_max) {
       report(fmt::format("A timer has been due for {} s, but has not run.",

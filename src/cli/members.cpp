@@ -83,7 +83,7 @@ int finish(const ConnectionWords& words, const std::string& member, Direction di
                                   [&](const MemberHealth& other) { return other.info.address == member; });
     if (!std::exchange(is_explained, true)) {
       print(stderr,
-            fmt::format("The change continues if you interrupt this.{}\n",
+            fmt::format("The change may continue if you interrupt this.{}\n",
                         direction == Direction::joins ? fmt::format(" To cancel it: flotilla remove {}", member) : ""));
     }
     unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
@@ -96,6 +96,14 @@ int finish(const ConnectionWords& words, const std::string& member, Direction di
     }
     if (unavailable > seconds(0)) {
       print(stderr, fmt::format("waiting for the cluster: {}\n", summary(health)));
+      continue;
+    }
+    const auto is_silent_leader = [&](const MemberHealth& other) {
+      return health.leader && other.info.id == health.leader->id && !other.status;
+    };
+    if (std::ranges::any_of(health.members, is_silent_leader)) {
+      print(stderr, fmt::format("waiting: the leader {} does not answer this program, and may not have the request\n",
+                                health.leader->address));
       continue;
     }
     if (one != health.members.end() && !one->lacks.empty()) {

@@ -23,7 +23,7 @@ To replace the secret of a running cluster, without a restart:
   4. On all members, remove the old line.
 
 Members notice a changed file within a second, and log a warning if they cannot use it. Connections that were made
-with the old secret stay open. If somebody else knows it, restart the members one by one after step 4.
+with the old secret stay open. If somebody else knows it, follow "The secret has leaked" in docs/troubleshooting.md.
 
 Exit status: 0 done; 1 the file exists or cannot be written; 64 wrong usage.)";
 
