@@ -26,7 +26,7 @@ void test_commands() {
   const Result<Cents> left = scratch.call(transfer, "alice", "bob", 30);
   check(left.value() == 70, "the sender's balance is wrong");
   check(scratch.writes().size() == 2, "a transfer must write two rows");
-  check(scratch.run_again());  // fails if a command uses a clock, a global variable or an address
+  check(scratch.run_again());  // fails if a command behaves differently the second time
 }
 
 void test_cluster(std::uint64_t seed) {

@@ -144,9 +144,9 @@ class Commands {
   ~Commands();
 
   /// Registers `run` as version 1 of the command `name`, which must be 1 to 128 bytes long and must not end in a suffix
-  /// such as "@2". If the same version is registered twice, the last function is used. In this way, an application can
-  /// replace a standard command. DB::open() logs a warning about it. If the name or the version is invalid, or if `run`
-  /// is empty, DB::open() fails.
+  /// such as "@2". If the same version is registered twice, the last function is used. DB::open() logs a warning
+  /// about it. To replace a standard command, add yours as version 2, because the log may have calls of version 1. If the
+  /// name or the version is invalid, or if `run` is empty, DB::open() fails.
   Commands& add(std::string name, CommandFn run);
   /// Registers one version of a command. Versions are numbered from 1 to version_max, and all take the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);

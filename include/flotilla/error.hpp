@@ -13,9 +13,8 @@
 //     std::cout << "not done: " << done.error().message() << "\n";
 //   }
 //
-// Functions of this library throw in three cases only: if a command reads an argument that does not exist (Args), if a
-// transaction is used after its end or in a forked child (txn.hpp), and if some writes of a command are refused (see
-// WriteTable). In addition, any function may throw std::bad_alloc in the caller's thread.
+// Most functions of this library return their errors. Those that throw say so: see Args, txn.hpp, typed.hpp, encoding.hpp
+// and testing.hpp. In addition, any function may throw std::bad_alloc in the caller's thread.
 //
 // An exception in a command fails that command. An exception in a completion is logged as an error and has no other
 // effect.

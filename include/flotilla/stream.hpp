@@ -18,7 +18,7 @@
 //   begin, and the first byte stays in the stream. It can own 0x0a to 0x0d and 0x20 to 0x7f.
 //
 // A connection is closed and counted if it does not send its first byte in time, or if no service owns that byte. If
-// there is a default service, it gets these connections instead.
+// there is a default service, it gets the silent connections instead, and those that begin with printable text.
 #pragma once
 
 #include <chrono>

@@ -25,8 +25,9 @@
 //   }
 //
 // Both classes compare what a command does each time that it runs: its result, and its writes in their order. They find
-// commands that use a clock, random numbers, global variables or addresses in memory. They cannot find everything: for
-// example, the order of an unordered container may only change with another standard library. Only
+// commands that use something that changes within one process, such as a clock, random numbers or a global counter. They
+// miss what is constant there, such as a global setting or an environment variable. They also miss
+// the order of an unordered container, which may only change with another standard library. Only
 // Scratch::run_again() waits long enough to find a clock that counts whole seconds.
 //
 // The members and your commands are the real ones; the threads, the network, the disks and the time are simulated. One

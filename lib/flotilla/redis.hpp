@@ -102,6 +102,7 @@ struct Arguments {
 /// The commands that you add with write() are also commands of the database, with exactly the names that you pass. So
 /// DB::command(), timers (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error
 /// undoes what the command wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
+/// Add that version with write() too, and with the same Arguments. Redis clients never run one that you add in another way.
 /// Only Redis clients can call the commands that you add with read().
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
