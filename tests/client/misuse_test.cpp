@@ -44,6 +44,8 @@ TEST_CASE("the future of a client's command fails with would_deadlock inside a c
 
 TEST_CASE("without a free thread, clients get errors, and the member and the signals stay usable") {
   test::Cluster cluster(1);
+  // The leader records its port in an entry of its own, which must not come after the one that is read below.
+  test::eventually([&] { return cluster[0].status().members.at(0).address == cluster.options(0).listen; });
   Client client = Client::open(cluster[0].client_options()).value();
   REQUIRE(client.command("put", {"k", "1"}).get());
   pthread_attr_t usual;
