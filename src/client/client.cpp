@@ -19,6 +19,7 @@
 #include "client/link.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
+#include "client/retries.hpp"
 #include "files/file.hpp"
 #include "net/port.hpp"
 #include "services/change.hpp"
@@ -28,6 +29,9 @@ namespace detail {
 namespace {
 
 using client::Ask;
+using client::is_closing;
+using client::is_of_member;
+using client::was_refused;
 using Clock = std::chrono::steady_clock;
 using std::chrono::milliseconds;
 
@@ -39,26 +43,6 @@ constexpr milliseconds answer_time{100};
 /// A repeated command is recognised for this long after its deadline.
 constexpr milliseconds request_memory_beyond{60'000};
 constexpr milliseconds longest = std::chrono::hours(24 * 365);
-
-/// Whether a command that ends with this error has not run on this member.
-bool was_refused(const Error& error) {
-  for (const Errc code : {Errc::unknown_command, Errc::entry_too_large, Errc::overloaded, Errc::disk_full,
-                          Errc::map_full, Errc::no_leader, Errc::timeout, Errc::shutting_down, Errc::stopped,
-                          Errc::proposal_dropped, Errc::session_full, Errc::diverged, Errc::closed}) {
-    if (error == code) return true;
-  }
-  return false;
-}
-
-/// Whether a member ended the call only because it is being closed. It may be back soon.
-bool is_closing(const Error& error) {
-  return error == Errc::shutting_down || error == Errc::closed || error == Errc::outcome_unknown;
-}
-
-/// Whether another member can probably do what this one cannot.
-bool is_of_member(const Error& error) {
-  return error == Errc::stopped || error == Errc::diverged || error == Errc::proposal_dropped;
-}
 
 }  // namespace
 
@@ -195,10 +179,6 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     std::uint64_t connection = 0;                   ///< on which it was sent last
   };
 
-  static bool works_anywhere(Ask kind) {
-    return kind != Ask::compact && kind != Ask::checkpoint && kind != Ask::content;
-  }
-
   /// Sends a call if a member answers. Otherwise, send_all() does it later.
   void send(std::uint64_t id) {
     client::RequestHead head{.id = id};
@@ -288,7 +268,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   /// A member that refuses a command does not know what an earlier one did with it.
-  static void end(const Call& call, Result<Bytes> result, bool answered) {
+  void end(const Call& call, Result<Bytes> result, bool answered) const {
     const bool others = call.sent > (answered ? 1u : 0u);
     const bool is_command = call.kind == Ask::command;
     if ((is_command || call.kind == Ask::change) && !result && others && (!answered || was_refused(result.error()))) {
@@ -302,7 +282,9 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
                                 is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "",
                                 why, is_command ? "under the same CallOptions::request_id " : ""));
     }
-    call.done(std::move(result));
+    // An exception would end the timer that watches the deadlines of all calls.
+    if (const auto thrown = net::thrown_by([&] { call.done(std::move(result)); }))
+      log_line(options_.log_sink, LogLevel::error, "the completion of a call has thrown: {}", *thrown);
   }
 
   /// Work for this one member ends with the connection.
@@ -312,7 +294,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       connected_ = false;
       for (const auto& [id, call] : calls_) {
-        if (!works_anywhere(call.kind) && call.sent > 0) ended.push_back(id);
+        if ((!works_anywhere(call.kind) || sets_all_members(call.kind, call.body)) && call.sent > 0)
+          ended.push_back(id);
       }
     }
     for (const std::uint64_t id : ended) {

@@ -77,6 +77,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void receive(std::uint64_t attempt, net::ReceivedFrame frame);
   void greeted(std::uint64_t attempt, const net::ReceivedFrame& frame);
   void lost(std::uint64_t attempt, const Error& error);
+  void count_turn();
   void greet(FrameStream& frames);
   void learn(const Greeting& greeting);  ///< requires: mutex_ is held
 
@@ -100,6 +101,8 @@ class Link : public std::enable_shared_from_this<Link> {
   Clock::time_point heard_{};   ///< when the member last sent something
   Clock::time_point asked_{};   ///< when it was last greeted
   Clock::time_point served_{};  ///< when it last knew a leader, or was accepted without one
+  unsigned silent_turns_ = 0;   ///< see count_turn()
+  bool awaits_turn_ = false;
   // Bytes that were sent on this connection: all, those before each hello without an answer, and those that have arrived.
   std::uint64_t sent_ = 0;
   std::deque<std::uint64_t> greeted_after_;

@@ -260,6 +260,29 @@ TEST_CASE("the outcome of a change of members is unknown if an earlier attempt h
   CHECK(result.error() == Errc::outcome_unknown);
 }
 
+TEST_CASE("a list of all members is not sent again while the first copy may still take effect") {
+  FakeMember fake({Reaction::disconnect});
+  const auto result = Client::open({.addresses = {fake.address()}}).value().change_members({{NodeId{7}, "a:1", true}});
+  REQUIRE_FALSE(result);
+  CHECK(result.error() == Errc::outcome_unknown);
+  CHECK(fake.commands() == 1);
+}
+
+TEST_CASE("calls still end at their deadlines after a completion has thrown") {
+  Client client = Client::open({.addresses = {"127.0.0.1:1"}, .timeout = 1ms}).value();
+  client.command("put", {"a", "b"}, [](const Result<Bytes>&) { throw std::runtime_error("on purpose"); });
+  CHECK(client.command("put", {"a", "b"}).wait_for(20s) == std::future_status::ready);
+}
+
+TEST_CASE("a member does not count as silent while the client is busy with a backup") {
+  FakeMember member;
+  const test::TempDir directory;
+  const auto slow = [](std::uint64_t, std::uint64_t) { std::this_thread::sleep_for(2s); };  // like a slow disk
+  const auto done = Client::open({.addresses = {member.address()}}).value().backup(directory / "backup", slow);
+  REQUIRE_FALSE(done);
+  CHECK(done.error() == Errc::damaged);  // so it got as far as checking the file
+}
+
 TEST_CASE("a client with only an authority does not fall back to plain text") {
   CHECK_FALSE(Client::open({.addresses = {"127.0.0.1:1"}, .authority_file = "authority.pem"}));
 }

@@ -1,0 +1,43 @@
+// Which calls a client may send again, and after which errors.
+#pragma once
+
+#include <string_view>
+
+#include "client/protocol.hpp"
+#include "flotilla/error.hpp"
+#include "services/change.hpp"
+
+namespace flotilla::client {
+
+/// Whether a command that ends with this error has not run on this member.
+inline bool was_refused(const Error& error) {
+  for (const Errc code : {Errc::unknown_command, Errc::entry_too_large, Errc::overloaded, Errc::disk_full,
+                          Errc::map_full, Errc::no_leader, Errc::timeout, Errc::shutting_down, Errc::stopped,
+                          Errc::proposal_dropped, Errc::session_full, Errc::diverged, Errc::closed}) {
+    if (error == code) return true;
+  }
+  return false;
+}
+
+/// Whether a member ended the call only because it is being closed. It may be back soon.
+inline bool is_closing(const Error& error) {
+  return error == Errc::shutting_down || error == Errc::closed || error == Errc::outcome_unknown;
+}
+
+/// Whether another member can probably do what this one cannot.
+inline bool is_of_member(const Error& error) {
+  return error == Errc::stopped || error == Errc::diverged || error == Errc::proposal_dropped;
+}
+
+inline bool works_anywhere(Ask kind) {
+  return kind != Ask::compact && kind != Ask::checkpoint && kind != Ask::content;
+}
+
+/// A member that was paused may still carry out its copy of such a change, and so undo later ones. The success of a second
+/// copy would hide that from the caller.
+inline bool sets_all_members(Ask kind, std::string_view body) {
+  const auto change = kind == Ask::change ? services::decode_change(Decoder(body).bytes()) : std::nullopt;
+  return change && change->kind == services::Change::Kind::configure;
+}
+
+}  // namespace flotilla::client
