@@ -153,7 +153,8 @@ class News : public std::enable_shared_from_this<News> {
 
 asio::awaitable<void> send_content(Exchange& exchange, const ReadTxn& txn, const std::string& prefix,
                                    const std::string& id) {
-  std::string text = "event: reset\nid:\ndata: {}\n\n";  // without an id, the client would begin in the middle
+  // This id makes a client that reconnects begin again. After an empty one, it would use the `from` of its URL.
+  std::string text = "event: reset\nid: reset\ndata: {}\n\n";
   Range range = txn.table(exchange.target.second).prefix(prefix);
   for (const auto& [key, value] : range) {
     text += fmt::format("event: put\ndata: {{\"key\":{},\"value\":", json(key));

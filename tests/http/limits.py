@@ -44,6 +44,10 @@ def frame(kind, fields):
     return struct.pack('<II', len(body) - 1, crc ^ 0xffffffff) + body
 
 
+def is_position(line):
+    return line.startswith(b'id: ') and line != b'id: reset\n'
+
+
 def texts(*words):
     return b''.join(struct.pack('<I', len(word)) + word for word in words)
 
@@ -179,7 +183,7 @@ class Watchers(WithMember):
     def test_a_watcher_that_is_far_behind_advances_with_each_connection(self):
         self.start()
         with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
-            position = next(line for line in lines if line.startswith(b'id: '))[4:].strip().decode()
+            position = next(line for line in lines if is_position(line))[4:].strip().decode()
         for _ in range(6):
             self.assertEqual(self.status_of(request('PUT /tables/t/k', b'x' * MIB)), 204)
         with self.send(request(f'GET /tables/t?watch&from={position}')).makefile('rb') as lines:
@@ -190,13 +194,13 @@ class Watchers(WithMember):
         for table, size, count in ('many', 100_000, 30), ('large', 3 * MIB, 1):
             self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 32 * MIB)
             with self.send(request(f'GET /tables/{table}?watch')).makefile('rb') as lines:
-                position = next(line for line in lines if line.startswith(b'id: '))[4:].strip().decode()
+                position = next(line for line in lines if is_position(line))[4:].strip().decode()
             for _ in range(count):
                 self.assertEqual(self.status_of(request(f'PUT /tables/{table}/k', b'x' * size)), 204)
             self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 2 * MIB)
             with self.send(request(f'GET /tables/{table}?watch&from={position}')).makefile('rb') as lines:
                 self.assertIn(b'event: put\n', lines)
-                self.assertTrue(any(line.startswith(b'id: ') for line in lines))
+                self.assertTrue(any(is_position(line) for line in lines))
 
 
 class Memory(WithMember):

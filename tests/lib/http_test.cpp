@@ -286,7 +286,7 @@ TEST_CASE("a watcher that was cut off within a command hears all of it again") {
     }
   }
   ::close(descriptor);
-  CHECK(has(heard, "event: reset\nid:\n"));
+  CHECK(has(heard, "event: reset\nid: reset\n"));
   CHECK(has(heard, "event: put\ndata: {\"key\":\"a\""));  // no id
   CHECK(has(heard, "event: put\nid: "));
 }
