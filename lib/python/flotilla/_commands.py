@@ -1,6 +1,7 @@
 """Commands that are written in Python."""
 import contextvars
 import functools
+import os
 import threading
 from ctypes import c_uint32
 
@@ -9,6 +10,7 @@ from ._c import library
 from ._txn import Lease, WriteTxn
 
 threads_in_commands = set()
+os.register_at_fork(after_in_child=threads_in_commands.clear)  # new threads of the child may get the same ids
 
 
 class Commands:

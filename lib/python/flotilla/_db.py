@@ -92,7 +92,7 @@ class DB(_c.Uncopyable):
         if threading.get_ident() in threads_in_commands:
             raise Error("a command must not call into a database. Use its transaction, or call the other command's function",
                         "would_deadlock")
-        return self._handle, _c.text(name), *_c.views(args), _c.text(request_id or ""), _c.milliseconds(timeout)
+        return self._handle, _c.text(name), *_c.views(args), _c.text("" if request_id is None else request_id), _c.milliseconds(timeout)
 
     def read(self, *, linearizable=False, timeout=None):
         """Opens a ReadTxn. It sees what this member has applied or, if `linearizable`, what has succeeded on any member."""
