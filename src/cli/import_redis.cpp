@@ -193,13 +193,15 @@ class Import {
   std::uint64_t refused_count() const { return refused_count_; }
 
  private:
-  /// The clock of this machine may be wrong, so expiry times come from that of the cluster.
+  /// The clock of this machine or of one member may be wrong. Keys expire by the log's time, which a transaction sees.
   Result<void> read_clock() {
     const std::int64_t asked = steady_ms();  // so that a slow answer never makes keys expire early
-    const auto time = target_.ask(Words{"TIME"});
-    if (!time) return fail(time.error());
-    if (time->elements.size() != 2) return fail(Errc::invalid_argument, "TIME has an answer that is not known");
-    const auto part = [&](std::size_t i) { return std::atoll(time->elements[i].bytes.c_str()); };
+    const auto replies = target_.ask(std::vector<Words>{{"MULTI"}, {"TIME"}, {"EXEC"}});
+    if (!replies) return fail(replies.error());
+    const std::vector<RedisReply>& results = replies->back().elements;
+    if (results.size() != 1 || results[0].elements.size() != 2)
+      return fail(Errc::command_failed, "this cluster refused a transaction: " + replies->back().bytes);
+    const auto part = [&](std::size_t i) { return std::atoll(results[0].elements[i].bytes.c_str()); };
     target_ahead_ms_ = part(0) * 1000 + part(1) / 1000 - asked;
     return {};
   }
@@ -386,7 +388,7 @@ Result<void> check_target(RedisClient& target, const std::string& address) {
 
 /// Returns "unknown" if INFO does not have the field. `name` includes the colon.
 Result<std::string> field_of(RedisClient& server, std::string_view name) {
-  const auto info = server.ask(Words{"INFO", "server"});
+  const auto info = server.ask(Words{"INFO"});
   if (!info) return fail(info.error());
   const std::size_t at = info->bytes.find(name);
   if (at == std::string::npos) return "unknown";
@@ -446,6 +448,8 @@ Result<std::string> import_all(const ImportWords& words) {
   }
   std::string said = fmt::format("Keys copied from {}: {}.\n", words.source, import.total() - import.left_out());
   if (words.goes_on) said += "Keys that were copied before the interruption were not read again.\n";
+  if (field_of(*source, "master_link_status:") == "down")
+    said += "That server is a replica that has lost its master, so it may lack recent writes.\n";
   if (field_of(*source, "redis_mode:") == "cluster")
     said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";
   if (import.left_out() > 0)

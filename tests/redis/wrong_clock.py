@@ -30,10 +30,13 @@ class WrongClock(ProgramCase):
             here.ask('MULTI')
             self.assertEqual(here.ask('EXEC'), outcome)
 
-    def test_an_import_does_not_use_the_clock_of_its_machine(self):
+    def test_an_import_does_not_use_the_clock_of_its_machine_or_its_member(self):
         source, target = self.member('source'), self.member('target')
         self.enterContext(source.redis()).ask('SET', 'k', 1, 'EX', 1000)
-        self.ahead(-2000).run('import-redis', source.address, '-c', target.address)
+        slow = self.ahead(-2000)
+        late = self.enterContext(Member(slow, self.files / 'late', '--join', target.address, '--learner'))
+        late.wait()
+        slow.run('import-redis', source.address, '-c', late.address)
         self.assertAlmostEqual(int(self.enterContext(target.redis()).ask('TTL', 'k')[1:]), 1000, delta=100)
 
 
