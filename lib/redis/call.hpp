@@ -42,6 +42,7 @@ struct Context {
   bool monitored = false;                           ///< see Caller
   std::uint64_t steps = 0;                          ///< that their scripts have used
   std::set<std::string, std::less<>> scripts = {};  ///< whose compilation is included in `steps`
+  std::string scanned = {};                         ///< the name of the row at which their last SCAN has ended
 };
 
 /// `args` do not include the name of the command.

@@ -83,6 +83,7 @@ void scan(Call& call, Places& places) {
   std::string from;
   if (options.cursor != 0) {
     if (call.read != nullptr) from = places.find(options.cursor);  // a command must not depend on this member
+    if (call.context != nullptr && cursor_of(call.context->scanned) == options.cursor) from = call.context->scanned;
     if (from.empty()) from = find_name(call.space, options.cursor);
   }
   Writer found(call.out.limit());
@@ -96,6 +97,7 @@ void scan(Call& call, Places& places) {
     if (seen++ == options.count) {
       at.previous();
       next = cursor_of(at.key());
+      if (call.context != nullptr) call.context->scanned = at.key();
       if (call.read != nullptr) places.remember(next, at.key());
       break;
     }

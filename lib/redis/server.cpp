@@ -108,8 +108,10 @@ std::optional<std::string> Server::rules_of(std::string_view user) const {
 }
 
 const CommandInfo* Server::other_command(std::string_view name) const {
+  if (name == common_entry || name.starts_with("redis_") || name.starts_with("redis:"))
+    return nullptr;  // they are ours
   for (const CommandInfo& info : db.commands()) {
-    if (lower(info.name) == name && !name.starts_with(common_entry)) return &info;
+    if (lower(info.name) == name) return &info;
   }
   return nullptr;
 }

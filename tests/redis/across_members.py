@@ -81,6 +81,18 @@ class AcrossMembers(unittest.TestCase):
             self.there.ask(*words)
             self.assertEqual(invalidated(), keys)
 
+    def test_a_script_that_scans_and_deletes_sees_each_key_once(self):
+        self.here.ask('SELECT', 12)
+        self.here.ask('MSET', *(word for number in range(6000) for word in (number, number % 3)))
+        script = """local cursor, seen = '0', 0
+            repeat
+              local page = redis.call('SCAN', cursor)
+              cursor, seen = page[1], seen + #page[2]
+              for _, key in ipairs(page[2]) do if redis.call('GET', key) == '0' then redis.call('DEL', key) end end
+            until cursor == '0'
+            return seen"""
+        self.assertEqual(self.here.ask('EVAL', script, 0), b':6000')
+
     def test_watch_notices_a_swap_that_was_undone(self):
         self.there.ask('SET', 'balance', 100)
         for swaps, outcome in (2, None), (0, []):
