@@ -110,7 +110,8 @@ class [[nodiscard]] ClientSubscription {
   ~ClientSubscription();
 
   /// Succeeds if a member that knows a leader serves this subscription. Otherwise the handler's data may be stale, and the error
-  /// says why each address failed. The subscription keeps trying. Any thread may call it.
+  /// says why each address failed. The subscription keeps trying. Any thread may call it. While a handler of this client
+  /// runs, the answer does not change, even if the member is lost.
   [[nodiscard]] Result<void> connected() const;
 
  private:
@@ -167,6 +168,9 @@ class Client : public TypedCalls<Client> {
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see
   /// ClientSubscription::connected().
+  ///
+  /// All subscriptions and backups of a client share one thread. A slow handler or `progress` function delays the others,
+  /// and a backup that cannot begin in time fails with no_leader. So give a slow handler a Client of its own.
   [[nodiscard]] Result<ClientSubscription> subscribe(Subscribe what, ClientFeedHandler handler);
 
   // ---- The member that the client talks to. With `only_these` and one address, this is always the same one.
@@ -185,6 +189,7 @@ class Client : public TypedCalls<Client> {
   /// bytes that have arrived, and the size of the file. By default, the backup contains every command that completed
   /// before this call, so it needs a majority. With Consistency::local, it contains what the member has, however old.
   /// If the member is lost during the transfer, the call fails and leaves no file. It is not repeated.
+  /// A member sends one backup at a time. In a handler or a completion, the call fails with would_deadlock.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},
                                     Consistency consistency = Consistency::linearizable);
