@@ -174,7 +174,8 @@ class Assessment {
   std::string what_restores_a_majority() const {
     if (std::any_of(answers_.begin(), answers_.end(), refuses_the_secret)) {
       return "Other members run, but do not accept this secret or certificate, and they may have a majority. Give all "
-             "members the same secret. Replace any certificate that has expired. Do not recover the cluster.";
+             "members the same secret. Replace any certificate that has expired. Do not recover the cluster, unless "
+             "they are intruders.";
     }
     if (std::ranges::any_of(health_.members, &MemberHealth::foreign)) {
       return "Other members now belong to another cluster, which may have replaced this one. Read about them below "

@@ -95,6 +95,10 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
     } else if (error == Errc::damaged && found.problems.front().part != "mixed") {
       text += ". Use another member, or a backup with `flotilla restore FILE DIR`";
     }
+    if (error == Errc::removed) {
+      text += fmt::format(". If no other copy of the data is left, do not empty it: `flotilla replay {} NEW` saves it",
+                          directory);
+    }
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);
     }

@@ -114,6 +114,8 @@ TEST_CASE("a refused recovery gives advice that can be followed") {
   CHECK(says({survivor(1, 4, 1), odd}, "That loses the commands that only it has"));
   CHECK_FALSE(says({odd}, "leave it out"));
   CHECK(says({odd}, "remove 4/rolled_back"));
+  odd.problems.front().error = Error(Errc::removed);
+  CHECK(says({odd}, "`flotilla replay 4 NEW`"));
 }
 
 TEST_CASE("a recovery takes a damaged log only if more of it is left than the others have") {
