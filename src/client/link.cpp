@@ -16,6 +16,7 @@ using std::chrono::milliseconds;
 constexpr milliseconds dial_timeout{1000};
 constexpr milliseconds greeting_interval{300};       ///< how often a client asks whether the member still answers
 constexpr milliseconds silence_max{1500};            ///< after this, the member counts as lost
+constexpr milliseconds busy_max{30'000};             ///< the limit instead, if another member would have to begin again
 constexpr unsigned silent_turns_max = 3;             ///< see Link::count_turn()
 constexpr std::uint64_t slowest_line = 128;          ///< bytes per millisecond
 constexpr milliseconds round_pause{200};             ///< after all addresses were tried in vain
@@ -33,29 +34,32 @@ void Link::tick(Clock::time_point now) {
   if (state_ != State::greeting && state_ != State::up) return;
   if (now - asked_ > 3 * greeting_interval) heard_ = now;  // nobody has asked the member lately
   // On a slow line, a long request or answer takes its time.
-  const milliseconds patience = silence_max + milliseconds((sent_ - arrived_) / slowest_line);
+  const milliseconds allowed = stays_ && state_ == State::up ? busy_max : silence_max;
+  const milliseconds patience = allowed + milliseconds((sent_ - arrived_) / slowest_line);
   const bool is_silent = now - std::max(heard_, frames_->heard()) > patience;
   if (!is_silent) silent_turns_ = 0;
   if (silent_turns_ >= silent_turns_max) {
     const std::uint64_t attempt = attempt_;
     lock.unlock();
-    return lost(attempt, Error(Errc::io_error, fmt::format("has not answered for {} ms", silence_max.count())));
+    return lost(attempt, Error(Errc::io_error, fmt::format("has not answered for {} ms", allowed.count())));
   }
   const bool counts_turn = is_silent && !std::exchange(awaits_turn_, true);
   const bool greets = now - asked_ >= greeting_interval;
   if (greets) asked_ = now;
   const auto frames = frames_;
   lock.unlock();
-  if (counts_turn) frames->post([self = shared_from_this()] { self->count_turn(); });
+  if (counts_turn) frames->post([self = shared_from_this(), now] { self->count_turn(now); });
   if (greets) greet(*frames);
 }
 
 /// The thread that reads also runs the application's handlers and writes backups. While it is busy, the member only seems
 /// silent. So that thread must have had some turns before the member counts as lost.
-void Link::count_turn() {
+void Link::count_turn(Clock::time_point posted) {
   const std::lock_guard lock(mutex_);
   awaits_turn_ = false;
   ++silent_turns_;
+  // The greetings of that time have not left either, so the member gets its full time to answer them.
+  if (const auto now = Clock::now(); now - posted > greeting_interval) heard_ = now;
 }
 
 void Link::greet(FrameStream& frames) {

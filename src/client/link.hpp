@@ -63,7 +63,7 @@ class Link : public std::enable_shared_from_this<Link> {
   /// Estimates the time of the log from the last greeting. Returns 0 if that had no time.
   std::uint64_t log_time() const;
   std::chrono::steady_clock::time_point greeted_at() const;
-  /// While this is set, the link does not leave a member only because that knows no leader.
+  /// While this is set, the link does not leave a member only because that knows no leader, or is busy for some seconds.
   void stay(bool stays) { stays_ = stays; }
   /// What became of each address: "A: connection refused; B: knows no leader".
   std::string reasons() const;
@@ -77,7 +77,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void receive(std::uint64_t attempt, net::ReceivedFrame frame);
   void greeted(std::uint64_t attempt, const net::ReceivedFrame& frame);
   void lost(std::uint64_t attempt, const Error& error);
-  void count_turn();
+  void count_turn(Clock::time_point posted);
   void greet(FrameStream& frames);
   void learn(const Greeting& greeting);  ///< requires: mutex_ is held
 

@@ -45,6 +45,7 @@ class FakeMember {
   /// When the last command expires. The log's time begins at one hour, and each command adds another.
   std::uint64_t hour_of_expiry() const { return until_ / hour; }
   void find_leader() { has_leader_ = true; }
+  void slow_down_disk() { has_slow_disk_ = true; }
   void lose_leader() { has_leader_ = false; }
 
  private:
@@ -75,6 +76,7 @@ class FakeMember {
       return send(Errc{}, client::encode_record(greeting));
     }
     if (static_cast<client::Ask>(frame.type) == client::Ask::backup) {
+      if (has_slow_disk_) std::this_thread::sleep_for(2500ms);
       std::string size;
       Encoder(size).u64(4);
       send(Errc{}, size);
@@ -99,6 +101,7 @@ class FakeMember {
   static constexpr std::uint64_t hour = 3'600'000'000;
   std::atomic<std::uint64_t> time_ = hour;
   std::atomic<std::uint64_t> until_ = 0;
+  std::atomic<bool> has_slow_disk_ = false;
   std::atomic<bool> hangs_ = false;
   std::atomic<bool> has_leader_ = false;
   std::atomic<int> commands_ = 0;
@@ -274,11 +277,19 @@ TEST_CASE("calls still end at their deadlines after a completion has thrown") {
   CHECK(client.command("put", {"a", "b"}).wait_for(20s) == std::future_status::ready);
 }
 
-TEST_CASE("a member does not count as silent while the client is busy with a backup") {
+TEST_CASE("a member does not count as silent while the client itself is busy") {
+  FakeMember other({Reaction::answer});
+  FakeMember first({Reaction::answer}, {other.address()});
+  Client client = Client::open({.addresses = {first.address()}}).value();
+  client.command("put", {"a", "b"}, [](const Result<Bytes>&) { std::this_thread::sleep_for(3s); });
+  CHECK(client.command("put", {"c", "d"}).get().value() == first.address());
+}
+
+TEST_CASE("a backup waits for a member whose disk is slow") {
   FakeMember member;
+  member.slow_down_disk();
   const test::TempDir directory;
-  const auto slow = [](std::uint64_t, std::uint64_t) { std::this_thread::sleep_for(2s); };  // like a slow disk
-  const auto done = Client::open({.addresses = {member.address()}}).value().backup(directory / "backup", slow);
+  const auto done = Client::open({.addresses = {member.address()}}).value().backup(directory / "backup");
   REQUIRE_FALSE(done);
   CHECK(done.error() == Errc::damaged);  // so it got as far as checking the file
 }
