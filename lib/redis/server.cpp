@@ -48,8 +48,8 @@ std::string_view objection_to_setting(const std::string& name, std::string_view 
 
 }  // namespace
 
-Server::Server(DB& database, std::shared_ptr<const CommandTable> commands, Options settings)
-    : db(database), table(std::move(commands)), options(std::move(settings)), waiters(database), channels(database) {
+Server::Server(DB& database, std::shared_ptr<const CommandTable> offered, Options settings)
+    : db(database), table(std::move(offered)), options(std::move(settings)), waiters(database), channels(database) {
   // What client libraries and frameworks ask for.
   settings_ = {{"appendfsync", "always"},
                {"appendonly", "yes"},
