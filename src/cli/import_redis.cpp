@@ -363,7 +363,8 @@ Result<std::map<std::string, std::uint64_t>> databases(RedisClient& source) {
 Result<void> check_no_field_expires(RedisClient& source) {
   const auto info = source.ask(Words{"INFO", "keyspace"});
   if (!info) return fail(info.error());
-  for (const std::string_view count : {"subexpiry=", "keys_with_volatile_items="}) {  // of Redis, and of Valkey
+  // Redis and Valkey use different names for this count.
+  for (const std::string_view count : {"subexpiry=", "keys_with_volatile_items="}) {
     for (std::size_t at = 0; (at = info->bytes.find(count, at)) != std::string::npos; ++at) {
       if (info->bytes[at + count.size()] == '0') continue;
       return fail(Errc::invalid_argument,
