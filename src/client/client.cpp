@@ -294,8 +294,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       connected_ = false;
       for (const auto& [id, call] : calls_) {
-        if ((!works_anywhere(call.kind) || sets_all_members(call.kind, call.body)) && call.sent > 0)
-          ended.push_back(id);
+        if (!works_anywhere(call.kind) && call.sent > 0) ended.push_back(id);
       }
     }
     for (const std::uint64_t id : ended) {
@@ -306,12 +305,20 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     }
   }
 
+  /// Whether another member could answer none of the calls that wait.
+  bool needs_this_member() {
+    const std::lock_guard lock(mutex_);
+    return !calls_.empty() &&
+           std::ranges::none_of(calls_, [](const auto& call) { return works_anywhere(call.second.kind); });
+  }
+
   /// Returns false if there is nothing to do any more.
   bool tick() {
     const auto now = Clock::now();
     const auto greeted = link_->greeted_at();
     std::vector<std::uint64_t> late;
     std::vector<std::uint64_t> renewed;
+    link_->stay(needs_this_member());
     {
       const std::lock_guard lock(mutex_);
       ticking_ = !calls_.empty() && !closed_;
@@ -571,7 +578,12 @@ Result<void> Client::replace(NodeId old, MemberInfo replacement, CallOptions cal
   return change(impl_, services::Change::replace(old, std::move(replacement)), call);
 }
 Result<void> Client::change_members(std::vector<MemberInfo> members, CallOptions call) {
-  return change(impl_, services::Change::configure(std::move(members)), call);
+  const auto begun = std::chrono::steady_clock::now();
+  auto seen = status(call);
+  if (!seen) return fail(seen.error());
+  const auto spent = std::chrono::floor<std::chrono::milliseconds>(std::chrono::steady_clock::now() - begun);
+  call.timeout = std::max(call.timeout.value_or(impl_->options().timeout), spent) - spent;
+  return change(impl_, services::Change::configure(std::move(members), std::move(seen->members)), call);
 }
 Result<void> Client::transfer_leadership(std::optional<NodeId> to, CallOptions call) {
   return change(impl_, services::Change::transfer(to), call);

@@ -179,7 +179,7 @@ std::future<Result<void>> DB::replace(NodeId old, MemberInfo replacement, CallOp
   return change(impl_, services::Change::replace(old, std::move(replacement)), call);
 }
 std::future<Result<void>> DB::change_members(std::vector<MemberInfo> members, CallOptions call) {
-  return change(impl_, services::Change::configure(std::move(members)), call);
+  return change(impl_, services::Change::configure(std::move(members), status().members), call);
 }
 std::future<Result<void>> DB::transfer_leadership(std::optional<NodeId> to, CallOptions call) {
   return change(impl_, services::Change::transfer(to), call);

@@ -116,6 +116,15 @@ std::optional<std::string> refuse_goal(const std::vector<MemberInfo>& goal) {
   return std::nullopt;
 }
 
+/// Whether a complete list of members would undo a change of `now` that its caller has not seen.
+bool is_overtaken(const Change& change, const MemberInfo& now) {
+  const MemberInfo* const seen = find(change.seen, now.id);
+  const MemberInfo* const wanted = find(change.members, now.id);
+  const bool is_as_seen = seen != nullptr && seen->address == now.address && seen->voter == now.voter;
+  const bool is_on_its_way = wanted != nullptr && wanted->address == now.address && (wanted->voter || !now.voter);
+  return !change.seen.empty() && !is_as_seen && !is_on_its_way;
+}
+
 std::optional<std::string> refuse(const Change& change, const std::vector<MemberInfo>& members,
                                   const state::Store& store) {
   for (const MemberInfo& line : change.members) {
@@ -125,6 +134,11 @@ std::optional<std::string> refuse(const Change& change, const std::vector<Member
     if (line.address.empty() && find(members, line.id) == nullptr) return name_of(line.id) + " has no address";
     if (line.address.empty()) continue;  // a database of one member may have none; see refuse_goal()
     if (auto parsed = net::parse_address(line.address); !parsed) return parsed.error().message();
+  }
+  for (const MemberInfo& now : members) {
+    if (is_overtaken(change, now)) {
+      return name_of(now.id) + " has been added or changed meanwhile. Check the list of members, and then try again";
+    }
   }
   if (change.kind == Kind::join) {
     const MemberInfo& self = change.members.front();

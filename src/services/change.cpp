@@ -15,6 +15,24 @@ using Verdict = ChangeAnswer::Verdict;
 
 constexpr std::size_t member_address_bytes_max = 512;  // the same as in a hello
 
+void encode_members(Encoder& out, const std::vector<MemberInfo>& members) {
+  out.u32(static_cast<std::uint32_t>(members.size()));
+  for (const MemberInfo& line : members) out.u64(line.id.value).u8(line.voter ? 1 : 0).bytes(line.address);
+}
+
+bool decode_members(Decoder& in, std::vector<MemberInfo>& members) {
+  const std::uint32_t count = in.u32();
+  if (count > raft::members_max) return false;
+  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
+    const NodeId id{in.u64()};
+    const std::uint8_t voter = in.u8();
+    const std::string_view address = in.bytes();
+    if (voter > 1 || address.size() > member_address_bytes_max) return false;
+    members.push_back({id, Address(address), voter == 1});
+  }
+  return in.ok();
+}
+
 }  // namespace
 
 Change Change::join(MemberInfo member) {
@@ -33,11 +51,12 @@ Change Change::replace(NodeId old, MemberInfo replacement) {
   replacement.joining = false;
   return {Kind::replace, old, {}, {std::move(replacement)}};
 }
-Change Change::configure(std::vector<MemberInfo> members) {
+Change Change::configure(std::vector<MemberInfo> members, std::vector<MemberInfo> seen) {
+  for (MemberInfo& line : seen) line.joining = false;
   for (MemberInfo& line : members) line.joining = false;
   std::stable_sort(members.begin(), members.end(),
                    [](const MemberInfo& left, const MemberInfo& right) { return left.id < right.id; });
-  return {Kind::configure, {}, {}, std::move(members)};
+  return {Kind::configure, {}, {}, std::move(members), std::move(seen)};
 }
 Change Change::transfer(std::optional<NodeId> to) {
   return {Kind::transfer, {}, to.value_or(NodeId{}), {}};
@@ -61,8 +80,8 @@ std::string encode(const Change& change) {
   std::string bytes;
   Encoder out(bytes);
   out.u8(static_cast<std::uint8_t>(change.kind)).u64(change.id.value).u64(change.to.value);
-  out.u32(static_cast<std::uint32_t>(change.members.size()));
-  for (const MemberInfo& line : change.members) out.u64(line.id.value).u8(line.voter ? 1 : 0).bytes(line.address);
+  encode_members(out, change.members);
+  if (change.kind == Kind::configure) encode_members(out, change.seen);
   return bytes;
 }
 
@@ -73,22 +92,14 @@ std::optional<Change> decode_change(std::string_view bytes) {
   change.kind = Kind{kind};
   change.id = NodeId{in.u64()};
   change.to = NodeId{in.u64()};
-  const std::uint32_t count = in.u32();
-  if (kind == 0 || kind > static_cast<std::uint8_t>(Kind::transfer) || count > raft::members_max) return std::nullopt;
-  for (std::uint32_t i = 0; i < count && in.ok(); ++i) {
-    MemberInfo line;
-    line.id = NodeId{in.u64()};
-    const std::uint8_t voter = in.u8();
-    line.voter = voter == 1;
-    line.address = Address(in.bytes());
-    if (voter > 1) return std::nullopt;
-    change.members.push_back(std::move(line));
-  }
+  if (kind == 0 || kind > static_cast<std::uint8_t>(Kind::transfer)) return std::nullopt;
+  if (!decode_members(in, change.members)) return std::nullopt;
+  if (change.kind == Kind::configure && !decode_members(in, change.seen)) return std::nullopt;
   if (refuse_unsent(change)) return std::nullopt;
   const bool adds_one = change.kind == Kind::add_learner || change.kind == Kind::replace;
-  if (!in.done() || (adds_one && count != 1)) return std::nullopt;
+  if (!in.done() || (adds_one && change.members.size() != 1)) return std::nullopt;
   // The sender may have sent unsorted members, or a learner that is marked as a voter.
-  if (change.kind == Kind::configure) return Change::configure(std::move(change.members));
+  if (change.kind == Kind::configure) return Change::configure(std::move(change.members), std::move(change.seen));
   if (change.kind == Kind::add_learner) change.members.front().voter = false;
   return change;
 }

@@ -32,13 +32,16 @@ struct Change {
   NodeId to;  ///< transfer: the new leader; 0 for any
   std::vector<MemberInfo>
       members;  ///< join, add_learner, replace: the new member; configure: all members, sorted by id
+  /// configure: the members that the caller could see. A change that arrives late must not undo what has happened since.
+  /// If it is empty, nothing is checked.
+  std::vector<MemberInfo> seen = {};
 
   static Change join(MemberInfo member);
   static Change add_learner(NodeId id, Address address);
   static Change promote(NodeId id);
   static Change remove(NodeId id);
   static Change replace(NodeId old, MemberInfo replacement);
-  static Change configure(std::vector<MemberInfo> members);
+  static Change configure(std::vector<MemberInfo> members, std::vector<MemberInfo> seen = {});
   static Change transfer(std::optional<NodeId> to);
 
   friend bool operator==(const Change&, const Change&) = default;

@@ -263,14 +263,6 @@ TEST_CASE("the outcome of a change of members is unknown if an earlier attempt h
   CHECK(result.error() == Errc::outcome_unknown);
 }
 
-TEST_CASE("a list of all members is not sent again while the first copy may still take effect") {
-  FakeMember fake({Reaction::disconnect});
-  const auto result = Client::open({.addresses = {fake.address()}}).value().change_members({{NodeId{7}, "a:1", true}});
-  REQUIRE_FALSE(result);
-  CHECK(result.error() == Errc::outcome_unknown);
-  CHECK(fake.commands() == 1);
-}
-
 TEST_CASE("calls still end at their deadlines after a completion has thrown") {
   Client client = Client::open({.addresses = {"127.0.0.1:1"}, .timeout = 1ms}).value();
   client.command("put", {"a", "b"}, [](const Result<Bytes>&) { throw std::runtime_error("on purpose"); });

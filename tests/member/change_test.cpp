@@ -25,8 +25,12 @@ const MemberInfo joining{NodeId{3}, "c:1", false, true};
 const MemberInfo promoted{NodeId{3}, "c:1", true};
 
 std::vector<Change> all_kinds() {
-  return {Change::add_learner(NodeId{3}, "c:1"), Change::promote(NodeId{3}),    Change::remove(NodeId{3}),
-          Change::replace(NodeId{2}, promoted),  Change::configure({two, one}), Change::transfer(NodeId{2}),
+  return {Change::add_learner(NodeId{3}, "c:1"),
+          Change::promote(NodeId{3}),
+          Change::remove(NodeId{3}),
+          Change::replace(NodeId{2}, promoted),
+          Change::configure({two, one}, {one, joining}),
+          Change::transfer(NodeId{2}),
           Change::transfer(std::nullopt)};
 }
 
@@ -83,6 +87,7 @@ TEST_CASE("the decoder refuses changes with invalid values") {
     Encoder encoder(out);
     encoder.u8(kind).u64(1).u64(2).u32(count);
     for (std::uint64_t id = 1; id <= count; ++id) encoder.u64(id).u8(voter).bytes(std::string(address_bytes, 'a'));
+    if (kind == 5) encoder.u32(0);
     return out;
   };
   CHECK(decode_change(bytes(5, 64, 1, 512)));
@@ -122,6 +127,19 @@ TEST_CASE("is_done() decides from the list of members whether a change has taken
   CHECK(done(Change::join(joining), {one, learner}));
   CHECK(done(Change::join(joining), {one, promoted}));
   CHECK_FALSE(done(Change::join({NodeId{3}, "d:1", false, true}), {one, promoted}));
+}
+
+TEST_CASE("a late list of all members does not undo what its caller has not seen") {
+  const auto verdict = [](std::vector<MemberInfo> wanted, std::vector<MemberInfo> seen) {
+    Leader leader(learner);
+    leader.hear_from(learner.id);
+    return leader.ask(Change::configure(std::move(wanted), std::move(seen)), leader.core.last_index());
+  };
+  const MemberInfo before_move{learner.id, "d:1", false};
+  CHECK(verdict({one}, {one, two}) == Verdict::refused);
+  CHECK(verdict({one, before_move}, {one, before_move}) == Verdict::refused);
+  CHECK(verdict({one}, {one, learner}) == Verdict::appended);
+  CHECK(verdict({one, promoted}, {one}) == Verdict::appended);  // its own first step has added the learner
 }
 
 TEST_CASE("a learner whose data differs becomes a voter only after its repair") {
