@@ -1,34 +1,13 @@
 #include "state/checksums.hpp"
 
-#include <sys/mman.h>
-#include <unistd.h>
-
-#include <algorithm>
 #include <string>
 
+#include "state/read_ahead.hpp"
+
 namespace flotilla::state {
-namespace {
-
-/// The map has no read-ahead, so hashing a large value would otherwise wait for the disk once per page. One request
-/// loads no more than the disk's read-ahead size, which is usually this.
-constexpr std::size_t load_ahead_bytes = 128u << 10;
-constexpr std::size_t load_ahead_bytes_min = 32u << 10;
-
-void load_ahead(std::string_view value) {
-  static const auto page_bytes = static_cast<std::uintptr_t>(::sysconf(_SC_PAGESIZE));
-  const char* const end = value.data() + value.size();
-  const char* at = value.data() - reinterpret_cast<std::uintptr_t>(value.data()) % page_bytes;
-  while (at < end) {
-    const std::size_t bytes = std::min(load_ahead_bytes, static_cast<std::size_t>(end - at));
-    ::madvise(const_cast<char*>(at), bytes, MADV_WILLNEED);
-    at += bytes;
-  }
-}
-
-}  // namespace
 
 void ChecksumChanges::remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
-  if (value.size() >= load_ahead_bytes_min) load_ahead(value);
+  read_ahead(value);
   added_to(table) -= checksum_of({key, value});
 }
 

@@ -16,6 +16,7 @@
 #include "state/file_claim.hpp"
 #include "state/lmdb.hpp"
 #include "state/page.hpp"
+#include "state/read_ahead.hpp"
 #include "state/requests.hpp"
 #include "state/rows.hpp"
 #include "state/sessions.hpp"
@@ -120,7 +121,10 @@ class Walk {
 
   /// Lets the disk read a page while others are checked. They may be anywhere in the file, so reading one after the
   /// other took ten times as long.
-  void load_ahead(std::uint64_t number) const {
+  void load_ahead(std::uint64_t number) {
+    if (number >= reached_.size()) return;
+    neighbors_.load(file_.descriptor(), number * page_bytes_, page_bytes_);
+    // Its block may have left the cache again.
     ::posix_fadvise(file_.descriptor(), static_cast<off_t>(number * page_bytes_), page_bytes_, POSIX_FADV_WILLNEED);
   }
 
@@ -157,6 +161,7 @@ class Walk {
   const std::uint32_t page_bytes_;
   const std::size_t node_bytes_max_;  ///< LMDB stores a larger value in pages of its own
   std::vector<bool> reached_;
+  Neighbors neighbors_;
   std::uint64_t pages_ = 0;
   std::uint64_t free_ = 0;
   Content content_;
@@ -239,6 +244,7 @@ Result<void> Walk::leaf_node(std::uint64_t number, const PageNode& node, Place& 
 
 Result<std::string> Walk::overflow(std::uint64_t number, std::uint64_t bytes, Place& in) {
   const std::uint64_t needed = (page_header_bytes - 1 + bytes) / page_bytes_ + 1;
+  load_ahead(number);
   const auto head = load(number, in);
   if (!head) return head;
   if (at<std::uint16_t>(*head, 10) != page_overflow) return damage(number, in, "it is not an overflow page");
