@@ -1,5 +1,4 @@
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <future>
 #include <map>
@@ -33,16 +32,17 @@ struct CompareWords {
 /// Under load, a member must hear of the entry before it applies it.
 constexpr std::uint64_t first_distance = 10;
 constexpr std::uint64_t distance_max = 1'000'000;
-constexpr std::chrono::hours read_timeout{1};
 
 using Members = std::map<Address, Client>;
 using Contents = std::map<Address, Result<Content>>;
 
-/// Sends commands until the log has the entry `at`. After an error, the members wait until their timeout.
-void reach(Client& client, Index at) {
+/// Sends commands until the log has the entry `at`.
+Result<void> reach(Client& client, Index at) {
   for (;;) {
     const auto status = client.status();
-    if (!status || status->commit_index >= at || !client.command("noop", {}).get()) return;
+    if (!status) return fail(status.error());
+    if (status->commit_index >= at) return {};
+    if (const auto sent = client.command("noop", {}).get(); !sent) return fail(sent.error());
   }
 }
 
@@ -50,11 +50,13 @@ void reach(Client& client, Index at) {
 Contents read_all(Members& members, Index at) {
   std::map<Address, std::future<Result<Content>>> asked;
   for (auto& [address, member] : members) {
-    asked.emplace(address, std::async(std::launch::async, [&member = member, at] {
-                    return member.content(at, {.timeout = read_timeout});
-                  }));
+    asked.emplace(address, std::async(std::launch::async, [&member = member, at] { return member.content(at); }));
   }
-  reach(members.begin()->second, at);
+  if (const auto reached = reach(members.begin()->second, at); !reached) {
+    print(stderr,
+          fmt::format("Waiting for other commands to bring the log to entry {}, because `noop` has failed: {}\n",
+                      at.value, printable(reached.error().message())));
+  }
   Contents contents;
   for (auto& [address, answer] : asked) contents.emplace(address, answer.get());
   return contents;

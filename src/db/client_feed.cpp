@@ -7,6 +7,7 @@
 
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
+#include "state/read_ahead.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -70,20 +71,22 @@ class ClientFeed::Content {
 
   const FeedPosition& position() const { return position_; }
   /// Returns the next frame. Only the last one has a position from which the client can continue.
-  std::string next() {
-    FrameBuilder frame;
-    while (frame.bytes() < frame_bytes && (range_ || open_table())) {
+  /// Returns nullopt if the frame needs another turn.
+  std::optional<std::string> next(const Turn& turn) {
+    while (frame_.bytes() < frame_bytes && (range_ || open_table())) {
       if (*at_ == std::default_sentinel) {
         at_.reset();
         range_.reset();
         continue;
       }
       const auto [key, value] = **at_;
-      frame.add({position_.index, LogTime(), Write::Operation::put, tables_[table_ - 1], key, value});
+      state::read_ahead(value);
+      frame_.add({position_.index, LogTime(), Write::Operation::put, tables_[table_ - 1], key, value});
       ++*at_;
+      if (frame_.bytes() < frame_bytes && turn.is_over()) return std::nullopt;
     }
     done_ = !range_ && table_ == tables_.size();
-    return frame.finish(done_ ? position_ : FeedPosition(), std::exchange(first_, false));
+    return frame_.finish(done_ ? position_ : FeedPosition(), std::exchange(first_, false));
   }
   bool done() const { return done_; }
   const std::optional<Error>& error() const { return txn_.error(); }
@@ -103,6 +106,7 @@ class ClientFeed::Content {
   std::size_t table_ = 0;  ///< the next one in tables_
   std::unique_ptr<Range> range_;
   std::optional<Range::Iterator> at_;
+  FrameBuilder frame_;
   bool first_ = true;
   bool done_ = false;
 };
@@ -142,7 +146,7 @@ ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> 
 ClientFeed::~ClientFeed() = default;
 
 void ClientFeed::go_on() {
-  if (ended_ || wait_) return;
+  if (ended_ || wait_ || awaits_turn_) return;
   ++steps_;
   content_ ? send_content() : wait();
 }
@@ -196,13 +200,20 @@ void ClientFeed::take(Found& found) {
 }
 
 void ClientFeed::send_content() {
-  const std::string frame = content_->next();
+  const auto frame = content_->next(Turn());
   if (content_->error()) return frames_->close();
+  if (!frame) {
+    awaits_turn_ = true;
+    return frames_->post([self = shared_from_this()] {
+      self->awaits_turn_ = false;
+      self->go_on();
+    });
+  }
   if (content_->done()) {
     wanted_.from = content_->position();
     content_.reset();
   }
-  frames_->send(client::news_frame, frame);
+  frames_->send(client::news_frame, *frame);
 }
 
 void ClientFeed::watch(std::uint64_t steps) {

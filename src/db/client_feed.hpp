@@ -44,6 +44,7 @@ class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<
   std::unique_ptr<Content> content_;  ///< set while the client gets the whole content
   std::shared_ptr<Wait> wait_;        ///< set while there is nothing to send
   std::uint64_t steps_ = 0;           ///< how often the client was ready for more
+  bool awaits_turn_ = false;
   bool ended_ = false;
 };
 

@@ -9,6 +9,15 @@ namespace flotilla::db {
 /// that its view of the database keeps in use.
 inline constexpr std::chrono::seconds stall_max{30};
 
+/// The time for which one client may read the database. Uncached data can take long, and other clients share the thread.
+class Turn {
+ public:
+  bool is_over() const { return std::chrono::steady_clock::now() >= end_; }
+
+ private:
+  const std::chrono::steady_clock::time_point end_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(5);
+};
+
 /// Thread: that of the stream.
 class ClientFlow {
  public:

@@ -21,6 +21,7 @@
 #include "services/change.hpp"
 #include "state/checksums.hpp"
 #include "state/content_hash.hpp"
+#include "state/read_ahead.hpp"
 #include "state/read_value.hpp"
 #include "state/store.hpp"
 
@@ -45,29 +46,72 @@ bool was_read(const KeyValue& pair, const Rows& rows, TableKind kind) {
   return rows.backward ? pair.second >= rows.after->second : pair.second <= rows.after->second;
 }
 
-Result<std::string> read_page(Result<ReadTxn> txn, const client::WantedRows& wanted) {
-  if (!txn) return fail(txn.error());
-  const Rows& rows = wanted.rows;
-  const Table table = txn->table(wanted.table);
-  Range range = rows.backward ? table.range_backward(rows.low, rows.high) : table.range(rows.low, rows.high);
-  Page page{.rows = {}, .index = txn->index()};
-  std::size_t bytes = 0;
-  for (const auto& [key, value] : range) {
-    if (was_read({key, value}, rows, table.kind())) continue;
-    page.more = page.rows.size() == rows.count_max || (bytes + value.size() > page_bytes_max && !page.rows.empty());
-    if (page.more) break;
-    bytes += key.size() + value.size();
-    page.rows.emplace_back(key, value);
+/// Returns the answer, or nullopt if it needs another turn.
+using Read = std::function<std::optional<Result<std::string>>(const Turn&)>;
+
+/// Reads one page from one transaction.
+class PageReader {
+ public:
+  PageReader(ReadTxn txn, const client::WantedRows& wanted, const Stream& stream)
+      : memory_(stream),
+        txn_(std::move(txn)),
+        rows_(wanted.rows),
+        table_(txn_.table(wanted.table)),
+        range_(rows_.backward ? table_.range_backward(rows_.low, rows_.high) : table_.range(rows_.low, rows_.high)) {}
+
+  std::optional<Result<std::string>> read(const Turn& turn) {
+    while (at_ != std::default_sentinel && take(*at_)) {
+      ++at_;
+      if (!turn.is_over()) continue;
+      memory_.set(bytes_ + page_.rows.capacity() * sizeof page_.rows.front());
+      return std::nullopt;
+    }
+    if (txn_.error()) return fail(*txn_.error());
+    return client::encode(page_);
   }
-  if (txn->error()) return fail(*txn->error());
-  return client::encode(page);
+
+ private:
+  /// Returns false if the page is full.
+  bool take(const KeyValue& pair) {
+    if (was_read(pair, rows_, table_.kind())) return true;
+    const auto& [key, value] = pair;
+    page_.more =
+        page_.rows.size() == rows_.count_max || (bytes_ + value.size() > page_bytes_max && !page_.rows.empty());
+    if (page_.more) return false;
+    state::read_ahead(value);
+    bytes_ += key.size() + value.size();
+    page_.rows.emplace_back(key, value);
+    return true;
+  }
+
+  detail::HeldMemory memory_;  ///< of the page, between turns
+  const ReadTxn txn_;
+  const Rows rows_;
+  const Table table_;
+  Range range_;
+  Range::Iterator at_ = range_.begin();
+  Page page_{.rows = {}, .index = txn_.index()};
+  std::size_t bytes_ = 0;
+};
+
+Read read_page(detail::DbImpl& db, client::WantedRows wanted, const Stream& stream) {
+  return [&db, &stream, wanted = std::move(wanted),
+          reader = std::shared_ptr<PageReader>()](const Turn& turn) mutable -> Read::result_type {
+    if (!reader) {
+      auto txn = db.read_local();
+      if (!txn) return fail(txn.error());
+      reader = std::make_shared<PageReader>(std::move(*txn), wanted, stream);
+    }
+    return reader->read(turn);
+  };
 }
 
 std::uint64_t request_bytes_max(const detail::DbImpl& db) {
   return db.options().entry_bytes_max + (64u << 10);
 }
 
-Result<Content> content_of(const ReadTxn& txn) {
+Result<Content> content_of(const ReadTxn& txn, const client::FrameStream& client) {
+  state::Neighbors neighbors;
   Content content{.index = txn.index(), .tables = {}};
   for (const std::string& name : txn.tables()) {
     const Table table = txn.table(name);
@@ -75,6 +119,9 @@ Result<Content> content_of(const ReadTxn& txn) {
     hash.table(name, table.kind(), table.size());
     std::uint64_t checksum = 0;
     for (const auto& [key, value] : table.all()) {
+      if (!client.is_open()) return fail(Error(Errc::closed));
+      neighbors.load(key);
+      neighbors.load(value);
       hash.pair(key, value);
       checksum += state::checksum_of({key, value});
     }
@@ -104,7 +151,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
          .closed =
              [self = shared_from_this()](const Error&) {
                if (self->flow_) self->flow_->end();
-               self->reads_.clear();  // they own this session
+               self->reads_.clear();
              }},
         client::FrameStream::Side::member);
     db_.later(first_request_max, [weak = weak_from_this()] {
@@ -123,7 +170,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void receive(const net::ReceivedFrame& frame);
   void greet(const Request& request);
   void run_command(const Request& request, Decoder& in);
-  void read(const Request& request, Consistency consistency, std::function<Result<std::string>(Result<ReadTxn>)> make);
+  void read(const Request& request, Consistency consistency, Read make);
   void read_on();
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
@@ -143,7 +190,9 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   detail::DbImpl& db_;
   std::shared_ptr<client::FrameStream> frames_;
   std::shared_ptr<ClientFlow> flow_;
-  std::deque<std::function<void()>> reads_;   ///< that wait until earlier answers are sent
+  std::deque<std::pair<Request, Read>> reads_;  ///< that wait until earlier answers are sent
+  bool is_reading_ = false;  ///< the first of them holds a transaction, so it must not wait for the client
+  bool awaits_turn_ = false;
   std::atomic<std::size_t> outstanding_ = 0;  ///< requests without an answer
   std::atomic<bool> held_ = false;
   std::atomic<bool> known_ = false;  ///< a request has arrived
@@ -172,8 +221,8 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
       const auto consistency = static_cast<Consistency>(in.u8());
       std::string table(in.bytes());
       std::string key(in.bytes());
-      read(request, consistency, [table = std::move(table), key = std::move(key)](Result<ReadTxn> txn) {
-        auto found = state::read_value(ReadResult(std::move(txn)), table, key);
+      read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&) {
+        auto found = state::read_value(ReadResult(db_.read_local()), table, key);
         if (!found) return Result<std::string>(fail(found.error()));
         return Result<std::string>(*found ? '\1' + **found : std::string(1, '\0'));
       });
@@ -181,12 +230,12 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     }
     case Ask::read: {
       const client::WantedRows wanted = client::decode_rows(in);
-      read(request, wanted.rows.consistency,
-           [wanted](Result<ReadTxn> txn) { return read_page(std::move(txn), wanted); });
+      read(request, wanted.rows.consistency, read_page(db_, wanted, frames_->stream()));
       break;
     }
     case Ask::tables:
-      read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()), [](Result<ReadTxn> txn) {
+      read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()), [this](const Turn&) {
+        const auto txn = db_.read_local();
         if (!txn) return Result<std::string>(fail(txn.error()));
         return Result<std::string>(client::encode_record(txn->tables()));
       });
@@ -248,22 +297,15 @@ void ClientSession::run_command(const Request& request, Decoder& in) {
 }
 
 /// Runs `make` on the thread of the stream, because it may have to wait for the disk.
-void ClientSession::read(const Request& request, Consistency consistency,
-                         std::function<Result<std::string>(Result<ReadTxn>)> make) {
-  const auto later = [self = shared_from_this(), request, make = std::move(make)] {
-    self->answer(request, make(self->db_.read_local()));
+void ClientSession::read(const Request& request, Consistency consistency, Read make) {
+  const auto begin = [self = shared_from_this(), request, make = std::move(make)] {
+    self->reads_.emplace_back(request, make);
+    self->read_on();
   };
-  if (consistency == Consistency::local) {
-    reads_.push_back(later);
-    return read_on();
-  }
+  if (consistency == Consistency::local) return begin();
   db_.barrier(
-      [self = shared_from_this(), request, later](const Result<Index>& reached) {
-        if (!reached) return self->answer(request, fail(reached.error()));
-        self->frames_->post([self, later] {
-          self->reads_.push_back(later);
-          self->read_on();
-        });
+      [self = shared_from_this(), request, begin](const Result<Index>& reached) {
+        reached ? self->frames_->post(begin) : self->answer(request, fail(reached.error()));
       },
       request.call);
 }
@@ -271,10 +313,24 @@ void ClientSession::read(const Request& request, Consistency consistency,
 /// Answers the next reads, as far as the client takes the answers.
 void ClientSession::read_on() {
   if (!frames_->is_open()) reads_.clear();
-  while (!reads_.empty() && frames_->is_open() && frames_->unsent_bytes() < unsent_bytes_max) {
-    const auto read = std::move(reads_.front());
+  if (reads_.empty() || awaits_turn_) return;
+  const Turn turn;
+  while (!reads_.empty() && frames_->is_open() && (is_reading_ || frames_->unsent_bytes() < unsent_bytes_max)) {
+    auto [request, make] = std::move(reads_.front());
     reads_.pop_front();
-    read();
+    const auto result = make(turn);
+    is_reading_ = !result;
+    if (result) {
+      answer(request, *result);
+    } else {
+      reads_.emplace_front(std::move(request), std::move(make));
+    }
+    if (!turn.is_over()) continue;
+    awaits_turn_ = true;
+    return frames_->post([self = shared_from_this()] {
+      self->awaits_turn_ = false;
+      self->read_on();
+    });
   }
 }
 
@@ -325,7 +381,7 @@ void ClientSession::summarize(const Request& request, Index at) {
     try {
       std::thread([self, request, claim = std::move(*claim),
                    txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
-        const auto content = content_of(*txn);
+        const auto content = content_of(*txn, *self->frames_);
         claim.reset();  // the client may ask again as soon as it has the answer
         self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
       }).detach();

@@ -96,3 +96,34 @@ TEST_CASE("the longest timeout does not end a wait or a backup at once") {
   options.timeout = longest;
   CHECK(Client::open(options).value().backup(cluster.path() / "backup"));
 }
+
+TEST_CASE("a long page lets other requests pass, and is still complete") {
+  Commands commands;
+  commands.add("fill", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    WriteTable table = txn.duplicates_table("t");
+    for (int value = 1'000'000; value < 1'600'000; ++value) table.put("k", std::to_string(value));
+    return Bytes();
+  });
+  const test::TempDir dir;
+  DB db = DB::open({.data_dir = dir / "db", .listen = "127.0.0.1:0", .bootstrap = true, .map_size = 1u << 30}, commands)
+              .value();
+  REQUIRE(db.command("fill", {}, {.timeout = 120s}).get());
+  Rows rows;
+  rows.consistency = Consistency::local;
+  rows.after.emplace("k", "1599997");  // the member steps over all earlier values
+  Bytes burst;
+  const auto add = [&](client::Ask kind, std::uint64_t id, const std::string& body) {
+    const auto frame = net::to_frame(static_cast<std::uint8_t>(kind), client::encode(client::RequestHead{id}) + body);
+    for (const SharedBytes& part : net::to_wire(frame)) burst += part.view();
+  };
+  add(client::Ask::read, 1, client::encode("t", rows));
+  add(client::Ask::hello, 2, {});
+  StreamMux mux = StreamMux::open({}).value();
+  Stream stream = mux.dial(db.status().listen, net::clients_tag).value();
+  REQUIRE(stream.write(burst));
+  const Bytes first = stream.read(1000, 60s).value();
+  constexpr std::size_t frame_head_bytes = 9;
+  CHECK(Decoder(std::string_view(first).substr(frame_head_bytes)).u64() == 2);
+  const Page page = Client::open(db.client_options()).value().read("t", rows, {.timeout = 60s}).value();
+  CHECK(page.rows == decltype(page.rows){{"k", "1599998"}, {"k", "1599999"}});
+}
