@@ -37,7 +37,7 @@ Result<bool> lacks_copy(files::FileSystem& files, const state::Store& store, con
 
 /// A deleted file keeps its space while it is open, so a full disk has no room for the copy. Without other members, the
 /// open file is the only one with the data. /var/tmp is often on another disk, and survives a reboot.
-bool save_elsewhere(Started& started, const Options& options) {
+bool save_elsewhere(Started& started, const Options& options, const Error& why) {
   if (started.store->file_state() == state::FileState::in_place) return false;
   if (started.store->applied().configuration.has_other_voters(started.identity.node_id)) return false;
   if (started.saved_elsewhere) return true;
@@ -47,11 +47,10 @@ bool save_elsewhere(Started& started, const Options& options) {
       ::rmdir(directory.c_str());
       continue;
     }
-    log_line(
-        options.log_sink, LogLevel::error,
-        "the disk has no room to write the database again. It was saved as a backup, with all commands up to entry "
-        "{}. Make room, run `flotilla restore {}/backup NEW`, and start the member with the directory NEW",
-        started.store->applied_index().value, directory);
+    log_line(options.log_sink, LogLevel::error,
+             "the database could not be written again ({}). It was saved as a backup, with all commands up to entry "
+             "{}. Fix the cause, run `flotilla restore {}/backup NEW`, and start the member with the directory NEW",
+             why.message(), started.store->applied_index().value, directory);
     started.saved_elsewhere = true;
     return true;
   }
@@ -67,7 +66,7 @@ void write_database_again(files::FileSystem& files, Started& started, const Opti
         "the files of the database were written again, with all commands up to entry {}. Restart this member",
         started.store->applied_index().value);
   }
-  if (done.error() == Errc::disk_full && save_elsewhere(started, options)) return;
+  if (save_elsewhere(started, options, done.error())) return;
   log_line(options.log_sink, LogLevel::error,
            "the files of the database could not be written again: {}. To continue, {}", done.error().message(),
            replace_directory);
