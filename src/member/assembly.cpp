@@ -375,7 +375,7 @@ void Assembly::tick() {
   space_watch_.tick();
   if (consensus_) consensus_->tell_condition(space_.refusal(), healing_.reason().has_value());
   snapshots_.tick();
-  if (!healing_.needs_log()) retention_.tick();
+  if (!healing_.needs_log()) retention_.tick(space_watch_.is_disk_full());
   publish();
   publish_slowly();
   if (const auto& gone = space_.directory_gone()) return fail_stop(*gone);

@@ -13,7 +13,7 @@ std::uint64_t bytes_of(std::uint64_t trailing_entries) {
 
 }  // namespace
 
-void Retention::tick() {
+void Retention::tick(bool is_disk_full) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   // The trailing entries stay anyway, so no abort could make the log smaller than they are.
   const std::uint64_t log_bytes = parts_.driver.log_writer().log_bytes();
@@ -22,6 +22,8 @@ void Retention::tick() {
     parts_.compaction.abort(Error(
         Errc::stopped, "the log, kept for the compaction, exceeds Options::log_bytes_max; the database is unchanged"));
   }
+  // A new copy costs less than keeping a log that is larger than it.
+  parts_.snapshots.drop_refused_copy(is_disk_full ? UINT64_MAX : log_bytes);
   // After a snapshot is installed, its checkpoint may be valid before the core knows of it.
   const Index checkpoint = std::min(parts_.checkpoints.index(), parts_.driver.core().facts().applied_index);
   Index first = checkpoint;  // keeps the checkpoint's own entry, whose term is needed

@@ -27,7 +27,7 @@ class Retention {
 
   /// Trims the log. If it is longer than Options::log_bytes_max, aborts the snapshot transfers and the compaction for
   /// which it is kept.
-  void tick();
+  void tick(bool is_disk_full);
 
  private:
   const Parts parts_;

@@ -194,4 +194,8 @@ void Snapshots::stop_sending(const std::string& why) {
   if (sender_ && !sender_->idle()) sender_->end_all(why);
 }
 
+void Snapshots::drop_refused_copy(std::uint64_t bytes_max) {
+  if (sender_) sender_->drop_refused_copy(bytes_max);
+}
+
 }  // namespace flotilla::member

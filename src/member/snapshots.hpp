@@ -61,6 +61,8 @@ class Snapshots {
   std::optional<Index> first_needed() const;
   /// Aborts all transfers, so that the log need not be kept for them.
   void stop_sending(const std::string& why);
+  /// See SnapshotSender.
+  void drop_refused_copy(std::uint64_t bytes_max);
   /// Returns how many snapshots were installed since the start. Thread: any.
   std::uint64_t installed() const { return installed_.load(std::memory_order_relaxed); }
   void report(Status& status) const;

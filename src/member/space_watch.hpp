@@ -36,6 +36,7 @@ class SpaceWatch {
   /// The log or the database waits for space because of `why`, or, with nullopt, can be written again.
   void full(Space::Writer writer, const std::optional<Error>& why);
   void tick();
+  bool is_disk_full() const { return reported_ == Errc::disk_full; }
   /// Another member would refuse new commands if it led, because of `why`; nullopt: it would accept them.
   void heard(NodeId member, std::optional<Errc> why);
   /// Returns what was heard last; nullopt if nothing was.

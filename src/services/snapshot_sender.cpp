@@ -156,11 +156,31 @@ void SnapshotSender::verify(Copy copy) {
   bulk_.post([this, copy = std::move(copy), alive = std::weak_ptr(alive_), &loop = loop_] {
     if (alive.expired()) return;
     const auto sound = copy->verify();
-    if (sound || sound.error() != Errc::damaged) return;
-    loop.post([this, alive, why = sound.error()] {
-      if (!alive.expired()) events_.damaged(why);
+    if (sound) return;
+    loop.post([this, alive, weak = std::weak_ptr(copy), why = sound.error()] {
+      if (alive.expired()) return;
+      why == Errc::damaged ? events_.damaged(why) : discard(weak.lock(), why.message());
     });
   });
+}
+
+/// The next attempt makes a new copy.
+void SnapshotSender::discard(const Copy& copy, const std::string& why) {
+  if (!copy || copy != newest_) return;
+  log_line(context_.log_sink, LogLevel::warning,
+           "a copy of the database for a snapshot was discarded: {}. Check the disk of this member", why);
+  keep(nullptr);
+}
+
+void SnapshotSender::drop_refused_copy(std::uint64_t bytes_max) {
+  FLOTILLA_ASSERT_ON(loop_);
+  if (!newest_ || is_newest_used() || newest_->bytes() > bytes_max) return;
+  const bool was_refused = std::ranges::any_of(failures_, [](const auto& one) { return one.second.was_refused; });
+  if (was_refused && newest_->applied().index < store_.last_checkpoint().index) keep(nullptr);
+}
+
+bool SnapshotSender::is_newest_used() const {
+  return std::ranges::any_of(transfers_, [this](const auto& transfer) { return transfer.second->copy == newest_; });
 }
 
 void SnapshotSender::begin(Transfer& transfer) {
@@ -230,8 +250,11 @@ void SnapshotSender::pump(const std::shared_ptr<Transfer>& transfer) {
 
 void SnapshotSender::send_chunk(Transfer& transfer, std::uint64_t offset, Result<std::string> bytes) {
   const NodeId receiver = transfer.receiver.id;
-  if (!bytes) return end(receiver, bytes.error().message());
-  if (bytes->empty()) return end(receiver, "the file of the copy has become shorter");
+  if (!bytes || bytes->empty()) {
+    const std::string why = bytes ? "the file of the copy has become shorter" : bytes.error().message();
+    discard(transfer.copy, why);
+    return end(receiver, why);
+  }
   std::string head;
   Encoder(head).u64(offset);
   if (!transfer.link->send(net::to_frame(snapshot_chunk_frame, std::move(head), std::move(*bytes)))) {
@@ -323,6 +346,7 @@ void SnapshotSender::tick(const std::function<std::optional<Receiver>(NodeId)>& 
       transfer.first_needed = receiver->matched;
       transfer.progress_at = now;
     }
+    if (!transfer.link && !transfer.sent) transfer.first_needed = store_.applied_index();  // its copy is still to come
     if (!transfer.link && !transfer.sent && now >= transfer.due) connect(at->second);
     const bool copying = transfer.up && !transfer.copy && !transfer.sent;
     if (copying) copy_for(transfer);
@@ -331,9 +355,7 @@ void SnapshotSender::tick(const std::function<std::optional<Receiver>(NodeId)>& 
   }
   for (const NodeId id : late) end(id, "it made no progress for a minute");
   std::erase_if(failures_, [&](const auto& failed) { return !receiver_of(failed.first); });
-  const bool used = std::any_of(transfers_.begin(), transfers_.end(),
-                                [this](const auto& transfer) { return transfer.second->copy == newest_; });
-  if (newest_ && !used && now - newest_used_at_ > snapshot_patience) keep(nullptr);
+  if (newest_ && !is_newest_used() && now - newest_used_at_ > snapshot_patience) keep(nullptr);
 }
 
 std::optional<Index> SnapshotSender::first_needed() const {

@@ -58,9 +58,11 @@ class SnapshotSender final : public Service {
   /// Aborts all transfers, for example because the log that is kept for them has become too large. Later ones get
   /// another copy.
   void end_all(const std::string& why);
-  /// Adds the transfers that are in progress.
+  /// Gives up a copy of at most this size if a receiver has refused it, so that it no longer keeps the log from being trimmed.
+  void drop_refused_copy(std::uint64_t bytes_max);
   /// See MemberProgress::snapshot_failure.
   std::string last_failure(NodeId receiver) const;
+  /// Adds the transfers that are in progress.
   void report(std::vector<SnapshotTransfer>& transfers) const;
   /// Whether a transfer to this member is in progress.
   bool sends_to(NodeId receiver) const;
@@ -80,6 +82,8 @@ class SnapshotSender final : public Service {
   void make_copy();
   void copied(Result<Copy> copy);
   void verify(Copy copy);
+  void discard(const Copy& copy, const std::string& why);
+  bool is_newest_used() const;
   void begin(Transfer& transfer);
   bool is_news(NodeId receiver) const;
   void receive(const std::shared_ptr<Transfer>& transfer, const net::ReceivedFrame& frame);

@@ -66,6 +66,14 @@ Result<void> SnapshotWriter::write(std::string_view bytes) {
 }
 
 Result<void> SnapshotCopy::verify() const {
+  constexpr std::size_t part_bytes = 1u << 20;
+  SnapshotHasher hasher;
+  for (std::uint64_t offset = 0; offset < bytes(); offset += part_bytes) {
+    const auto part = read(offset, part_bytes);
+    if (!part) return fail(part.error());
+    hasher.add(*part);
+  }
+  if (hasher.hash() != hash()) return fail(Errc::io_error, "the disk returns other bytes than were written");
   const auto meta = read_meta_page(*file_);
   if (!meta) return fail(meta.error());
   return read_content(*file_, *meta).map([](const Content&) {});

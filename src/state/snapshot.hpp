@@ -62,7 +62,7 @@ class SnapshotCopy {
   Result<std::string> read(std::uint64_t offset, std::size_t bytes_max) const {
     return file_->read_at(offset, bytes_max);
   }
-  /// Reads all pages. Returns `damaged` if a receiver would refuse them.
+  /// Reads all pages. Returns `damaged` if the original was damaged, and another error if only this copy is unusable.
   Result<void> verify() const;
 
  private:

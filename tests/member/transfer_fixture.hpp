@@ -3,6 +3,7 @@
 
 #include <doctest/doctest.h>
 
+#include <fstream>
 #include <map>
 #include <optional>
 
@@ -65,6 +66,7 @@ struct Sender {
   Place place;
   std::map<NodeId, std::vector<raft::SnapshotMeta>> sent;
   std::map<NodeId, int> failed;
+  bool is_damaged = false;
   std::optional<SnapshotSender> sender;
 
   explicit Sender(World& world, const std::string& name = "sender", std::uint64_t id = 1)
@@ -74,7 +76,8 @@ struct Sender {
         SnapshotSender::Options{},
         SnapshotSender::Events{
             .sent = [this](NodeId receiver, const raft::SnapshotMeta& meta) { sent[receiver].push_back(meta); },
-            .failed = [this](NodeId receiver) { ++failed[receiver]; }});
+            .failed = [this](NodeId receiver) { ++failed[receiver]; },
+            .damaged = [this](const Error&) { is_damaged = true; }});
   }
 };
 

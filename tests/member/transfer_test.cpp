@@ -518,6 +518,46 @@ TEST_CASE("a receiver whose disk hangs keeps answering, so that the sender does 
   }
 }
 
+TEST_CASE("a copy that the disk has changed is replaced, and its original does not count as damaged") {
+  World world;
+  Sender from(world);
+  Receiver to(world);
+  from.place.write(10, 100'000);
+  from.sender->send(receiver_member, Term{2}, Index{1});
+  const auto damage_copy = [&] {
+    for (const auto& open : std::filesystem::directory_iterator("/proc/self/fd")) {
+      std::error_code ignored;
+      if (std::filesystem::read_symlink(open, ignored).string().find("state.copy") == std::string::npos) continue;
+      return (std::fstream(open.path()).seekp(500'000) << '?').good();
+    }
+    return false;
+  };
+  REQUIRE(world.scheduler.run_until(damage_copy, 10s));
+  REQUIRE(world.scheduler.run_until([&] { return !from.failed.empty(); }, 10s));
+  from.sender->send(receiver_member, Term{2}, Index{1});
+  world.scheduler.run_for(2s);
+  from.sender->tick(waiting);
+  CHECK(world.scheduler.run_until([&] { return !from.sent.empty(); }, 10s));
+  CHECK_FALSE(from.is_damaged);
+}
+
+TEST_CASE("a receiver that refuses its snapshots does not keep the log from being trimmed") {
+  World world;
+  Sender from(world);
+  Receiver to(world, "receiver", 1);
+  from.place.write(10);
+  from.sender->send(receiver_member, Term{2}, Index{1});
+  REQUIRE(world.scheduler.run_until([&] { return !from.failed.empty(); }, 10s));
+  from.sender->send(receiver_member, Term{2}, Index{1});
+  from.place.write(10);
+  REQUIRE(from.place.store->checkpoint());
+  from.sender->tick(waiting);
+  from.sender->drop_refused_copy(1);
+  CHECK(from.sender->first_needed() == Index{10});
+  from.sender->drop_refused_copy(1u << 20);
+  CHECK(from.sender->first_needed() == Index{20});
+}
+
 TEST_CASE("a snapshot that is much larger than the window arrives at the first attempt") {
   World world;
   Sender from(world);
