@@ -6,7 +6,8 @@
 // supported, because their order may differ between members. Only parameters may contain a std::string_view; results
 // and rows may not. Encoding throws std::length_error if containers and structures are nested more than 32 levels deep.
 // A number may have at most 64 bits. An optional cannot directly contain another one, because both would be empty in the
-// same way. Put the inner one into a structure.
+// same way. Put the inner one into a structure. Only the elements of a container are stored, so a class must not inherit
+// from one, and a comparator must have no state. All NaNs are stored as the same one.
 //
 // A structure becomes a list of its fields, or a map if they have names. Missing fields are accepted if they are
 // std::optional and, in a list, at its end. Empty optional fields at the end are not written. A structure can therefore
@@ -118,6 +119,20 @@ template <class T, std::size_t N>
 struct IsArray<std::array<T, N>> : std::true_type {};
 
 template <class T>
+struct IsOfTemplate : std::false_type {};
+template <template <class...> class Container, class... T>
+struct IsOfTemplate<Container<T...>> : std::true_type {};
+
+/// Whether a container may consist of more than its elements, as a class that inherits from one does.
+template <class T>
+constexpr bool has_own_state() {
+  if constexpr (requires { typename T::key_compare; }) {
+    if (!std::is_empty_v<typename T::key_compare>) return true;
+  }
+  return (IsMap<T> || IsSequence<T>)&&!IsArray<T>::value && (!IsOfTemplate<T>::value || std::is_aggregate_v<T>);
+}
+
+template <class T>
 constexpr bool is_value(unsigned depth = 0);
 
 template <class... T>
@@ -140,7 +155,7 @@ template <class T>
 constexpr bool is_value(unsigned depth) {
   if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || IsText<T> || IsDuration<T> || IsTime<T>) {
     return IsText<T> || sizeof(T) <= 8;
-  } else if constexpr (IsUnordered<T>) {
+  } else if constexpr (IsUnordered<T> || has_own_state<T>()) {
     return false;
   } else if constexpr (IsMap<T>) {
     return depth > 4 || (is_value<typename T::key_type>(depth + 1) && is_value<typename T::mapped_type>(depth + 1));
@@ -303,11 +318,15 @@ bool decode_sequence(ValueReader& in, T& value) {
   } else {
     value.clear();
     if constexpr (requires { value.reserve(size); }) value.reserve(size < 4096 ? size : 4096);
-    for (; size > 0; --size) {
+    for (std::size_t left = size; left > 0; --left) {
       typename T::value_type element{};
       if (!decode(in, element)) return false;
       value.insert(value.end(), std::move(element));
     }
+    constexpr bool is_set = requires {
+      typename T::key_type;
+    };
+    if (!is_set && value.size() != size) return false;  // a ring buffer drops elements
   }
   in.leave();
   return true;

@@ -89,10 +89,20 @@ concept HasFieldNames = requires {
   T::field_names.size();
 };
 
+constexpr bool are_distinct(const auto& names) {
+  for (std::size_t i = 0; i < names.size(); ++i) {
+    for (std::size_t j = 0; j < i; ++j) {
+      if (std::string_view(names[i]) == names[j]) return false;
+    }
+  }
+  return true;
+}
+
 template <class T>
 constexpr auto names_of_fields() {
   constexpr std::size_t count = count_fields<T>();
   static_assert(T::field_names.size() == count, "field_names must have a name for each field");
+  static_assert(are_distinct(T::field_names), "field_names has a name twice");
   std::array<std::string_view, count> names;
   for (std::size_t i = 0; i < count && i < T::field_names.size(); ++i) names[i] = T::field_names[i];
   return names;

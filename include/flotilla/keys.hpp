@@ -2,7 +2,8 @@
 // first part, then by the second, and so on. typed.hpp uses this.
 //
 // Keys consist of bool, integers, enumerations, strings, and times and durations of std::chrono, alone or in tuples,
-// pairs and plain structures.
+// pairs and plain structures. An enumeration must be an `enum class` or name its type, as in `enum State : int`.
+// Otherwise, a new enumerator could change that type, and with it the bytes of all keys.
 #pragma once
 
 #include <cstddef>
@@ -53,10 +54,17 @@ constexpr bool are_keys(std::type_identity<std::tuple<T...>>) {
   return sizeof...(T) > 0 && (is_key<T>() && ...);
 }
 
+template <class Enum>
+concept HasFixedType = requires(std::underlying_type_t<Enum> number) {
+  Enum{number};
+};
+
 /// Whether T can be a key.
 template <class T>
 constexpr bool is_key() {
-  if constexpr (std::is_integral_v<T> || std::is_enum_v<T> || std::is_same_v<T, std::string>) {
+  if constexpr (std::is_enum_v<T>) {
+    return sizeof(T) <= 8 && HasFixedType<T>;
+  } else if constexpr (std::is_integral_v<T> || std::is_same_v<T, std::string>) {
     return std::is_same_v<T, std::string> || sizeof(T) <= 8;
   } else if constexpr (IsDuration<T>) {
     return std::is_integral_v<typename T::rep> && sizeof(T) <= 8;

@@ -367,7 +367,8 @@ class WriteTxn {
   ///
   /// The command runs exactly once, as a log entry, regardless of what happens to the leader and the other members in
   /// the meantime. If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database.
-  /// If the command that calls schedule() fails, there is no timer.
+  /// If the command that calls schedule() fails, there is no timer. For "never", start none: a time such as
+  /// sys_seconds::max() overflows when it becomes a LogTime.
   ///
   /// The result is discarded. If the timer's command fails, its writes are rolled back, and Options::log_sink gets a
   /// warning. The command may start a new timer itself. As long as a voter lacks the command, the timer waits.
@@ -387,7 +388,7 @@ class WriteTxn {
   /// Returns the time at which the leader accepted this command; see LogTime.
   LogTime time() const;
   /// Returns 64 pseudo-random bits. Each call returns new ones, and every member gets the same bits. Do not use them as
-  /// a secret.
+  /// a secret. Call it once per statement, because compilers evaluate arguments in different orders.
   std::uint64_t random();
   /// Returns the log index of this command.
   Index index() const;

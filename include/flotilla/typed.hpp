@@ -99,15 +99,39 @@ constexpr bool has_view() {
   }
 }
 
-/// Whether a number may change when it becomes a `To`.
-template <class From, class To>
-concept Narrows = std::is_arithmetic_v<From> && std::is_arithmetic_v<To> && !requires(From from) {
-  To{from};
-};
+/// T without any Result or std::optional around it.
+template <class T>
+struct Bare : std::type_identity<T> {};
+template <class T>
+struct Bare<std::optional<T>> : Bare<T> {};
+template <class T>
+struct Bare<Result<T>> : Bare<T> {};
+
+template <class A, class B>
+concept AreLikeTuples = IsTuple<A> && IsTuple<B> && std::tuple_size<A>::value == std::tuple_size<B>::value;
+template <std::size_t I, class T>
+using PartOf = std::decay_t<std::tuple_element_t<I, T>>;
+
+/// Whether a number may change when it becomes a `To`, also within an optional or a tuple.
+template <class Given, class Taken, class From = typename Bare<Given>::type, class To = typename Bare<Taken>::type>
+constexpr bool narrows() {
+  if constexpr (AreLikeTuples<From, To>) {
+    return []<std::size_t... I>(std::index_sequence<I...>) {
+      return (narrows<PartOf<I, From>, PartOf<I, To>>() || ...);
+    }
+    (std::make_index_sequence<std::tuple_size_v<To>>());
+  } else if constexpr (std::is_arithmetic_v<From> && std::is_arithmetic_v<To>) {
+    return !requires(From from) {
+      To{from};
+    };
+  } else {
+    return false;
+  }
+}
 
 template <class... Given, class R, class Txn, class... Taken>
 constexpr bool any_narrows(std::type_identity<std::function<R(Txn, Taken...)>>) {
-  if constexpr (sizeof...(Given) == sizeof...(Taken)) return (Narrows<Given, std::remove_cvref_t<Taken>> || ...);
+  if constexpr (sizeof...(Given) == sizeof...(Taken)) return (narrows<Given, std::remove_cvref_t<Taken>>() || ...);
   return false;
 }
 
@@ -162,25 +186,24 @@ std::pair<K, V> decode_row(const KeyValue& row) {
   return {std::move(key), decode_row_value<V>(row.second)};
 }
 
-/// T without any Result or std::optional around it.
-template <class T>
-struct Bare : std::type_identity<T> {};
-template <class T>
-struct Bare<std::optional<T>> : Bare<T> {};
-template <class T>
-struct Bare<Result<T>> : Bare<T> {};
-
 /// Whether `given` keeps its value as a `To`. Only integers are examined.
 template <class To, class From>
 constexpr bool can_hold(const From& given) {
-  using Number = typename Bare<To>::type;
-  if constexpr (!std::is_integral_v<Number> || !std::is_integral_v<typename Bare<From>::type>) {
+  using Held = typename Bare<To>::type;
+  if constexpr (!narrows<From, To>()) {
     return true;
-  } else if constexpr (std::is_integral_v<From>) {
-    const auto held = static_cast<Number>(given);
-    return static_cast<From>(held) == given && (held > Number{}) == (given > From{});
-  } else {
+  } else if constexpr (!std::is_same_v<From, typename Bare<From>::type>) {
     return !given.has_value() || can_hold<To>(*given);
+  } else if constexpr (IsTuple<From>) {
+    return [&]<std::size_t... I>(std::index_sequence<I...>) {
+      return (can_hold<PartOf<I, Held>>(std::get<I>(given)) && ...);
+    }
+    (std::make_index_sequence<std::tuple_size_v<From>>());
+  } else if constexpr (std::is_integral_v<From> && std::is_integral_v<Held>) {
+    const auto held = static_cast<Held>(given);
+    return static_cast<From>(held) == given && (held > Held{}) == (given > From{});
+  } else {
+    return true;
   }
 }
 
@@ -192,8 +215,15 @@ concept LosesMeaning = std::is_integral_v<typename Bare<To>::type> &&
 /// Converts a part of a key. A number that does not fit would select the rows of another one.
 template <class To, class From>
 To key_part(const From& given) {
-  if (!can_hold<To>(given)) throw std::out_of_range("a number in prefix() does not fit its part of the key");
-  return To(given);
+  constexpr bool fits = std::is_convertible_v<const From&, std::conditional_t<IsText<To>, std::string_view, To>> &&
+                        !LosesMeaning<std::decay_t<const From>, To>;
+  static_assert(fits, "an argument of prefix() must have the type of its part of the key");
+  if constexpr (fits) {
+    if (!can_hold<To>(given)) throw std::out_of_range("a number in prefix() does not fit its part of the key");
+    return static_cast<To>(given);
+  } else {
+    return {};  // so that the assertion is the only error
+  }
 }
 
 /// Encodes the first parts of a key as if others followed.

@@ -52,6 +52,8 @@ void pack_number(Bytes& bytes, unsigned char first, Number value) {
       value < 0 ? to.pack_int64(static_cast<std::int64_t>(value)) : to.pack_uint64(static_cast<std::uint64_t>(value));
     });
   }
+  // The bits of a computed NaN depend on the compiler and the processor.
+  if (std::isnan(value)) value = std::numeric_limits<Number>::quiet_NaN();
   bytes += static_cast<char>(first);
   for (std::size_t i = sizeof(Bits); i-- > 0;) bytes += static_cast<char>(std::bit_cast<Bits>(value) >> (8 * i));
 }

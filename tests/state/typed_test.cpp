@@ -288,6 +288,18 @@ TEST_CASE("a typed table is read in order, by key, and by the first part of a ke
   CHECK_THROWS_AS(static_cast<void>(TableOf<std::string, Colour>("points")(txn).first()), std::runtime_error);
 }
 
+TEST_CASE("all NaNs have the same bytes") {
+  constexpr double nan = std::numeric_limits<double>::quiet_NaN();
+  CHECK(encode_value(-nan) == encode_value(nan));
+  CHECK(encode_value(-static_cast<float>(nan)) == std::string("\xca\x7f\xc0\0\0", 5));
+}
+
+TEST_CASE("a number in a pair must fit its declared type") {
+  using Declared = std::optional<std::pair<std::string, std::uint8_t>>;
+  CHECK(flotilla::detail::can_hold<Declared>(std::pair("a", 255)));
+  CHECK_FALSE(flotilla::detail::can_hold<Declared>(std::pair("a", 256)));
+}
+
 TEST_CASE("a wrong number or type of arguments is refused before the command runs") {
   Rig rig(typed_commands());
   runs = 0;
