@@ -430,6 +430,8 @@ bool TlsConnection::advance_handshake() {
   }
   state_ = State::open;
   if (std::exchange(shakes_late_, false)) --late_handshakes;
+  if (!early_.empty()) send(std::exchange(early_, {}));
+  if (finishes_) finish();
   const std::weak_ptr<const bool> alive = alive_;
   if (const auto shaken = std::exchange(shaken_, nullptr)) shaken({});
   return !alive.expired();
@@ -451,6 +453,7 @@ void TlsConnection::fail(const Error& error) {
 
 void TlsConnection::send(std::vector<SharedBytes> parts) {
   if (state_ == State::plain || state_ == State::undecided) return inner_->send(std::move(parts));
+  if (state_ == State::handshake) early_.insert(early_.end(), parts.begin(), parts.end());
   if (state_ != State::open) return;
   // Small parts share a record, because each record costs 22 bytes and a computation of its own.
   std::string small;
@@ -484,6 +487,8 @@ void TlsConnection::flush() {
 }
 
 void TlsConnection::finish() {
+  finishes_ = state_ == State::handshake && !early_.empty();
+  if (finishes_) return;
   if (state_ == State::open) {
     SSL_shutdown(ssl_.get());
     flush();
@@ -503,7 +508,7 @@ void TlsConnection::on_closed(const Error& error) {
 }
 
 void TlsConnection::on_drained() {
-  if (handler_ != nullptr) handler_->on_drained();
+  if (handler_ != nullptr && early_.empty()) handler_->on_drained();
 }
 
 }  // namespace flotilla::net

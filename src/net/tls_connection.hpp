@@ -96,10 +96,12 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   bool shakes_late_ = false;      ///< its handshake began after that, and has not succeeded
   std::uint64_t read_bytes_ = 0;  ///< by ssl_
   unsigned key_updates_ = 0;
-  Duration began_at_{};       ///< of the handshake
-  std::string_view arrived_;  ///< encrypted, not read by ssl_ yet; valid during an event
-  std::string held_;          ///< the same between two events
-  std::string encrypted_;     ///< by ssl_, to be sent
+  Duration began_at_{};             ///< of the handshake
+  std::string_view arrived_;        ///< encrypted, not read by ssl_ yet; valid during an event
+  std::string held_;                ///< the same between two events
+  std::string encrypted_;           ///< by ssl_, to be sent
+  std::vector<SharedBytes> early_;  ///< what a service has sent during a late handshake
+  bool finishes_ = false;           ///< finish() waits for `early_`
   /// Expires with the connection, which each event may destroy, and when it moves to another loop.
   std::shared_ptr<const bool> alive_ = std::make_shared<const bool>(true);
 };

@@ -141,6 +141,27 @@ TEST_CASE("members use a fast key exchange, whatever the system prefers, because
   CHECK(seen.find(share_of_x25519) < 600);
 }
 
+TEST_CASE("what a service sends during a late handshake arrives after it") {
+  World world;
+  net::Connection* served = nullptr;
+  REQUIRE(world.mux.add_default([&](auto connection, std::string) {
+    served = connection.get();
+    world.taken.push_back(std::make_unique<TestConnection>(std::move(connection)));
+  }));
+  std::unique_ptr<net::Connection> plain;
+  const auto dialling = world.client.transport.dial(
+      "server:7000", 2s, [&](Result<std::unique_ptr<net::Connection>> made) { plain = std::move(made.value()); });
+  REQUIRE(world.scheduler.run_until([&] { return served != nullptr; }, 10s));
+  auto late =
+      std::make_unique<net::TlsConnection>(world.client.loop, std::move(plain), world.server_file->current(), true);
+  std::optional<TestConnection> client;
+  late->shake_hands([&](const Result<void>&) { client.emplace(std::move(late)); });
+  REQUIRE(world.scheduler.run_until([&] { return served->unfinished(); }, 10s));
+  world.taken[0]->send("early");
+  served->finish();
+  CHECK(world.scheduler.run_until([&] { return client && client->received == "early"; }, 10s));
+}
+
 TEST_CASE("a flood of refused connections takes few lines in the log") {
   World world;
   for (int count = 0; count < 20; ++count) {
