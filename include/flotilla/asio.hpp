@@ -6,6 +6,8 @@
 //   #include <flotilla/standard.hpp>
 //
 //   namespace asio = boost::asio;
+//   options.listen = "127.0.0.1:0";
+//   options.bootstrap = true;
 //   auto db = flotilla::DB::open(options, flotilla::standard_commands()).value();
 //   db.command("put", {"users", "alice", "admin"}).get().value();
 //
@@ -18,7 +20,7 @@
 //       co_await asio::async_write(client, asio::buffer(role), asio::use_awaitable);
 //     }
 //   };
-//   auto port = flotilla::StreamMux::open({.listen = "127.0.0.1:0"}).value();  // or db.streams()
+//   flotilla::StreamMux& port = db.streams();
 //   const flotilla::Result<void> ready = port.service(0x80, [&](flotilla::Stream stream) {
 //     flotilla::AsioStream client(std::move(stream));
 //     const auto thread = client.get_executor();
@@ -192,8 +194,8 @@ class AsioStream {
   template <class Handler>
   friend void async_teardown(boost::beast::role_type, AsioStream& stream, Handler&& handler) {
     stream.stream_.finish_writing();
-    boost::asio::post(stream.hold_executor().first,
-                      [done = std::decay_t<Handler>(std::forward<Handler>(handler))]() mutable { done(ErrorCode()); });
+    const detail::HeldExecutor held = stream.hold_executor();
+    detail::OnExecutor<std::decay_t<Handler>, executor_type>(std::forward<Handler>(handler), held.first)(ErrorCode());
   }
 
  private:
@@ -215,6 +217,9 @@ class AsioStream {
 // A completion handler runs on its own executor. The io_context of that executor must outlive the DB, because
 // DB::close() completes all pending operations. Declare the io_context first. Without an executor, a handler runs on
 // Asio's system executor, possibly even after the DB is destroyed.
+//
+// The threads of db.streams() end at the right time. If you use those of a StreamMux of your own, call DB::close() first,
+// then close the mux, and destroy the DB last.
 //
 // GCC 12 destroys temporary aggregates in a co_await expression twice. To avoid this, write
 // `Subscribe users{.table = "users"};` on a line of its own.
