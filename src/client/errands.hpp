@@ -149,7 +149,11 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
         client::Link::Events{
             .up = ask,
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
-            .down = [self = shared_from_this()](const Error& error) { self->finish(fail(error)); }});
+            .down =
+                [self = shared_from_this()](const Error& error) {
+                  self->finish(fail(Error(error.code(), fmt::format("the member was lost, so no backup was kept ({})",
+                                                                    self->link_->reasons()))));
+                }});
   }
   void tick() override {
     Errand::tick();
@@ -159,6 +163,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   void end() override { finish(fail(Error(Errc::shutting_down, "the client was closed"))); }
 
   Result<void> create() {
+    if (!path_.has_filename()) return fail(Errc::invalid_argument, "a backup needs the name of a file");
     if (auto unused = check_unused(path_); !unused) return unused;
     if (auto unused = check_unused(temporary_); !unused) return unused;
     auto file = files_.open(temporary_, files::FileSystem::Mode::create);
@@ -200,7 +205,9 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     if (auto synced = file_->sync(); !synced) return synced;
     if (auto unused = check_unused(path_); !unused) return unused;  // the download may have taken hours
     if (auto renamed = files_.rename(temporary_, path_); !renamed) return renamed;
-    return files_.sync_directory(files::directory_of(path_));
+    auto synced = files_.sync_directory(files::directory_of(path_));
+    if (!synced) static_cast<void>(files_.remove(path_));
+    return synced;
   }
   void finish(Result<void> result) {
     if (ended_.exchange(true)) return;
