@@ -23,6 +23,11 @@ class CompletionOf : public std::function<void(Result<T>)> {
       CompletionOf(F done)  // NOLINT: meant to be implicit
       : std::function<void(Result<T>)>(copyable(std::move(done))) {}
 
+  /// An empty completion discards the result.
+  void operator()(Result<T> result) const {
+    if (*this) std::function<void(Result<T>)>::operator()(std::move(result));
+  }
+
  private:
   template <class F>
   static auto copyable(F done) {

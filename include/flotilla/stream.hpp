@@ -86,6 +86,8 @@ class Stream {
   /// Reading is still possible, and later writes fail with `closed`.
   void finish_writing();
   /// Closes the connection immediately. Outstanding operations end with `closed`. Closing again has no effect.
+  /// If the peer sends anything more, even the end of TLS, TCP discards what has not reached it yet. To be sure that it gets
+  /// everything, call finish_writing() and wait for its answer first.
   void close();
   /// Address of the peer.
   Address remote() const;
@@ -161,7 +163,8 @@ class StreamMux {
 
   /// Also accepts connections at another address. Three forms are possible: "host:port"; "unix:PATH" for a Unix socket,
   /// which only this user may open; and "fd:NUMBER" for a listening socket that the application has, for example from
-  /// systemd. Errors: address_in_use, invalid_argument, io_error.
+  /// systemd. The new address offers all services of the port, including those of a database. So it needs a secret or
+  /// Options::plain_text in the same cases as Options::listen. Errors: address_in_use, invalid_argument, io_error.
   [[nodiscard]] Result<void> also_listen(const Address& address);
   /// Registers a handler for a tag. Errors: invalid_argument, if the byte is not a tag, is reserved, or already has a
   /// service; closed.

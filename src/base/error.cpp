@@ -62,7 +62,7 @@ class Category final : public std::error_category {
       case Errc::forked:
         return "the database was opened before a fork, so only the parent process can use it. Fork first, then open";
       case Errc::session_full:
-        return "too many results are unanswered (limit: 16,384 results, or 4 MiB), so this command took no effect. "
+        return "too many results are unanswered (limit: 16,384 results, or 4 MiB), so this attempt took no effect. "
                "Wait for some results, then try again";
       case Errc::too_many_tables:
         return "the database already has 1,000 tables. Nothing was changed. Put several kinds of keys into one table";

@@ -124,6 +124,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
   limit_client_memory(*streams_, options.client_memory_bytes_max);
   Result<void> started = fail(Errc::stopped, "the member could not be started");
   port_->run_and_wait([this, &started] {
+    if (db::must_stay_local(member_->options())) port_->mux().keep_local();
     started = member_->start({.loop = port_->loop(),
                               .log = threads_->log,
                               .apply = threads_->apply,
@@ -221,9 +222,11 @@ Result<Subscription> DbImpl::subscribe(Subscribe wanted, FeedHandler handler) {
   if (!wanted.prefix.empty() && wanted.table.empty()) {
     return fail(Errc::invalid_argument, "Subscribe::prefix needs a table; set Subscribe::table as well");
   }
+  // A member that is closing drops the handler at once. Its destructor must not run under the lock.
+  const auto shared = std::make_shared<FeedHandler>(std::move(handler));
   const std::lock_guard lock(last_mutex_);
   if (last_) return fail(Error(Errc::shutting_down, "the database was closed"));
-  return member_->subscribe(std::move(wanted), std::move(handler));
+  return member_->subscribe(std::move(wanted), [shared](const News& news) { (*shared)(news); });
 }
 
 bool DbImpl::would_block_itself() const {
@@ -280,8 +283,9 @@ Result<void> DbImpl::close() {
   if (port_) port_->stop();
   {
     const std::lock_guard lock(last_mutex_);
-    last_ = member_->close();
+    last_ = member_->last();
   }
+  member_->close();  // without the lock, because the application's functions may ask for the status
   // Last, because handlers may still have waited for the database, or for its changes.
   if (port_) port_->services().stop();
   return {};

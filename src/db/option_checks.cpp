@@ -97,15 +97,7 @@ Result<void> check_addresses(const Options& options) {
   for (const Address& address : addresses) {
     if (address.empty()) continue;
     if (auto parsed = net::parse_address(address); !parsed) return fail(parsed.error());
-    const bool is_guarded = !options.secret_file.empty() || !options.authority_file.empty();
-    if (options.plain_text || is_guarded || net::is_loopback(address)) continue;
-    return fail(
-        Errc::invalid_argument,
-        fmt::format("{} is not a loopback address, and without a secret, everybody who reaches the port can change all "
-                    "data. Make a secret with `flotilla secret FILE`, copy it to all members, and set "
-                    "Options::secret_file (--secret). Or set Options::plain_text (--plain-text), if every host on the "
-                    "network is trusted",
-                    address));
+    if (must_stay_local(options) && !net::is_loopback(address)) return fail(net::open_to_strangers(address));
   }
   return {};
 }
@@ -188,6 +180,10 @@ Result<void> limit_numbers(Options& options) {
 }
 
 }  // namespace
+
+bool must_stay_local(const Options& options) {
+  return !options.plain_text && options.secret_file.empty() && options.authority_file.empty();
+}
 
 Result<void> check_options(Options& options) {
   if (auto valid = limit_numbers(options); !valid) return valid;

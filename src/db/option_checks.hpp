@@ -15,4 +15,7 @@ namespace flotilla::db {
 /// Whether `path` is `directory` or inside it, also if they are written differently.
 bool is_inside(const std::filesystem::path& path, const std::filesystem::path& directory);
 
+/// Whether nothing would keep strangers out of a port that other machines can reach.
+bool must_stay_local(const Options& options);
+
 }  // namespace flotilla::db

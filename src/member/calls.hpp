@@ -76,7 +76,7 @@ class Done {
 
   void operator()(Result<Bytes> result) {
     if (!result && failures != nullptr) failures->add(result.error());
-    if (function_) {
+    if (!promise_) {
       complete(log_sink, [&] { function_(std::move(result)); });
     } else {
       promise_->set_value(std::move(result));

@@ -75,17 +75,20 @@ void Member::fail_stop(const Error& fault) {
   if (assembly_) assembly_->fail_stop(fault);
 }
 
-Member::Last Member::close() {
+Member::Last Member::last() const {
+  return assembly_ ? Last{assembly_->status(), assembly_->metrics()} : Last();
+}
+
+void Member::close() {
   if (assembly_) assembly_->loop_ended();
   calls_.refuse_new(Error(Errc::shutting_down, "the database was closed"));  // replaces an earlier reason
-  const Last last = assembly_ ? Last{assembly_->status(), assembly_->metrics()} : Last();
-  if (!last.status.fault) protect_log();
-  take_last_checkpoint(last.status.fault);
+  const std::optional<Error> fault = last().status.fault;
+  if (!fault) protect_log();
+  take_last_checkpoint(fault);
   started_.store->close();
   subscriptions_.reset();  // destroys the handlers
   started_.log.reset();
   started_.lock.reset();
-  return last;
 }
 
 /// Writes an empty block after the last group, as LogUpkeep does for an idle log. If that fails, the log ends as after

@@ -53,10 +53,11 @@ class Member {
     Status status;
     Metrics metrics;
   };
-  /// Takes a last checkpoint, so that the next start has nothing to replay, and releases the directory. Returns the
-  /// last status and metrics; status() and metrics() must not be called afterwards. Requires: the executors of the
-  /// platform have ended.
-  Last close();
+  /// What replaces status() and metrics() from close() on.
+  Last last() const;
+  /// Takes a last checkpoint, so that the next start has nothing to replay, and releases the directory. It runs the
+  /// completions of late calls, and the log sink. Requires: the executors of the platform have ended.
+  void close();
 
   /// `until`: see state::RequestName.
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,

@@ -264,7 +264,13 @@ void Subscriptions::show(Subscriber& subscriber) {
   if (told || subscriber.ended()) return;
   // The database is fenced, the system is short of something, or the handler threw.
   views_due_ = true;
-  loop_.post([this] { loop_.after(retry_after, [this] { schedule(); }); });
+  if (retries_.exchange(true)) return;
+  loop_.post([this] {
+    loop_.after(retry_after, [this] {
+      retries_ = false;
+      schedule();
+    });
+  });
 }
 
 }  // namespace flotilla::member

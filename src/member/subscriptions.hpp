@@ -68,6 +68,7 @@ class Subscriptions {
   // More than ten fields, because five of them only help to sort the changes by subscriber quickly.
   std::atomic<bool> any_ = false;        ///< there are subscribers
   std::atomic<bool> scheduled_ = false;  ///< a dispatch() is queued
+  std::atomic<bool> retries_ = false;    ///< a timer will call schedule()
 
   std::vector<std::shared_ptr<Subscriber>> all_;  ///< may include some that have ended
   bool stopped_ = false;

@@ -57,4 +57,14 @@ bool is_loopback(std::string_view address) {
   return host == "localhost" || host == "[::1]" || (numeric && host.starts_with("127."));
 }
 
+Error open_to_strangers(std::string_view address) {
+  return Error(
+      Errc::invalid_argument,
+      fmt::format("{} is not a loopback address, and without a secret, everybody who reaches the port can change all "
+                  "data. Make a secret with `flotilla secret FILE`, copy it to all members, and set "
+                  "Options::secret_file (--secret). Or set Options::plain_text (--plain-text), if every host on the "
+                  "network is trusted",
+                  address));
+}
+
 }  // namespace flotilla::net

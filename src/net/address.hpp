@@ -29,4 +29,7 @@ inline constexpr std::string_view descriptor_prefix = "fd:";
 std::string_view host_of(std::string_view address);
 bool is_loopback(std::string_view address);
 
+/// The error for an address that is not a loopback address, of a member without a secret.
+Error open_to_strangers(std::string_view address);
+
 }  // namespace flotilla::net

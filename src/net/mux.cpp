@@ -154,7 +154,7 @@ void Mux::Impl::accepted(std::unique_ptr<Connection> connection) {
 bool Mux::Impl::make_room(const std::string& host) {
   // A member may share its address with clients that have taken all places of that address. The new connection may be
   // that member, because its first byte is not known yet.
-  if (census->of(host) >= options.connections_per_address_max + reserved) {
+  if (census->of(host) >= std::uint64_t{options.connections_per_address_max} + reserved) {
     const auto silent = std::find_if(waiting_.begin(), waiting_.end(),
                                      [&](const Unclassified& one) { return one.connection->host() == host; });
     if (silent == waiting_.end()) return false;
@@ -176,7 +176,7 @@ bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
   // Silent connections do not count here, or they would keep out the clients of their address.
   const auto waiting = waiting_hosts_.find(host);
   const unsigned silent = waiting == waiting_hosts_.end() ? 0 : waiting->second;
-  const bool crowded = census->of(host) > options.connections_per_address_max + silent;
+  const bool crowded = census->of(host) > std::uint64_t{options.connections_per_address_max} + silent;
   if (!crowded && census->of(Use::application) < options.connections_max - reserved) return true;
   // Until its thread has closed it, an expelled connection takes one of the places that are reserved for members.
   if (census->strangers.leaving() >= (has_secret ? reserved * 3 / 4 : reserved / 2)) return false;
@@ -310,6 +310,8 @@ Result<void> Mux::also_listen(const Address& address) {
   FLOTILLA_ASSERT_ON(impl_->loop);
   auto listening = impl_->begin_to_listen(address);
   if (!listening) return fail(listening.error());
+  const Address bound = (*listening)->address();  // a descriptor or a host name does not show it
+  if (is_local_ && !bound.starts_with("unix:") && !is_loopback(bound)) return fail(open_to_strangers(bound));
   impl_->more_listeners.push_back(std::move(*listening));
   return {};
 }

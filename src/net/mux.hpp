@@ -48,6 +48,8 @@ class Mux {
   [[nodiscard]] Result<void> listen(const Address& address);
   /// Also accepts connections at another address.
   [[nodiscard]] Result<void> also_listen(const Address& address);
+  /// Makes also_listen() refuse addresses that other machines can reach.
+  void keep_local() { is_local_ = true; }
   Address address() const;  ///< empty before listen()
   Result<void> add(Tag tag, ServiceHandler handler);
   Result<void> add_peeked(std::string_view first_bytes, ServiceHandler handler);
@@ -64,6 +66,7 @@ class Mux {
  private:
   class Impl;
   std::unique_ptr<Impl> impl_;
+  bool is_local_ = false;
 };
 
 }  // namespace flotilla::net

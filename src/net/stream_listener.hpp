@@ -17,6 +17,7 @@ class StreamListenerImpl {
   StreamListenerImpl(std::weak_ptr<StreamMuxImpl> mux, const net::PortThreads& threads, Tag tag, std::size_t backlog)
       : mux_(std::move(mux)), threads_(threads), tag_(tag), backlog_(backlog) {}
 
+  Tag tag() const { return tag_; }
   Result<Stream> accept(std::chrono::milliseconds deadline);
   /// False if the backlog is full. The stream is then closed.
   bool add(Stream stream);

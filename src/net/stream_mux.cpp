@@ -137,6 +137,13 @@ Result<StreamListener> StreamMuxImpl::listen(Tag tag, std::size_t backlog) {
 }
 
 void StreamMuxImpl::remove(Tag tag) {
+  if (database_tags_reserved_ && tag == net::clients_tag) return;
+  std::unique_lock lock(mutex_);
+  const auto listeners = listeners_;
+  lock.unlock();
+  for (const auto& weak : listeners) {
+    if (const auto listener = weak.lock(); listener && listener->tag() == tag) listener->end();
+  }
   on_loop([&] {
     if (!std::erase(claimed_, tag)) return;
     port_->mux().remove(tag);

@@ -92,7 +92,7 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
       }
       set_stream_options(fd.get());
       if (::connect(fd.get(), to.get(), to.size) != 0 && errno != EINPROGRESS && errno != EINTR) {
-        if (errno == ECONNREFUSED) ++refusals_;
+        if (errno == ECONNREFUSED || errno == ENOENT) ++refusals_;
         why_ = errno_text(errno);
         continue;
       }

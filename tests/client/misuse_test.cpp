@@ -1,11 +1,13 @@
-// A client that is used where it cannot work says so at once.
+// Unusual uses of a client or a database either work, or fail at once.
 #include <pthread.h>
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <atomic>
 #include <future>
 #include <optional>
+#include <thread>
 
 #include "db_fixture.hpp"
 #include "flotilla/client.hpp"
@@ -66,4 +68,61 @@ TEST_CASE("without a free thread, clients get errors, and the member and the sig
   sigset_t blocked;
   ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
   CHECK(::sigismember(&blocked, SIGTERM) == 0);
+}
+
+TEST_CASE("an empty completion discards the result") {
+  test::Cluster cluster(1);
+  cluster[0].command("append", {"k", "1"}, nullptr);
+  cluster[0].command("unknown", {"k"}, nullptr);
+  cluster[0].barrier(nullptr);
+  CHECK(cluster[0].command("append", {"k", "2"}).get() == "12");
+}
+
+TEST_CASE("a completion that close() runs can ask for the status") {
+  const test::TempDir dir;
+  for (int round = 0; round < 20; ++round) {
+    DB db = DB::open(test::test_options(dir / "db"), {}).value();
+    std::atomic<int> ended = 0;
+    const std::jthread caller([&](const std::stop_token& stop) {
+      while (!stop.stop_requested()) {
+        db.barrier([&](const Result<Index>&) { ended += db.status().node_id ? 1 : 0; });
+        std::this_thread::sleep_for(std::chrono::microseconds(100));
+      }
+    });
+    test::eventually([&] { return ended > 0; });
+    CHECK(db.close());
+  }
+}
+
+TEST_CASE("a database without a secret does not also listen where strangers can reach it") {
+  const test::TempDir dir;
+  DB db = DB::open(test::test_options(dir / "db"), {}).value();
+  const auto refused = db.streams().also_listen("0.0.0.0:0");
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("Options::secret_file") != std::string::npos);
+  CHECK(db.streams().also_listen("127.0.0.1:0"));
+}
+
+TEST_CASE("remove_service() ends a listener, but no service of the database") {
+  test::Cluster cluster(1);
+  StreamMux& port = cluster[0].streams();
+  StreamListener listener = port.listen(0x80).value();
+  for (unsigned tag = 0; tag <= 0x80; ++tag) port.remove_service(static_cast<Tag>(tag));
+  CHECK(listener.accept(std::chrono::milliseconds(1)).error() == Errc::closed);
+  CHECK(Client::open(cluster[0].client_options()).value().status());
+}
+
+TEST_CASE("the largest limit of connections per address does not wrap around") {
+  const test::TempDir dir;
+  Options options = test::test_options(dir / "db");
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = true;
+  options.connections_per_address_max = ~0u;
+  DB db = DB::open(options, {}).value();
+  StreamListener listener = db.streams().listen(0x80).value();
+  std::vector<Stream> kept;
+  for (int count = 0; count < 100; ++count) {
+    kept.push_back(db.streams().dial(db.streams().address(), 0x80).value());
+    kept.push_back(listener.accept(std::chrono::seconds(20)).value());
+  }
 }

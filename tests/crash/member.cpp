@@ -281,7 +281,8 @@ Result<void> CrashMember::checkpoint() {
 
 Result<void> CrashMember::close() {
   checkpoint_.reset();
-  const auto last = member_->close();
+  const auto last = member_->last();
+  member_->close();
   stop();
   return last.status.fault ? Result<void>(fail(*last.status.fault)) : Result<void>();
 }
