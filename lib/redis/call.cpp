@@ -172,6 +172,20 @@ Elements::Walk random_element(Space& space, const Elements& elements, std::strin
     for (std::uint64_t i = space.random() % size; i > 0; --i) at.next();
     return at;
   }
+  // The first element after a random hash would favor those that follow large gaps. So this takes a random place in a random
+  // window of hashes, and tries again if that place is empty. A window has two elements on average, and rarely more than six.
+  constexpr std::uint64_t hashes = std::uint64_t{1} << 48;
+  constexpr std::uint64_t places = 6;
+  constexpr int tries_max = 32;
+  const std::uint64_t window = 2 * hashes / size;
+  for (int tries = 0; tries < tries_max; ++tries) {
+    const std::uint64_t end = space.random() % (hashes + window);
+    std::uint64_t place = space.random() % places;
+    for (auto at = elements.seek(std::string(prefix) + name_from(end - std::min(end, window)));
+         at.valid() && at.name().starts_with(prefix) && hash_of(at.name().substr(prefix.size())) < end; at.next()) {
+      if (place-- == 0) return at;
+    }
+  }
   auto at = elements.seek(std::string(prefix) + name_from(space.random() >> 16));
   return at.valid() && at.name().starts_with(prefix) ? std::move(at) : elements.seek(prefix);
 }

@@ -75,7 +75,7 @@ void time_left(Call& call, bool seconds, bool from_now) {
   if (!row) return call.out.integer(-2);
   if (row->expires == 0) return call.out.integer(-1);
   const std::int64_t left = row->expires - (from_now ? call.space.now() : 0);
-  call.out.integer(seconds ? (left + 500) / 1000 : left);
+  call.out.integer(seconds ? left / 1000 + (left % 1000) / 500 : left);
 }
 
 void persist(Call& call) {

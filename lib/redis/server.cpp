@@ -107,13 +107,16 @@ std::optional<std::string> Server::rules_of(std::string_view user) const {
   return std::optional<std::string>(txn->table(users_table).get(user));
 }
 
-const CommandInfo* Server::other_command(std::string_view name) const {
+const CommandInfo* Server::other_command(std::string_view spelled) const {
+  const std::string name = lower(spelled);
   if (name == common_entry || name.starts_with("redis_") || name.starts_with("redis:"))
     return nullptr;  // they are ours
+  const CommandInfo* found = nullptr;
   for (const CommandInfo& info : db.commands()) {
-    if (lower(info.name) == name) return &info;
+    if (info.name == spelled) return &info;
+    if (found == nullptr && lower(info.name) == name) found = &info;
   }
-  return nullptr;
+  return found;
 }
 
 void Server::pause(Clock::time_point until, bool all) {

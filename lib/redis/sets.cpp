@@ -1,5 +1,6 @@
 // Sets: the elements are named after their members, and have no values.
 #include <algorithm>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -120,13 +121,13 @@ void combine(std::vector<Elements>& sets, Operation operation, Take take) {
     std::stable_sort(sets.begin(), sets.end(),
                      [](const Elements& a, const Elements& b) { return a.size() < b.size(); });
   }
+  std::set<std::string_view> seen;
   for (std::size_t i = 0; i < (operation == Operation::any ? sets.size() : 1); ++i) {
     for (auto at = sets[i].first(); at.valid(); at.next()) {
       const auto has = [&](const Elements& other) { return other.get(at.name()).has_value(); };
-      const bool wanted = operation == Operation::all ? std::all_of(sets.begin() + 1, sets.end(), has)
-                          : operation == Operation::difference
-                              ? std::none_of(sets.begin() + 1, sets.end(), has)
-                              : std::none_of(sets.begin(), sets.begin() + static_cast<std::ptrdiff_t>(i), has);
+      const bool wanted = operation == Operation::all          ? std::all_of(sets.begin() + 1, sets.end(), has)
+                          : operation == Operation::difference ? std::none_of(sets.begin() + 1, sets.end(), has)
+                                                               : seen.insert(at.name()).second;
       if (wanted && !take(at)) return;
     }
   }

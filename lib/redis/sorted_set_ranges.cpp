@@ -76,7 +76,9 @@ double next_score(double score) {
 /// The first place in the direction of the selection, or one shortly before it.
 SortedSet::Place begin_of(const SortedSet& set, const Selection& selection) {
   if (selection.by == Selection::By::score) {
-    if (!selection.reverse) return set.seek(selection.low.score);
+    if (!selection.reverse)
+      return set.seek(selection.low.excluded ? next_score(selection.low.score) : selection.low.score);
+    if (selection.high.excluded) return set.before(selection.high.score);
     return std::isinf(selection.high.score) && selection.high.score > 0 ? set.after_all()
                                                                         : set.before(next_score(selection.high.score));
   }
@@ -143,7 +145,7 @@ void range(Call& call, const RangeCommand& command) {
     } else if (call.at(i, "LIMIT") && i + 2 < call.args.size()) {
       selection.offset = call.integer(i + 1);
       selection.limit = std::max<std::int64_t>(-1, call.integer(i + 2));
-      limited = true;
+      limited = call.integer(i + 2) != -1;
       i += 2;
     } else if (!command.fixed && call.at(i, "REV")) {
       selection.reverse = true;

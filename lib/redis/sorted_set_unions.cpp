@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <cmath>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -20,23 +21,37 @@ enum class Aggregate { sum, lowest, highest };
 using Hashed = std::pair<std::uint64_t, std::string_view>;
 using Scores = std::map<Hashed, double>;
 
-template <class Visit>
-void visit_scores(Call& call, std::string_view key, double weight, Visit visit) {
-  const auto row = call.space.find(key);
-  const auto weigh = [&](std::string_view member, double score) {
-    call.space.spend(128);  // for the search in the result
-    const double weighed = score * weight;
-    visit(Hashed(XXH3_64bits(member.data(), member.size()), member), std::isnan(weighed) ? 0 : weighed);
-  };
-  if (row && row->type == Type::set) {
-    const Elements set(call.space, key, Type::set, row);
-    for (auto at = set.first(); at.valid(); at.next()) weigh(text_of_hashed(at.name(), at.value()), 1);
-  } else {
-    const SortedSet set(call, key);
-    if (set.empty()) return;
-    for (auto at = set.at(0); at.valid(); at.next()) weigh(at.member(), at.score());
+/// A set or a sorted set, with its weight.
+class Input {
+ public:
+  Input(Call& call, std::string_view key, double weight) : weight_(weight) {
+    if (const auto row = call.space.find(key); row && row->type == Type::set) {
+      plain_.emplace(call.space, key, Type::set, row);
+    } else {
+      sorted_.emplace(call, key);
+    }
   }
-}
+  std::uint64_t size() const { return plain_ ? plain_->size() : sorted_->size(); }
+  std::optional<double> score(std::string_view member) const {
+    if (plain_) return plain_->get(hashed_name(member)) ? std::optional(weigh(1)) : std::nullopt;
+    const auto found = sorted_->score(member);
+    return found ? std::optional(weigh(*found)) : std::nullopt;
+  }
+  void for_each(auto visit) const {
+    if (plain_) {
+      for (auto at = plain_->first(); at.valid(); at.next()) visit(text_of_hashed(at.name(), at.value()), weigh(1));
+    } else if (!sorted_->empty()) {
+      for (auto at = sorted_->at(0); at.valid(); at.next()) visit(at.member(), weigh(at.score()));
+    }
+  }
+
+ private:
+  double weigh(double score) const { return std::isnan(score * weight_) ? 0 : score * weight_; }
+
+  std::optional<Elements> plain_;
+  std::optional<SortedSet> sorted_;
+  double weight_;
+};
 
 double aggregate(double left, double right, Aggregate how) {
   if (how == Aggregate::lowest) return std::min(left, right);
@@ -81,22 +96,33 @@ Inputs read_inputs(const Call& call, Operation operation, bool stores, std::stri
 }
 
 Scores combine(Call& call, const Inputs& inputs, Operation operation) {
+  const auto open = [&](std::size_t i) { return Input(call, call.args[inputs.first + i], inputs.weights[i]); };
+  // Like Redis, this begins with the smallest input. The order decides the last digit of a sum.
+  std::vector<std::pair<std::uint64_t, std::size_t>> order;
+  for (std::size_t i = 0; i < inputs.keys; ++i) order.emplace_back(open(i).size(), i);
+  if (operation != Operation::difference) std::sort(order.begin(), order.end());
   Scores result;
-  for (std::size_t i = 0; i < inputs.keys; ++i) {
-    const Operation now = i == 0 ? Operation::any : operation;
-    Scores common;
-    visit_scores(call, call.args[inputs.first + i], inputs.weights[i], [&](const Hashed& member, double score) {
-      const auto at = result.lower_bound(member);
-      if (at == result.end() || at->first != member) {
-        if (now == Operation::any) result.emplace_hint(at, member, score);
-      } else if (now == Operation::difference) {
-        result.erase(at);
-      } else {
+  for (const auto& [size, i] : order) {
+    const Input input = open(i);
+    const Operation now = i == order.front().second ? Operation::any : operation;
+    if (now != Operation::any && result.size() <= size) {  // always true for an intersection
+      for (auto at = result.begin(); at != result.end();) {
+        call.space.spend(at->first.second.size());  // for its hash
+        const auto score = input.score(at->first.second);
+        if (score) at->second = aggregate(at->second, *score, inputs.how);
+        at = score.has_value() == (now == Operation::all) ? std::next(at) : result.erase(at);
+      }
+      continue;
+    }
+    input.for_each([&](std::string_view text, double score) {
+      call.space.spend(128);  // for the search in the result
+      const Hashed member(XXH3_64bits(text.data(), text.size()), text);
+      if (now == Operation::difference) {
+        result.erase(member);
+      } else if (const auto [at, is_new] = result.try_emplace(member, score); !is_new) {
         at->second = aggregate(at->second, score, inputs.how);
-        if (now == Operation::all) common.insert(common.end(), result.extract(at));
       }
     });
-    if (now == Operation::all) result = std::move(common);
   }
   return result;
 }
