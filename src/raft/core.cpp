@@ -210,6 +210,7 @@ void Core::State::step_down(Term new_term, NodeId leader) {
 
 void Core::State::become_follower(Term new_term, NodeId leader) {
   step_down(new_term, leader);
+  if (leader) votes_in_vain = 0;
   reset_election_timer();
 }
 

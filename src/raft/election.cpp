@@ -31,6 +31,16 @@ void Core::State::reset_election_timer() {
   if (reluctant) election_timeout *= reluctance;
 }
 
+/// A vote waits for a disk. If that takes longer than the timeout, no election would ever end. So after some in vain, each
+/// gets twice as much time. Pre-votes keep their pace, so a cluster recovers quickly once a majority is back.
+void Core::State::reset_timer_after_vote() {
+  constexpr unsigned usual_votes = 3;
+  constexpr unsigned doublings_max = 3;
+  reset_election_timer();
+  votes_in_vain = std::min(votes_in_vain + 1, usual_votes + doublings_max);
+  if (votes_in_vain > usual_votes && !reluctant) election_timeout <<= votes_in_vain - usual_votes;
+}
+
 void Core::State::tick_election() {
   FLOTILLA_ASSERT(leading() == nullptr);
   ++election_ticks;
@@ -88,7 +98,8 @@ void Core::State::start_pre_vote() {
 void Core::State::start_election(bool ordered_by_leader) {
   FLOTILLA_ASSERT(may_campaign());
   FLOTILLA_ASSERT(leading() == nullptr);
-  become_follower(term.next(), NodeId{});
+  step_down(term.next(), NodeId{});
+  reset_timer_after_vote();
   voted_for = options.id;
   Candidate candidate;
   candidate.pre = false;
@@ -148,6 +159,7 @@ void Core::State::become_leader() {
   }
   role_state = std::move(leader);
   leader_id = options.id;
+  votes_in_vain = 0;
   append(EntryType::noop, SharedBytes{}, tail.last_time());
 }
 
@@ -162,7 +174,7 @@ void Core::State::handle(const Message& envelope, const VoteRequest& request) {
   if (voted_for != envelope.from) {
     voted_for = envelope.from;
     hard_state_dirty = true;
-    reset_election_timer();
+    reset_timer_after_vote();
   }
   send_after_sync(envelope.from, VoteReply{.pre = false, .granted = true});
 }

@@ -441,6 +441,7 @@ void Core::State::tick_leader() {
   if (quorum_is_silent() || storage_stalls()) return become_follower(term, NodeId{});
   tick_transfer();
   if (leading() == nullptr) return;
+  confirm_reads();  // after a change of the members, they may need no further answer
   leading()->commit_before_tick = commit_index;
   if (++leading()->heartbeat_ticks >= options.heartbeat_ticks) broadcast_heartbeat();
 }

@@ -112,6 +112,7 @@ struct Core::State {
 
   // election.cpp
   void reset_election_timer();
+  void reset_timer_after_vote();
   void tick_election();
   bool may_campaign() const;
   unsigned ended_leader_timeout() const;
@@ -245,6 +246,7 @@ struct Core::State {
   NodeId leader_id;
   unsigned election_ticks = 0;    ///< since this member last heard from the leader or granted a vote
   unsigned election_timeout = 0;  ///< drawn again at each reset
+  unsigned votes_in_vain = 0;     ///< that this member has cast since it last knew a leader
   /// Whether the process of the leader has probably ended. It is false again if anything arrives from the leader.
   bool leader_ended = false;
   bool reluctant = false;  ///< see Core::set_reluctant()

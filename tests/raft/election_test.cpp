@@ -511,6 +511,20 @@ TEST_CASE("a new leader sends its first entry before time passes, however long i
   CHECK(cluster.core(1).commit_index() == Index{5001});
 }
 
+TEST_CASE("an election ends although each write takes longer than any first timeout") {
+  Cluster cluster(3);
+  std::map<std::uint64_t, unsigned> busy_ticks;
+  for (const std::uint64_t id : {1, 2, 3}) cluster.member(id).auto_sync = false;
+  for (int tick = 0; tick < 3000 && !cluster.leader(); ++tick) {
+    cluster.tick_all();
+    for (const std::uint64_t id : {1, 2, 3}) {
+      const auto& writing = cluster.member(id).writing;
+      while (!writing.empty() && (!writing.front().must_write() || ++busy_ticks[id] % 30 == 0)) cluster.sync_one(id);
+    }
+  }
+  CHECK(cluster.leader());
+}
+
 TEST_CASE("a restarted member has the same term and vote (A2)") {
   Cluster cluster(3);
   cluster.elect(2);

@@ -229,6 +229,19 @@ TEST_CASE("a leader refuses a read while too many others wait for their confirma
   CHECK_FALSE(answered[0].read_index);
 }
 
+TEST_CASE("a read is confirmed once the voter for which it waits is removed") {
+  Cluster cluster(2);
+  cluster.elect(1);
+  cluster.crash(2);
+  cluster.core(1).request_read(7);
+  cluster.settle();
+  REQUIRE(cluster.core(1).propose_configuration(voters({1}), 0));
+  cluster.tick_all(2);
+  const auto answered = reads(cluster, 1);
+  REQUIRE(answered.size() == 1);
+  CHECK(answered[0].read_index);
+}
+
 TEST_CASE("the bytes of an unfinished message keep the leader in office, but confirm no read") {
   Cluster cluster(3);
   cluster.elect(1);
