@@ -195,8 +195,8 @@ class Cluster {
   /// still be down or separated at the end.
   void run_with_faults(std::chrono::nanoseconds span);
 
-  /// Connects and starts all members, lets time pass until they have applied the same commands, and compares their
-  /// tables. Errors:
+  /// Connects and starts all members, lets time pass until all earlier calls have ended and all members have applied
+  /// the same commands, and compares their tables. Errors:
   /// - diverged: a command behaved differently on one member than on another, or when it ran again after a restart. The
   ///   message names the first such command and the difference.
   /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why. First stop

@@ -67,7 +67,9 @@ struct Cluster::Parts {
   Referee referee;
   std::vector<std::unique_ptr<Machine>> machines;
   std::vector<Commands> programs;
-  std::optional<Error> failed_start;  ///< of a member that a fault had stopped
+  std::optional<Error> failed_start;                       ///< of a member that a fault had stopped
+  std::shared_ptr<char> calls = std::make_shared<char>();  ///< unfinished calls since the last settle() share it
+  std::uint64_t settled = 0;  ///< how often. The repairs of earlier faults must not undo what a test does afterwards
   Duration begin{};
   bool passing = false;       ///< time passes
   std::exception_ptr thrown;  ///< see noting_exceptions()
@@ -142,8 +144,8 @@ void Cluster::Parts::outside_members(std::function<void()> act) {
 }
 
 void Cluster::Parts::start_later(std::size_t member) {
-  scheduler.at(scheduler.now() + scheduler.between(0ms, 3s), nullptr, [this, member] {
-    if (machines[member]->running()) return;
+  scheduler.at(scheduler.now() + scheduler.between(0ms, 3s), nullptr, [this, member, since = settled] {
+    if (since != settled || machines[member]->running()) return;
     if (auto started = start(member); !started && !failed_start) failed_start = started.error();
   });
 }
@@ -162,8 +164,9 @@ void Cluster::Parts::strike() {
     case 4: return network.reset(machine.host(), host_of(other));
     default:
       network.partition(machine.host(), host_of(other));
-      scheduler.at(scheduler.now() + scheduler.between(100ms, 5s), nullptr,
-                   [this, member, other] { network.heal(host_of(member), host_of(other)); });
+      scheduler.at(scheduler.now() + scheduler.between(100ms, 5s), nullptr, [this, member, other, since = settled] {
+        if (since == settled) network.heal(host_of(member), host_of(other));
+      });
   }
 }
 
@@ -234,7 +237,7 @@ void Cluster::command(std::size_t member, std::string_view name, std::initialize
 
 void Cluster::command(std::size_t member, std::string_view name, std::span<const std::string_view> args,
                       Completion done, const CallOptions& call) {
-  if (!done) done = [](const Result<Bytes>&) {};
+  done = [inner = std::move(done), unfinished = parts_->calls](Result<Bytes> result) { inner(std::move(result)); };
   if (!is_running(member)) return done(fail(Errc::closed, fmt::format("member {} does not run", member)));
   parts_->at(member).member().command(name, args, member::Done(Completion(parts_->noting_exceptions(std::move(done)))),
                                       call);
@@ -247,9 +250,12 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name,
 
 Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::span<const std::string_view> args) {
   std::optional<Result<Bytes>> result;
-  command(member, name, args, [&result](Result<Bytes> outcome) { result = std::move(outcome); });
+  auto token = std::make_shared<char>();
+  const std::weak_ptr pending = token;
+  command(member, name, args,
+          [&result, token = std::move(token)](Result<Bytes> outcome) { result = std::move(outcome); });
   // Every call ends by its deadline, unless the member does. Its calls then never end.
-  run_until([&] { return result || !is_running(member); }, std::chrono::hours(24 * 365));
+  run_until([&] { return result || pending.expired() || !is_running(member); }, std::chrono::hours(24 * 365));
   return result.value_or(
       fail(Errc::outcome_unknown,
            fmt::format("member {} ended before the result arrived; the command may still take effect", member)));
@@ -363,12 +369,15 @@ Result<void> Cluster::settle() {
     if (is_running(i)) continue;
     if (auto started = start(i); !started && !differs()) return started;
   }
+  const std::weak_ptr earlier_calls = std::exchange(parts.calls, std::make_shared<char>());
   std::optional<std::string> reason;
-  const auto settled = [&] { return differs() || !(reason = parts.unsettled()); };
+  const auto settled = [&] { return differs() || (!(reason = parts.unsettled()) && earlier_calls.expired()); };
   const bool done = run_until(settled, settled_limit);
+  ++parts.settled;
   if (differs()) return fail(*parts.referee.difference());
   if (parts.failed_start) return fail(*std::exchange(parts.failed_start, std::nullopt));
-  if (!done) return fail(Errc::timeout, "the members do not come to the same state: " + *reason);
+  if (!done)
+    return fail(Errc::timeout, "the members do not come to the same state: " + reason.value_or("a call has not ended"));
   std::set<std::uint64_t> contents;
   for (std::size_t i = 0; i < size(); ++i) {
     const ReadResult txn = read(i);

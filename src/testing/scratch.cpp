@@ -66,7 +66,7 @@ struct Scratch::Parts {
     entry.payload = std::move(payload);
     raft::seal(entry);
     log.push_back(entry);
-    last_ran = std::time(nullptr);
+    last_ran = std::chrono::steady_clock::now();
     return database.store->apply({&entry, 1});
   }
 
@@ -77,7 +77,7 @@ struct Scratch::Parts {
   std::vector<Write> writes;
   std::uint64_t time = first_time;
   std::uint64_t sequence = 0;
-  std::time_t last_ran = 0;
+  std::chrono::steady_clock::time_point last_ran;
 };
 
 Scratch::Scratch(const Commands& commands) : parts_(std::make_unique<Parts>(commands)) {
@@ -162,7 +162,7 @@ std::optional<Bytes> Scratch::get(std::string_view table, std::string_view key) 
 
 Result<void> Scratch::run_again() const {
   // A clock that counts seconds must show another time.
-  while (std::time(nullptr) == parts_->last_ran) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  std::this_thread::sleep_until(parts_->last_ran + std::chrono::milliseconds(1020));  // time() lags by a tick
   Database again(parts_->commands, parts_->referee, "another run");
   Random random(parts_->log.size());
   for (std::span<const raft::Entry> rest = parts_->log; !rest.empty();) {

@@ -262,6 +262,33 @@ TEST_CASE("the outcome of a command is unknown if its simulated member ends firs
   CHECK(cluster.command(0, "put", {"t", "k", "1"}).error() == Errc::outcome_unknown);
 }
 
+TEST_CASE("a call ends if its simulated member restarts within one task") {
+  Cluster cluster(standard_commands());
+  cluster.pause(0, 1s);
+  cluster.after(500ms, [&] {
+    cluster.kill(0);
+    REQUIRE(cluster.start(0));
+  });
+  CHECK(cluster.command(0, "put", {"t", "k", "1"}).error() == Errc::outcome_unknown);
+}
+
+TEST_CASE("settle() waits for commands that were just called") {
+  Cluster cluster(counting());
+  cluster.command(0, "try", {}, {});
+  CHECK_FALSE(cluster.settle().has_value());
+}
+
+TEST_CASE("no repair of an earlier fault follows settle()") {
+  for (std::uint64_t seed = 1; seed <= 5; ++seed) {
+    Cluster cluster(standard_commands(), {.seed = seed});
+    cluster.run_with_faults(3s);
+    REQUIRE(cluster.settle());
+    for (std::size_t i = 0; i < 3; ++i) cluster.kill(i);
+    cluster.run_for(5s);
+    for (std::size_t i = 0; i < 3; ++i) CHECK_FALSE(cluster.is_running(i));
+  }
+}
+
 TEST_CASE("invalid commands and options are refused") {
   CHECK_THROWS_AS(Scratch(Commands().add("", nullptr)), std::runtime_error);
   CHECK_THROWS_AS(Cluster(Commands().add("", nullptr)), std::runtime_error);
