@@ -59,7 +59,9 @@ void run_expire(WriteTxn& txn, JobId id) {
 
 int main() {
   Commands commands;
-  commands.add(submit, run_submit).add(claim, run_claim).add(finish, run_finish).add(expire, run_expire);
+  commands.add(submit, run_submit);
+  // These only move or remove jobs. They must run even if the database is full, or the queue could never drain.
+  commands.add_removing(claim, run_claim).add_removing(finish, run_finish).add_removing(expire, run_expire);
   DB db = DB::open({.data_dir = "jobs.data"}, commands).value();
   const JobId id = db.call(submit, "resize cat.png").value();
 

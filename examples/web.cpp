@@ -44,6 +44,7 @@ asio::awaitable<void> serve(DB& db, AsioStream client) {
     http::request<http::string_body> request;
     co_await http::async_read(client, buffer, request, use_awaitable);
     Answer response = co_await answer_to(db, request);
+    if (request.method() == http::verb::head) response.body().clear();
     more = request.keep_alive();
     response.keep_alive(more);
     co_await http::async_write(client, response, use_awaitable);

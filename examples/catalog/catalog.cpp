@@ -117,7 +117,7 @@ std::string record_key(const Package& package, Identity identity) {
 
 flotilla::Commands commands() {
   flotilla::Commands all;
-  all.add("upsert_package", upsert_package).add("remove_package", remove_package);
+  all.add("upsert_package", upsert_package).add_removing("remove_package", remove_package);
   return all;
 }
 

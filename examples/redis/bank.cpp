@@ -1,5 +1,6 @@
 // A replicated bank for Redis clients of any language. examples/README.md shows how to use it.
 #include <charconv>
+#include <climits>
 #include <csignal>
 #include <iostream>
 #include <string>
@@ -11,10 +12,11 @@ namespace redis = flotilla::redis;
 
 namespace {
 
+/// Returns -1 unless all of `text` is a number.
 long number(std::string_view text) {
   long value = -1;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
+  const char* const end = text.data() + text.size();
+  return std::from_chars(text.data(), end, value).ptr == end ? value : -1;
 }
 
 redis::Reply transfer(flotilla::WriteTxn& txn, const flotilla::Args& args) {
@@ -22,9 +24,10 @@ redis::Reply transfer(flotilla::WriteTxn& txn, const flotilla::Args& args) {
   const long cents = number(args[2]);
   const long from = number(accounts.get(args[0]).value_or("0"));
   const long to = number(accounts.get(args[1]).value_or("0"));
-  if (cents <= 0) return redis::Reply::error("ERR the amount must be positive");
+  if (cents <= 0) return redis::Reply::error("ERR the amount must be a positive integer");
   if (from < cents) return redis::Reply::error("NOFUNDS " + std::string(args[0]) + " has only " + std::to_string(from));
   if (args[0] == args[1]) return redis::Reply::status("OK");
+  if (cents > LONG_MAX - to) return redis::Reply::error("ERR the balance would be too large");
   accounts.put(args[0], std::to_string(from - cents));
   accounts.put(args[1], std::to_string(to + cents));
   return redis::Reply::status("OK");
@@ -41,10 +44,12 @@ int main(int count, char** words) {
   redis::Commands commands = redis::data_types();
   commands.write("transfer", 3, transfer);
   commands.write("deposit", 2, [](flotilla::WriteTxn& txn, const flotilla::Args& args) {
-    if (number(args[1]) <= 0) return redis::Reply::error("ERR the amount must be positive");
-    const long balance = number(txn.table("accounts").get(args[0]).value_or("0")) + number(args[1]);
-    txn.table("accounts").put(args[0], std::to_string(balance));
-    return redis::Reply::integer(balance);
+    const long cents = number(args[1]);
+    const long balance = number(txn.table("accounts").get(args[0]).value_or("0"));
+    if (cents <= 0) return redis::Reply::error("ERR the amount must be a positive integer");
+    if (cents > LONG_MAX - balance) return redis::Reply::error("ERR the balance would be too large");
+    txn.table("accounts").put(args[0], std::to_string(balance + cents));
+    return redis::Reply::integer(balance + cents);
   });
   commands.read("balance", 1, [](const redis::View& view, const flotilla::Args& args) {
     return redis::Reply::integer(number(view.table("accounts").get(args[0]).value_or("0")));

@@ -29,7 +29,7 @@ for _ in $(seq 300); do
   sleep 0.1
 done
 
-expect "ERR the amount must be positive" 1 deposit alice nothing
+expect "ERR the amount must be a positive integer" 1 deposit alice nothing
 expect 9000 2 balance alice
 expect OK 0 transfer alice bob 2500
 expect 2500 1 BALANCE bob

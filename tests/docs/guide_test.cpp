@@ -30,13 +30,15 @@ Result<Cents> run_transfer_with_fee(WriteTxn& txn, const std::string& from, cons
 }
 
 Result<Cents> pay(DB& db, const std::string& invoice) {
+  std::optional<Error> unknown;  // a refused retry says nothing about an earlier attempt
   for (int attempt = 1;; ++attempt) {
     Result<Cents> left = db.call(transfer("alice", "bob", 25), {.timeout = 5s, .request_id = invoice});
-    if (left || attempt == 10) return left;
+    if (left || left.error() == Errc::command_failed) return left;
     const Errc why = left.error().errc();
-    const bool transient =
-        why == Errc::no_leader || why == Errc::timeout || why == Errc::overloaded || why == Errc::session_full;
-    if (!transient && why != Errc::outcome_unknown) return left;
+    if (why == Errc::outcome_unknown) unknown = left.error();
+    const bool transient = why == Errc::outcome_unknown || why == Errc::no_leader || why == Errc::timeout ||
+                           why == Errc::overloaded || why == Errc::session_full;
+    if (!transient || attempt == 10) return fail(unknown.value_or(left.error()));
     std::this_thread::sleep_for(100ms * attempt);
   }
 }
