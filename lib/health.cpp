@@ -263,7 +263,13 @@ class Assessment {
              count_voters(true) > 0
                  ? "The best candidate may be waiting for a repair of its data. That delays the election, "
                    "so wait for a minute."
-                 : "If this lasts, check the network between the members, and the addresses that they advertise.");
+                 : "If this lasts, check the network between the members, and the addresses that they advertise. If "
+                   "their disks need seconds to sync, raise Options::election_timeout.");
+      return false;
+    }
+    const auto applies = [](const MemberHealth& one) { return one.status && !has_hanging_command(*one.status); };
+    if (std::ranges::none_of(health_.members, applies)) {
+      report("No commands complete, because an earlier one is still running on every member that answers.");
       return false;
     }
     const auto forwards = [](const MemberHealth& one) {
@@ -330,6 +336,12 @@ class Assessment {
       return report(fmt::format("The disk of {} has not finished a write for {} s.", name,
                                 std::chrono::duration_cast<seconds>(status.log_waiting).count()),
                     "Check the disk or its storage system. The member continues by itself when the write ends.");
+    }
+    if (has_hanging_command(status)) {
+      return report(fmt::format("One command has been running on {} for {} s, and all later ones wait.", name,
+                                status.command_running / seconds(1)),
+                    "The member's log names the command. A restart runs it again. If it never ends, see \"A command "
+                    "crashes every member\" in docs/troubleshooting.md.");
     }
     if (!member.snapshot_failure.empty() && !status.refusing) {
       return report(

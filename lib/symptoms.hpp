@@ -57,6 +57,10 @@ inline bool has_hanging_disk(const Status& status) {
   return status.log_waiting >= write_max && status.unwritten != Unwritten::log;
 }
 
+inline bool has_hanging_command(const Status& status) {
+  return status.command_running >= std::chrono::seconds(10);
+}
+
 /// Returns the address that the member has in its own configuration, or else the one on which it listens.
 inline const Address& own_address(const Status& status) {
   const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);

@@ -1,4 +1,5 @@
 # Alerts for clusters of Flotilla. `job` names a cluster, and `instance` a member, as in prometheus.yml beside this file.
+# If your job has another name, change job="flotilla" in two rules below. Otherwise, dead members raise no alert.
 groups:
   - name: flotilla
     rules:
@@ -22,6 +23,19 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} has not finished a write for {{ $value | humanizeDuration }}.
           description: This member does not help to commit. `flotilla status` says whether the others still can.
+      - alert: FlotillaCommandHangs
+        expr: flotilla_command_running_seconds > 30
+        labels: {severity: critical}
+        annotations:
+          summary: A command does not end on {{ $labels.instance }}, and all later ones wait.
+          description: The log of the member names it.
+      - alert: FlotillaMemberCutOff
+        expr: flotilla_has_leader == 0 and on (job) sum by (job) (flotilla_is_leader) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} runs, but does not hear from the leader."
+          description: "`flotilla status` says why."
       - alert: FlotillaMemberSilent
         expr: up{job="flotilla"} == 0
         for: 1m

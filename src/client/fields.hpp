@@ -87,6 +87,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("clock_ahead", status.clock_ahead);
   visit("timers_overdue", status.timers_overdue);
   visit("log_waiting", status.log_waiting);
+  visit("command_running", status.command_running);
   visit("snapshots_installed", status.snapshots_installed);
   visit("snapshots_sent", status.snapshots_sent);
   visit("snapshots", status.snapshots);

@@ -400,8 +400,8 @@ void Assembly::publish_slowly() {
     if (consensus_) status.unreachable = consensus_->unconnected();
     status.cannot_forward = forwarding_ ? forwarding_->trouble() : std::nullopt;
     status.commands_without_version = leadership_.commands_without_version();
-    status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.ahead());
-    status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(timekeeper_.deviation());
+    timekeeper_.report(status);
+    status.command_running = slow_command_.running();
     status.checkpoint_index = checkpoints_.index();
     status.compacting = compaction_.running();
     status.timers_overdue = std::min(timers_.overdue(), status.leader_known_for);

@@ -37,6 +37,10 @@ class SlowCommand {
     seen_again_ = warned_ = false;
     begun_ = before.value_or(now);  // it did not run at the previous tick
   }
+  /// See Status::command_running.
+  std::chrono::milliseconds running() const {
+    return std::chrono::duration_cast<std::chrono::milliseconds>(seen_again_ ? *last_tick_ - begun_ : Duration());
+  }
   /// How many commands were slow. Thread: any.
   std::uint64_t count() const { return count_.load(std::memory_order_relaxed); }
 

@@ -77,4 +77,9 @@ Duration Timekeeper::ahead() const {
   return is_in_use ? clock_.ahead(loop_.now()) : Duration{};
 }
 
+void Timekeeper::report(Status& status) const {
+  status.time_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(ahead());
+  status.clock_ahead = std::chrono::duration_cast<std::chrono::milliseconds>(deviation());
+}
+
 }  // namespace flotilla::member

@@ -7,6 +7,7 @@
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
+#include "flotilla/status.hpp"
 #include "member/log_clock.hpp"
 #include "raft/core.hpp"
 
@@ -30,6 +31,7 @@ class Timekeeper {
   Duration ahead() const;
   /// See Status::clock_ahead.
   Duration deviation() const;
+  void report(Status& status) const;
 
  private:
   void notice_jump(Duration now);

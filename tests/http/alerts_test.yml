@@ -67,3 +67,24 @@ tests:
             exp_annotations:
               summary: The disk of b has not finished a write for 1m 0s.
               description: This member does not help to commit. `flotilla status` says whether the others still can.
+  - name: a command that hangs, and a member that is cut off
+    interval: 30s
+    input_series:
+      - {series: 'flotilla_command_running_seconds{job="flotilla", instance="a"}', values: 0+30x4}
+      - {series: 'flotilla_is_leader{job="flotilla", instance="a"}', values: 1+0x4}
+      - {series: 'flotilla_has_leader{job="flotilla", instance="b"}', values: 0+0x4}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: FlotillaCommandHangs
+        exp_alerts:
+          - exp_labels: {severity: critical, job: flotilla, instance: a}
+            exp_annotations:
+              summary: A command does not end on a, and all later ones wait.
+              description: The log of the member names it.
+      - eval_time: 2m
+        alertname: FlotillaMemberCutOff
+        exp_alerts:
+          - exp_labels: {severity: warning, job: flotilla, instance: b}
+            exp_annotations:
+              summary: b runs, but does not hear from the leader.
+              description: "`flotilla status` says why."

@@ -44,6 +44,15 @@ TEST_CASE("if the disks of a majority are full, the cluster is unavailable, alth
   CHECK(role_of(health.members[1]) == "disk full");
 }
 
+TEST_CASE("a cluster whose command does not end is not healthy") {
+  Cluster cluster;
+  cluster[1].command_running = 15s;
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  says(assess(cluster.answers), "One command has been running on b for 15 s");
+  cluster[0].command_running = cluster[2].command_running = 15s;
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
 TEST_CASE("a disk that hangs is named, and its member does not count") {
   Cluster cluster;
   cluster[1].log_waiting = 5s;
