@@ -174,8 +174,7 @@ asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view 
     }
     asio::steady_timer pause(exchange.client.get_executor());
     for (const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);;) {
-      Result<ReadTxn> read = exchange.db.read();
-      if (!read || read->index().value >= *index) co_return read;
+      if (Result<ReadTxn> read = exchange.db.read(); !read || read->index().value >= *index) co_return read;
       if (std::chrono::steady_clock::now() > deadline)
         co_return fail(Errc::timeout, fmt::format("this member has not applied entry {} yet", *index));
       pause.expires_after(std::chrono::milliseconds(10));

@@ -272,6 +272,7 @@ std::string Observer::history() const {
 namespace {
 
 asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
+  if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, "text/event-stream", "");
   const std::shared_ptr<const Observer> observer = page.observe(exchange.db);
   co_await exchange.begin_stream("text/event-stream");
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());

@@ -218,6 +218,17 @@ TEST_CASE("reads are as current as the request asks for") {
   CHECK(status_of(server.ask("GET", "/tables/t/k?consistency=newest")) == 400);
 }
 
+TEST_CASE("a read that waits for an index holds no transaction") {
+  Server server;
+  const int waiting = server.connect();
+  const std::string_view request = "GET /tables/t/k?consistency=at_least:999999 HTTP/1.1\r\nHost: localhost\r\n\r\n";
+  REQUIRE(::send(waiting, request.data(), request.size(), MSG_NOSIGNAL) > 0);
+  const std::uint64_t before = server.db().metrics().reads;
+  REQUIRE(test::eventually([&] { return server.db().metrics().reads > before + 50; }));
+  CHECK(test::eventually([&] { return server.db().status().readers == 0; }, std::chrono::seconds(5)));
+  ::close(waiting);
+}
+
 TEST_CASE("any command can be called") {
   Server server;
   CHECK(has(server.ask("POST", "/commands/put", R"(["t", "k", "v"])"), R"({"result":""})"));
