@@ -132,7 +132,7 @@ void Channels::deliver(Kind kind, std::string_view channel, std::string_view mes
     const std::optional<bool> found = match_channel(matcher, name, channel);
     if (!found.has_value()) {  // its subscribers may miss this message
       for (const auto& [client, since] : clients) client->expel();
-    } else if (*found) {
+    } else if (*found && !std::ranges::all_of(clients, [](const auto& one) { return one.first->is_expelled(); })) {
       post(clients, letter_of({"pmessage", name, channel, message}));
     }
   }

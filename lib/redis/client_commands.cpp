@@ -146,6 +146,10 @@ void Session::set_tracking(const Words& words) {
   const TrackingOptions options{std::span(words).subspan(3), tracking_ ? &*tracking_ : nullptr};
   const auto target = server_->client(options.redirect != 0 ? options.redirect : id_);
   if (!target) throw Refusal{"ERR The client ID you want redirect to does not exist"};
+  // Enough invalidations disconnect their receiver.
+  if (user_ && target->user != user_->name &&
+      user_->rights.objection(Words{"client", "kill", "id", "0"}, *server_->table))
+    throw Refusal{"NOPERM redirecting to a client of another user needs the right to run CLIENT KILL"};
   server_->tracking.turn_on(id_, user_id(), options, mailbox_, target->mailbox);
   tracking_ = options;
 }

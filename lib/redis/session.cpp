@@ -325,7 +325,12 @@ asio::awaitable<void> Session::run_own(const Own& own, const Words& words) {
     refuse(fmt::format("ERR {}", limit.what()));
   }
   announce(words);  // MONITOR shows EXEC after its commands, and none of these commands reads keys
-  record(describe(words)->name, words, Clock::now() - begin, failed_);
+  const Clock::duration time = Clock::now() - begin;
+  record(describe(words)->name, words, time, failed_);
+  turn_time_ += time;
+  if (turn_time_ <= turn_time_max) co_return;
+  turn_time_ = {};
+  co_await sleep_until(Clock::now());
 }
 
 /// For CLIENT LIST.

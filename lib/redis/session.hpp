@@ -228,7 +228,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool failed_ = false;  ///< the newest reply is an error
   int protocol_ = 2;
   unsigned database_ = 0;
-  Clock::duration turn_time_{};  ///< of the reads since this client last gave others a turn
+  Clock::duration turn_time_{};  ///< of the commands since this client last gave others a turn
 
   Parser parser_;
   std::string in_;                 ///< what has arrived and is not answered yet

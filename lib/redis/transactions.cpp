@@ -153,7 +153,7 @@ asio::awaitable<void> Session::run_transaction(const std::vector<Words>& command
     if (const Command* const command = server_->table->find(words[0])) {
       finish(*command, words, time / entry.size(), replies->front(), take_replies(rest, 1));
       if (command->name == "select" && !failed_) database_ = static_cast<unsigned>(integer_of(words[1]).value());
-    } else if (may_still_run(words)) {
+    } else if (!mailbox_->is_expelled() && may_still_run(words)) {
       co_await run_own(*find_own(words[0]), words);
     } else {
       refuse(rights_lost);

@@ -211,12 +211,18 @@ def broadcasts_name_only_keys_that_the_user_may_read(ours):
         ours.ask('ACL', 'SETUSER', 'ann', 'resetkeys', '~z')
 
 
-def a_pipeline_of_slow_reads_lets_others_take_turns(program):
+def a_user_cannot_flood_the_clients_of_another(ours):
+    ann, her_other = another(ours, ['-@admin']), another(ours, ['-@admin'])
+    assert b'NOPERM' in ann.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', ours.ask('CLIENT', 'ID')[1:])
+    assert ann.ask('CLIENT', 'TRACKING', 'ON', 'REDIRECT', her_other.ask('CLIENT', 'ID')[1:]) == b'+OK'
+
+
+def a_slow_pipeline_lets_others_take_turns(program, pipeline):
     with tempfile.TemporaryDirectory() as directory, Cluster(program, directory) as cluster:
         slow = Client(cluster.members[0].port, timeout=120)
         others = [another(slow) for _ in range(8)]  # some share its thread
         slow.ask('MSET', 'a', 'ab' * 2500, 'b', 'ba' * 2500)
-        slow.socket.sendall(b'SET begun 1\r\n' + b'LCS a b LEN\r\n' * 250)
+        slow.socket.sendall(b'SET begun 1\r\n' + pipeline)
         assert any(others[0].ask('GET', 'begun') for _ in range(10_000))
         assert [other.ask('PING') for other in others] == [b'+PONG'] * 8
         assert not select.select([slow.socket], [], [], 0)[0], 'the others have waited for the whole pipeline'
@@ -237,8 +243,10 @@ def main():
         a_waiting_client_that_loses_its_rights_takes_nothing(ours)
         a_client_that_loses_its_rights_while_it_does_not_read_gets_no_new_data(ours)
         broadcasts_name_only_keys_that_the_user_may_read(ours)
+        a_user_cannot_flood_the_clients_of_another(ours)
         what_clients_send_and_leave_behind_has_a_common_limit(ours)
-    a_pipeline_of_slow_reads_lets_others_take_turns(sys.argv[1])
+    a_slow_pipeline_lets_others_take_turns(sys.argv[1], b'LCS a b LEN\r\n' * 250)
+    a_slow_pipeline_lets_others_take_turns(sys.argv[1], b'CLIENT REPLY OFF\r\n' + b'COMMAND\n' * 7000)
 
 
 main()
