@@ -64,7 +64,7 @@ Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
   // MDB_NORDAHEAD: read-ahead would leave the file in large pieces in the page cache. Every later write of a page would
   // then take three times as long; see extend().
   constexpr unsigned flags = MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSYNC;
-  if (code == 0) code = mdb_env_open(raw, options.directory.c_str(), flags, file_mode);
+  if (code == 0) code = lmdb::open(raw, options.directory, flags, file_mode);
   if (code != 0) return fail(system_error("open the database in", options.directory, code));
   if (static_cast<std::size_t>(mdb_env_get_maxkeysize(raw)) < key_bytes_max) {
     return fail(Errc::version_unsupported,

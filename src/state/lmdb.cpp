@@ -1,5 +1,7 @@
 #include "state/lmdb.hpp"
 
+#include <fcntl.h>
+
 #include <cerrno>
 
 #include <fmt/format.h>
@@ -40,12 +42,20 @@ Error error_of(int code, std::string_view doing) {
   return {errc_of(code), fmt::format("{}: {}{}", doing, mdb_strerror(code), what_to_do)};
 }
 
+int open(MDB_env* env, const std::filesystem::path& path, unsigned flags, mdb_mode_t mode) {
+  int descriptor = -1;
+  int code = mdb_env_open(env, path.c_str(), flags, mode);
+  if (code == 0) code = mdb_env_get_fd(env, &descriptor);
+  if (code == 0 && ::fcntl(descriptor, F_SETFD, FD_CLOEXEC) != 0) code = errno;
+  return code;
+}
+
 Result<Env> open_read_only(const std::filesystem::path& path, unsigned flags, MDB_dbi tables) {
   MDB_env* raw = nullptr;
   if (const int code = mdb_env_create(&raw); code != 0) return fail(error_of(code, "create an environment"));
   Env env(raw);
   int code = mdb_env_set_maxdbs(raw, tables);
-  if (code == 0) code = mdb_env_open(raw, path.c_str(), flags | MDB_RDONLY | MDB_NOTLS | MDB_NORDAHEAD, 0600);
+  if (code == 0) code = open(raw, path, flags | MDB_RDONLY | MDB_NOTLS | MDB_NORDAHEAD, 0600);
   if (code != 0) return fail(error_of(code, fmt::format("open {}", path.string())));
   return env;
 }

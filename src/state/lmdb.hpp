@@ -64,4 +64,7 @@ class Txn {
   MDB_txn* txn_;
 };
 
+/// Like mdb_env_open(), but programs that this process starts do not inherit the data file.
+int open(MDB_env* env, const std::filesystem::path& path, unsigned flags, mdb_mode_t mode);
+
 }  // namespace flotilla::state::lmdb

@@ -172,6 +172,7 @@ class CursorState {
   /// Throws if the transaction has ended.
   bool on_pair() const {
     if (!valid_ && txn_ == nullptr) throw_ended(cursor_ended);
+    if (txn_ != nullptr) txn_->check_process();
     return valid_;
   }
   bool open();

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cstdlib>
 #include <future>
 #include <optional>
 #include <thread>
@@ -125,4 +126,11 @@ TEST_CASE("the largest limit of connections per address does not wrap around") {
     kept.push_back(db.streams().dial(db.streams().address(), 0x80).value());
     kept.push_back(listener.accept(std::chrono::seconds(20)).value());
   }
+}
+
+TEST_CASE("a program that the host starts inherits no file of the database") {
+  test::Cluster cluster(1);
+  REQUIRE(cluster[0].command("put", {"k", "1"}).get());
+  CHECK(std::system(("! ls -l /proc/self/fd | grep -F " + std::filesystem::path(cluster.path()).string()).c_str()) ==
+        0);
 }

@@ -52,7 +52,7 @@ TEST_CASE("a read in a forked child throws instead of returning pages that the p
     return throws([&] { static_cast<void>(txn.table("t")); }) && throws([&] { static_cast<void>(txn.tables()); }) &&
            throws([&] { static_cast<void>(txn.index()); }) && throws([&] { static_cast<void>(table.get("k")); }) &&
            throws([&] { static_cast<void>(table.all()); }) && throws([&] { cursor.first(); }) &&
-           throws([&] { cursor.next(); });
+           throws([&] { cursor.next(); }) && throws([&] { static_cast<void>(cursor.value()); });
   }));
   CHECK(table.get("k") == "v");
   CHECK(cursor.first());
