@@ -253,7 +253,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
-    return is_closing(error) || (is_of_member(error) && !(options_.only_these && options_.addresses.size() == 1));
+    const bool has_others = !options_.only_these || options_.addresses.size() > 1;
+    if (!is_closing(error) && !(is_of_member(error) && has_others)) return false;
+    if (found->second.kind == Ask::change && error != Errc::outcome_unknown) --found->second.sent;  // it did nothing
+    return true;
   }
 
   /// `answered`: the result came from a member.
@@ -271,7 +274,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void end(const Call& call, Result<Bytes> result, bool answered) const {
     const bool others = call.sent > (answered ? 1u : 0u);
     const bool is_command = call.kind == Ask::command;
-    if ((is_command || call.kind == Ask::change) && !result && others && (!answered || was_refused(result.error()))) {
+    if ((is_command || call.kind == Ask::change) && !result && others &&
+        (!answered || !is_command || was_refused(result.error()))) {
       std::string why = result.error().message();
       constexpr std::string_view unsent = "the command was not sent";
       if (const auto at = why.find(unsent); at != why.npos)
@@ -294,7 +298,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
       const std::lock_guard lock(mutex_);
       connected_ = false;
       for (const auto& [id, call] : calls_) {
-        if (!works_anywhere(call.kind) && call.sent > 0) ended.push_back(id);
+        if ((!works_anywhere(call.kind) || sets_all_members(call.kind, call.body)) && call.sent > 0)
+          ended.push_back(id);
       }
     }
     for (const std::uint64_t id : ended) {

@@ -1,8 +1,11 @@
 // Which calls a client may send again, and after which errors.
 #pragma once
 
+#include <string_view>
+
 #include "client/protocol.hpp"
 #include "flotilla/error.hpp"
+#include "services/change.hpp"
 
 namespace flotilla::client {
 
@@ -28,6 +31,13 @@ inline bool is_of_member(const Error& error) {
 
 inline bool works_anywhere(Ask kind) {
   return kind != Ask::compact && kind != Ask::checkpoint && kind != Ask::content;
+}
+
+/// A member that was paused may still carry out its copy of such a change, and so undo later ones. The success of a second
+/// copy would hide that from the caller.
+inline bool sets_all_members(Ask kind, std::string_view body) {
+  const auto change = kind == Ask::change ? services::decode_change(Decoder(body).bytes()) : std::nullopt;
+  return change && change->kind == services::Change::Kind::configure;
 }
 
 }  // namespace flotilla::client

@@ -292,7 +292,7 @@ TEST_CASE("members are changed through a client") {
   Client leader = open_for(cluster, cluster.leader());  // the first client may be connected to the removed member
   CHECK(leader.checkpoint().has_value());
   CHECK(leader.compact().has_value());
-  const auto refused = client.promote(NodeId{1});
+  const auto refused = leader.promote(NodeId{1});
   REQUIRE(!refused);
   CHECK(refused.error() == Errc::invalid_argument);
 }

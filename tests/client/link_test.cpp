@@ -27,7 +27,7 @@ using flotilla::test::eventually;
 
 namespace {
 
-enum class Reaction { answer, refuse, expire, disconnect, hang };
+enum class Reaction { answer, refuse, object, expire, disconnect, hang };
 
 /// Greets clients. It answers commands with its address, but only while it knows a leader. It answers a read
 /// with the bytes of Rows::low.
@@ -85,12 +85,15 @@ class FakeMember {
     if (static_cast<client::Ask>(frame.type) == client::Ask::read)
       return send(Errc{}, client::decode_rows(in).rows.low);
     if (static_cast<client::Ask>(frame.type) == client::Ask::get) return send(Errc{}, "");
+    if (static_cast<client::Ask>(frame.type) == client::Ask::status)
+      return send(Errc{}, client::encode_record(Status()));
     until_ = Decoder(frame.body.view().substr(frame.body.size() - 8)).u64();
     time_ += hour;
     const auto number = static_cast<std::size_t>(commands_++);
     const Reaction reaction = number < script_.size() ? script_[number] : Reaction::answer;
     if (reaction == Reaction::answer && has_leader_) send(Errc{}, address());
     if (reaction == Reaction::refuse) send(Errc::overloaded, "too many calls");
+    if (reaction == Reaction::object) send(Errc::invalid_argument, "nothing was changed");
     if (reaction == Reaction::expire) send(Errc::timeout, "too late");
     if (reaction == Reaction::disconnect) frames.close();
     if (reaction == Reaction::hang) hangs_ = true;
@@ -257,10 +260,18 @@ TEST_CASE("a call ends at its deadline, even if the client was idle before") {
 }
 
 TEST_CASE("the outcome of a change of members is unknown if an earlier attempt had no answer") {
-  FakeMember fake({Reaction::disconnect, Reaction::refuse});
+  FakeMember fake({Reaction::disconnect, Reaction::object});
   const auto result = Client::open({.addresses = {fake.address()}}).value().remove(NodeId{7});
   REQUIRE_FALSE(result);
   CHECK(result.error() == Errc::outcome_unknown);
+}
+
+TEST_CASE("a list of all members is not sent again while the first copy may still take effect") {
+  FakeMember fake({Reaction::disconnect});
+  const auto result = Client::open({.addresses = {fake.address()}}).value().change_members({{NodeId{7}, "a:1", true}});
+  REQUIRE_FALSE(result);
+  CHECK(result.error() == Errc::outcome_unknown);
+  CHECK(fake.commands() == 1);
 }
 
 TEST_CASE("calls still end at their deadlines after a completion has thrown") {
