@@ -40,7 +40,7 @@ bool write_value(ValueReader& in, Writer& out) {
 }  // namespace
 
 asio::awaitable<void> Session::call_other(const Words& words) {
-  const CommandInfo* const known = server_->other_command(words[0]);
+  const CommandInfo* const known = server_->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());
   if (known->types) {

@@ -107,14 +107,14 @@ std::optional<std::string> Server::rules_of(std::string_view user) const {
   return std::optional<std::string>(txn->table(users_table).get(user));
 }
 
-const CommandInfo* Server::other_command(std::string_view spelled) const {
-  const std::string name = lower(spelled);
+const CommandInfo* Server::other_command(std::string_view name) const {
   if (name == common_entry || name.starts_with("redis_") || name.starts_with("redis:"))
     return nullptr;  // they are ours
   const CommandInfo* found = nullptr;
   for (const CommandInfo& info : db.commands()) {
-    if (info.name == spelled) return &info;
-    if (found == nullptr && lower(info.name) == name) found = &info;
+    if (lower(info.name) != name) continue;
+    if (found != nullptr) return nullptr;  // rules of users could not tell them apart
+    found = &info;
   }
   return found;
 }

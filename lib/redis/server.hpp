@@ -63,7 +63,7 @@ class Server {
   /// Returns the row of a user, as this member knows it. Refuses if the database cannot be read.
   std::optional<std::string> rules_of(std::string_view user) const;
   /// Finds a command that the application has registered in the database itself. `name` is in small letters.
-  const CommandInfo* other_command(std::string_view spelled) const;
+  const CommandInfo* other_command(std::string_view name) const;
   /// What the clients of this thread share. `thread`: its executor.
   SharedCalls& shared_calls(const boost::asio::any_io_executor& thread);
 

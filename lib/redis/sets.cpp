@@ -80,7 +80,17 @@ void pop(Call& call) {
   if (!many && set.empty()) return call.out.null();
   const std::uint64_t taken = std::min(set.size(), static_cast<std::uint64_t>(count));
   if (many) call.out.set(taken);
-  for (std::uint64_t i = 0; i < taken; ++i) {
+  std::vector<std::string> names;
+  if (taken > 2 && taken * 3 > set.size()) {  // one walk costs less than so many searches
+    std::uint64_t rest = set.size();
+    for (auto at = set.first(); names.size() < taken; at.next()) {
+      if (call.space.random() % rest-- >= taken - names.size()) continue;
+      call.out.bulk(member_at(at));
+      names.emplace_back(at.name());
+    }
+  }
+  for (const std::string& name : names) set.remove(name);
+  for (std::uint64_t i = names.size(); i < taken; ++i) {
     std::string name;
     {
       const auto at = random_element(call.space, set, {}, set.size());

@@ -17,7 +17,7 @@ TEST_CASE("SRANDMEMBER is fair after SPOP has taken most of a large set") {
   // With ten draws for each member, a fair choice gives one of them fifty less than once in 10^15 runs.
   CHECK(std::stoi(result_of_script(R"(
     for i = 1, 10000 do redis.call('sadd', 's', i) end
-    redis.call('spop', 's', 8900)
+    for i = 1, 89 do redis.call('spop', 's', 100) end
     local hits, most = {}, 0
     for _, member in ipairs(redis.call('srandmember', 's', -11000)) do
       hits[member] = (hits[member] or 0) + 1
