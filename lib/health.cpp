@@ -343,6 +343,12 @@ class Assessment {
                     "The member's log names the command. A restart runs it again. If it never ends, see \"A command "
                     "crashes every member\" in docs/troubleshooting.md.");
     }
+    const MemberProgress* const known = progress(member.info.id);
+    const auto transfer = std::ranges::find(best_.snapshots, member.info.id, &SnapshotTransfer::member);
+    if (known != nullptr && known->stalled >= silence_max && transfer != best_.snapshots.end() && !status.refusing) {
+      return report(state_of(*transfer, name, member.snapshot_failure),
+                    "Do not restart any member until it has caught up.");
+    }
     if (!member.snapshot_failure.empty() && !status.refusing) {
       return report(
           fmt::format("{} needs a snapshot, but the leader's last attempt failed: {}.", name, member.snapshot_failure),

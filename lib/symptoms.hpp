@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <fmt/format.h>
+
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
 
@@ -59,6 +61,19 @@ inline bool has_hanging_disk(const Status& status) {
 
 inline bool has_hanging_command(const Status& status) {
   return status.command_running >= std::chrono::seconds(10);
+}
+
+/// Says how far the snapshot for the member `name` has come.
+inline std::string state_of(const SnapshotTransfer& transfer, const std::string& name,
+                            const std::string& last_failure) {
+  std::string text = name;
+  if (transfer.bytes == 0) {
+    text += " waits for a snapshot. The leader first finishes any backup or compaction, and then copies its database.";
+  } else {
+    text += fmt::format(" has received {} of the {} MiB of a snapshot, and checks it at the end.", transfer.bytes >> 20,
+                        transfer.total_bytes >> 20);
+  }
+  return last_failure.empty() ? text : fmt::format("{} An earlier attempt failed: {}.", text, last_failure);
 }
 
 /// Returns the address that the member has in its own configuration, or else the one on which it listens.

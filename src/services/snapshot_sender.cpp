@@ -353,7 +353,8 @@ void SnapshotSender::tick(const std::function<std::optional<Receiver>(NodeId)>& 
     if (now >= transfer.due && !copying && now - transfer.progress_at > snapshot_patience) late.push_back(at->first);
     ++at;
   }
-  for (const NodeId id : late) end(id, "it made no progress for a minute");
+  for (const NodeId id : late)
+    end(id, "it made no progress for a minute, perhaps because a backup or compaction went first");
   std::erase_if(failures_, [&](const auto& failed) { return !receiver_of(failed.first); });
   if (newest_ && !is_newest_used() && now - newest_used_at_ > snapshot_patience) keep(nullptr);
 }

@@ -53,6 +53,17 @@ TEST_CASE("a cluster whose command does not end is not healthy") {
   CHECK(assess(cluster.answers).condition == Condition::unavailable);
 }
 
+TEST_CASE("a long snapshot shows its progress, even after a failed attempt") {
+  Cluster cluster;
+  MemberProgress& receiver = cluster[0].progress[0];
+  receiver.stalled = 60s;
+  receiver.snapshot_failure = "it made no progress";
+  cluster[0].snapshots.push_back({receiver.id, true, 0, 900u << 20});
+  says(assess(cluster.answers), "first finishes any backup");
+  cluster[0].snapshots[0].bytes = 300u << 20;
+  says(assess(cluster.answers), "has received 300 of the 900 MiB");
+}
+
 TEST_CASE("a disk that hangs is named, and its member does not count") {
   Cluster cluster;
   cluster[1].log_waiting = 5s;
