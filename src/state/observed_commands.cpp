@@ -39,7 +39,8 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
   if (const auto& misuse = state->misuse()) seen.result = fail(*misuse);  // whatever the command returned
   state->record_to(before);
   for (std::size_t i = first; i < events.size(); ++i) {
-    const Event event = events.span()[i];
+    Event event = events.span()[i];
+    if (event.operation == Write::Operation::schedule) seen.timer_arguments += std::exchange(event.value, {});
     seen.writes.push_back({event.operation, std::string(event.table), Bytes(event.key), Bytes(event.value)});
   }
   seen.threw = thrown != nullptr;

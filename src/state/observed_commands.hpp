@@ -22,7 +22,8 @@ struct CommandRun {
   const Args& args;
   Result<Bytes> result;  ///< what the command returned; command_failed if it threw
   bool threw = false;
-  std::vector<Write> writes;  ///< in order, also if they are undone because the command failed
+  std::vector<Write> writes;   ///< in order, also if they are undone because the command failed
+  Bytes timer_arguments = {};  ///< their hashes, because `writes` lacks them
 };
 
 /// Returns commands that do the same and then pass each run to `ran`, on the thread of the command.

@@ -132,7 +132,10 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
   wrote_ = timers_changed_ = true;
   if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
   written_.add(Operation::schedule, 0, {id, content});
-  if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::schedule, command, id, {});
+  if (recorder_ != nullptr) {  // the hash is for CommandRun::timer_arguments
+    recorder_->add(index_, time_, Operation::schedule, command, id,
+                   std::to_string(XXH3_64bits(content.data(), content.size())));
+  }
   return Bytes(id);
 }
 

@@ -45,8 +45,9 @@ bool same_result(const Result<Bytes>& one, bool one_threw, const Result<Bytes>& 
 
 Commands Referee::watch(const Commands& commands, const std::string& runner) {
   return state::observed(commands, [this, runner](state::CommandRun run) {
-    compare({runner, std::string(run.command), std::move(run.result), run.threw, std::move(run.writes)}, run.index,
-            run.args);
+    compare({runner, std::string(run.command), std::move(run.result), run.threw, std::move(run.writes),
+             std::move(run.timer_arguments)},
+            run.index, run.args);
   });
 }
 
@@ -81,6 +82,9 @@ std::string Referee::describe(const Run& first, const Run& later) {
       return at == writes.end() ? std::string(writes.empty() ? "wrote nothing" : "wrote nothing more") : text_of(*at);
     };
     return fmt::format("{} {}, and {} {}", first.runner, what(one, first.writes), now, what(other, later.writes));
+  }
+  if (first.timer_arguments != later.timer_arguments) {
+    return fmt::format("{} started a timer, and {} gave that timer other arguments", first.runner, now);
   }
   if (same_result(first.result, first.threw, later.result, later.threw)) return {};
   return fmt::format("{} {}, and {} {}", first.runner, text_of(first.result, first.threw), now,

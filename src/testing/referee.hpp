@@ -32,6 +32,7 @@ class Referee {
     Result<Bytes> result;
     bool threw = false;
     std::vector<Write> writes;
+    Bytes timer_arguments;
   };
   static std::string describe(const Run& first, const Run& later);
   void compare(Run run, Index index, const Args& args);

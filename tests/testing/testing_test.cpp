@@ -289,6 +289,16 @@ TEST_CASE("no repair of an earlier fault follows settle()") {
   }
 }
 
+TEST_CASE("running again finds a timer whose arguments differ") {
+  Scratch scratch(with([runs = 0](WriteTxn& txn, const Args&) mutable -> Result<Bytes> {
+    return txn.schedule(txn.time() + 1h, "put", {"t", "k", std::to_string(++runs)});
+  }));
+  REQUIRE(scratch.command("try", {}));
+  const auto again = scratch.run_again();
+  REQUIRE_FALSE(again.has_value());
+  CHECK(mentions(again.error(), "other arguments"));
+}
+
 TEST_CASE("invalid commands and options are refused") {
   CHECK_THROWS_AS(Scratch(Commands().add("", nullptr)), std::runtime_error);
   CHECK_THROWS_AS(Cluster(Commands().add("", nullptr)), std::runtime_error);
