@@ -62,6 +62,7 @@ Result<Backup> read_last_page(files::File& file) {
   const auto size = file.size();
   if (!size) return fail(size.error());
   const auto meta = read_meta_page(file);
+  if (!meta && meta.error() == Errc::io_error) return fail(meta.error());
   if (!meta) return fail(Errc::damaged, "it does not begin with a database");
   const std::uint64_t data_bytes = *size - std::min<std::uint64_t>(*size, meta->page_bytes());
   const auto page = file.read_at(data_bytes, meta->page_bytes());
