@@ -152,7 +152,7 @@ int run_compare(const CompareWords& words) {
             "a time. First read \"Members have different data\" in docs/troubleshooting.md.\n");
       return Exit::refused;
     }
-    print(stdout, fmt::format("{} of {} members were compared. They have the same data as of entry {}.\n",
+    print(stdout, fmt::format("{} of {} members were compared. They have the same tables as of entry {}.\n",
                               contents.size(), health.members.size(), at.value));
     for (const MemberHealth& member : health.members) {
       if (!member.works) print(stdout, fmt::format("{} was left out ({}).\n", member.info.address, role_of(member)));

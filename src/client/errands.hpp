@@ -61,7 +61,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   /// While the handler runs, nothing is read, so the member may seem silent.
   void tick() override {
     if (caller_.load() != std::thread::id()) return;
-    if (Clock::now() >= restart_at_.load()) link_->leave(Error(Errc::closed, "the subscription begins again"));
+    if (Clock::now() >= restart_at_.load())
+      link_->leave(Error(Errc::closed, "the handler has thrown, so the subscription begins again"));
     Errand::tick();
   }
   Result<void> connected() const {

@@ -133,7 +133,7 @@ TEST_CASE("backup, compact, checkpoint and bench work on a running cluster") {
   CHECK(cluster.run("backup", file).status == 1);  // it never replaces a file
   CHECK(cluster.run("compact").status == 0);
   CHECK(cluster.run("checkpoint").status == 0);
-  CHECK(has(cluster.run("compare"), "They have the same data"));
+  CHECK(has(cluster.run("compare"), "They have the same tables"));
   const Ran bench = cluster.run("bench", "--seconds 1");
   CHECK(has(bench, "64 commands at a time"));
   CHECK(has(bench, "disk of " + cluster.address(2)));
