@@ -248,20 +248,22 @@ bool Description::is_in(std::string_view category) const {
 }
 
 const std::map<std::string, Description, std::less<>>& catalogue() {
-  static const auto all = [] {
+  // Never destroyed, because a DB may still check rights while the process exits.
+  static const auto& all = *new auto([] {
     std::map<std::string, Description, std::less<>> made;
     for (const auto& line : catalogue_lines::lines) catalogue_lines::add(made, line);
     return made;
-  }();
+  }());
   return all;
 }
 
 const Description* describe(std::span<const std::string_view> words) {
-  static const auto all = [] {
+  // Never destroyed, because a DB may still check rights while the process exits.
+  static const auto& all = *new auto([] {
     std::unordered_map<std::string_view, const Description*> made;
     for (const auto& [name, one] : catalogue()) made.emplace(name, &one);
     return made;
-  }();
+  }());
   const auto command = words.empty() ? all.end() : all.find(lower(words[0]));
   if (command == all.end() || command->second->arity != 0) return nullptr;
   if (words.size() == 1 || !command->second->keys.empty()) return command->second;

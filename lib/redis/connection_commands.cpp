@@ -7,7 +7,8 @@
 namespace flotilla::redis {
 
 const std::map<std::string_view, Session::Own>& Session::own_commands() {
-  static const std::map<std::string_view, Own> all = {
+  // Never destroyed, because threads may outlive static objects.
+  static const auto& all = *new std::map<std::string_view, Own>{
       {"multi", {1, &Session::multi, Own::at_once}},
       {"exec", {1, &Session::exec, Own::at_once}},
       {"discard", {1, &Session::discard, Own::at_once}},

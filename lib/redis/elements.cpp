@@ -1,12 +1,12 @@
 #include "redis/elements.hpp"
 
-#include <openssl/evp.h>
 #include <xxhash.h>
 
 #include <algorithm>
 #include <limits>
 
 #include "redis/text.hpp"
+#include "sha.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -35,10 +35,7 @@ std::string_view take_part(std::string_view& in) {
 
 std::string shortened(std::string_view text) {
   if (text.size() <= short_text_max) return std::string(text);
-  unsigned char digest[32];
-  unsigned size = 0;
-  EVP_Digest(text.data(), text.size(), digest, &size, EVP_sha256(), nullptr);
-  return std::string(text.substr(0, prefix_bytes)).append(reinterpret_cast<const char*>(digest), size);
+  return std::string(text.substr(0, prefix_bytes)) + sha256(text);
 }
 
 /// Only shortened texts have exactly this size.

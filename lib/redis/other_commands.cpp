@@ -9,7 +9,7 @@ namespace {
 
 /// A word for a string parameter stays as it is. The others are JSON.
 std::vector<std::string> typed_arguments(const Words& words, const CommandTypes& types) {
-  static const std::string text = schema_of<std::string>();
+  const std::string text = schema_of<std::string>();
   std::vector<std::string> typed;
   for (const std::string_view word : words) {
     const bool is_text = typed.size() < types.parameters.size() && types.parameters[typed.size()] == text;

@@ -1,7 +1,5 @@
 #include "redis/space.hpp"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
 #include <chrono>
 #include <random>
@@ -11,6 +9,7 @@
 
 #include "redis/channels.hpp"
 #include "redis/text.hpp"
+#include "sha.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -31,13 +30,6 @@ constexpr std::int64_t sweep_interval = 100;
 constexpr std::int64_t sweep_late_max = 60'000;
 /// No timer is set for a later time, which is about the year 10,900.
 constexpr std::int64_t timer_max = std::int64_t{1} << 48;
-
-std::string digest(std::string_view bytes) {
-  std::string hash(digest_bytes, '\0');
-  unsigned size = 0;
-  EVP_Digest(bytes.data(), bytes.size(), reinterpret_cast<unsigned char*>(hash.data()), &size, EVP_sha256(), nullptr);
-  return hash;
-}
 
 std::string with_database(std::uint64_t value, unsigned database) {
   return sortable(value) + static_cast<char>(database);
@@ -178,7 +170,7 @@ std::uint64_t Space::new_id() {
 
 std::string Space::row_name(std::string_view key) {
   if (key.size() <= short_key_max) return std::string(key) + '\0';
-  return std::string(key.substr(0, short_key_max - digest_bytes)) + digest(key) + '\1';
+  return std::string(key.substr(0, short_key_max - digest_bytes)) + sha256(key) + '\1';
 }
 
 void throw_malformed() {

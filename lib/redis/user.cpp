@@ -1,7 +1,5 @@
 #include "redis/user.hpp"
 
-#include <openssl/sha.h>
-
 #include <algorithm>
 
 #include <fmt/core.h>
@@ -11,6 +9,7 @@
 #include "redis/catalogue.hpp"
 #include "redis/entry.hpp"
 #include "redis/text.hpp"
+#include "sha.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -19,10 +18,7 @@ constexpr std::size_t rules_bytes_max = std::size_t{16} << 10;
 constexpr std::uint64_t steps_per_name = 256;
 
 std::string password_hash(std::string_view password) {
-  unsigned char hash[SHA256_DIGEST_LENGTH];
-  if (SHA256(reinterpret_cast<const unsigned char*>(password.data()), password.size(), hash) == nullptr)
-    throw std::bad_alloc();
-  return hex_of({reinterpret_cast<const char*>(hash), sizeof(hash)});
+  return hex_of(sha256(password));
 }
 
 bool is_one_word(std::string_view text) {

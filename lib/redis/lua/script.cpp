@@ -1,13 +1,12 @@
 #include "redis/lua/script.hpp"
 
-#include <openssl/sha.h>
-
 #include <atomic>
 
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
+#include "sha.hpp"
 
 namespace flotilla::redis {
 namespace lua {
@@ -43,9 +42,7 @@ void push_strings(lua_State* state, const Args& args, std::size_t first, std::si
 }  // namespace
 
 std::string sha1_of(std::string_view bytes) {
-  unsigned char hash[SHA_DIGEST_LENGTH];
-  if (SHA1(reinterpret_cast<const unsigned char*>(bytes.data()), bytes.size(), hash) == nullptr) throw std::bad_alloc();
-  return hex_of({reinterpret_cast<const char*>(hash), sizeof(hash)});
+  return hex_of(sha1(bytes));
 }
 
 Source::Source(std::string_view text) : code(text) {
