@@ -86,7 +86,7 @@ class Category final : public std::error_category {
 }  // namespace
 
 const std::error_category& category() noexcept {
-  static const Category instance;
+  static const auto& instance = *new Category;  // never destroyed, because threads may outlive static objects
   return instance;
 }
 

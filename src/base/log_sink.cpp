@@ -10,7 +10,8 @@ LogSink log_sink_or_default(LogSink sink) {
   if (sink) return sink;
   return [](LogLevel level, std::string_view line) {
     if (level < LogLevel::warning) return;
-    fmt::print(stderr, "flotilla: {}: {}\n", level == LogLevel::error ? "error" : "warning", line);
+    const std::string text = fmt::format("flotilla: {}: {}\n", level == LogLevel::error ? "error" : "warning", line);
+    std::fputs(text.c_str(), stderr);  // fmt::print() would throw if standard error is closed or full
   };
 }
 

@@ -8,11 +8,13 @@
 #include <string>
 #include <utility>
 
+#include <fcntl.h>
 #include <unistd.h>
 
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "base/default_arithmetic.hpp"
 #include "base/log_sink.hpp"
 #include "db/client_session.hpp"
 #include "db/option_checks.hpp"
@@ -29,6 +31,13 @@ std::uint64_t random_bits() {
 std::uint64_t wall_clock() {
   const auto now = std::chrono::system_clock::now().time_since_epoch();
   return static_cast<std::uint64_t>(std::chrono::duration_cast<std::chrono::microseconds>(now).count());
+}
+
+/// If the host has closed its standard output, a file of the database would get that number, and all that is printed.
+void fill_standard_descriptors() {
+  int descriptor = 0;
+  while (descriptor >= 0 && descriptor <= STDERR_FILENO) descriptor = ::open("/dev/null", O_RDWR | O_CLOEXEC);
+  if (descriptor >= 0) ::close(descriptor);
 }
 
 /// Adds what the system says about this process, in pages.
@@ -61,6 +70,8 @@ DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const 
       feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
 
 Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& commands) {
+  const DefaultArithmetic arithmetic;
+  fill_standard_descriptors();
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   if (auto valid = db::check_options(options); !valid) return fail(valid.error());
   std::error_code code;

@@ -270,7 +270,7 @@ void release_cache(const File& file, std::uint64_t bytes) noexcept {
 }
 
 FileSystem& posix_file_system() {
-  static PosixFileSystem files;
+  static auto& files = *new PosixFileSystem;  // never destroyed, because threads may outlive static objects
   return files;
 }
 

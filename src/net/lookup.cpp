@@ -43,7 +43,8 @@ struct Lookups {
 
 /// The threads share it, because they may outlive the static objects of the process.
 const std::shared_ptr<Lookups>& lookups() {
-  static const auto all = std::make_shared<Lookups>();
+  static const auto& all =
+      *new auto(std::make_shared<Lookups>());  // never destroyed, because threads may outlive static objects
   return all;
 }
 

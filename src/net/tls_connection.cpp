@@ -103,8 +103,8 @@ SSL_CTX* make_context() {
 
 /// Without certificates and authorities, so that only a secret authenticates the other side.
 SSL_CTX* shared_context() {
-  static const std::unique_ptr<SSL_CTX, FreeContext> context(make_context());
-  return context.get();
+  static SSL_CTX* const context = make_context();  // never destroyed, because threads may outlive static objects
+  return context;
 }
 
 std::string last_error() {

@@ -5,11 +5,13 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <cfenv>
 #include <cstdlib>
 #include <future>
 #include <optional>
 #include <thread>
 
+#include "base/log_sink.hpp"
 #include "db_fixture.hpp"
 #include "flotilla/client.hpp"
 
@@ -133,4 +135,28 @@ TEST_CASE("a program that the host starts inherits no file of the database") {
   REQUIRE(cluster[0].command("put", {"k", "1"}).get());
   CHECK(std::system(("! ls -l /proc/self/fd | grep -F " + std::filesystem::path(cluster.path()).string()).c_str()) ==
         0);
+}
+
+TEST_CASE("commands round as usual, however the host does") {
+  const test::TempDir dir;
+  Commands commands;
+  commands.add("mode", [](WriteTxn&, const Args&) -> Result<Bytes> { return std::to_string(std::fegetround()); });
+  std::fesetround(FE_UPWARD);
+  DB db = DB::open(test::test_options(dir / "db"), commands).value();
+  CHECK(db.command("mode", {}).get() == std::to_string(FE_TONEAREST));
+  CHECK(std::fegetround() == FE_UPWARD);
+  std::fesetround(FE_TONEAREST);
+}
+
+TEST_CASE("a closed standard error is no fault, and no file of the database takes its place") {
+  const test::TempDir dir;
+  const int saved = ::dup(STDERR_FILENO);
+  ::close(STDERR_FILENO);
+  CHECK_NOTHROW(log_sink_or_default({})(LogLevel::error, "lost"));
+  {
+    const DB db = DB::open(test::test_options(dir / "db"), {}).value();
+    CHECK(std::filesystem::read_symlink("/proc/self/fd/2") == "/dev/null");
+  }
+  ::dup2(saved, STDERR_FILENO);
+  ::close(saved);
 }
