@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/default_arithmetic.hpp"
 #include "db/option_checks.hpp"
 #include "member/history.hpp"
 #include "member/restore.hpp"
@@ -18,7 +19,7 @@ LogTime log_time(std::uint64_t microseconds) {
 
 /// Makes the database in `directory`, so that a new log can begin after it.
 Result<Replayed> make_database(member::History& history, const std::filesystem::path& directory,
-                               const Commands& commands) {
+                               const Commands& commands, std::size_t map_size) {
   auto store = history.replay(directory, commands, true);
   if (!store) return fail(store.error());
   const state::Applied& applied = (*store)->applied();
@@ -32,6 +33,11 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
   }
   if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());
+  // That has run later commands. Opening the database undoes them, so that the tools of LMDB do not show them.
+  store->reset();
+  store = state::Store::open({.directory = directory, .map_size = map_size, .verify_bytes_max = 0}, commands);
+  if (!store) return fail(store.error());
+  if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
   state::Checkpoint checkpoint = (*store)->last_checkpoint();
   store->reset();
   checkpoint.installed = true;
@@ -42,6 +48,7 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
 }  // namespace
 
 Result<Replayed> replay(const ReplayOptions& options, const Commands& commands) {
+  const DefaultArithmetic arithmetic;
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   if (options.new_dir.empty()) return fail(Errc::invalid_argument, "ReplayOptions::new_dir is not set");
   auto history = member::History::open(options);
@@ -57,7 +64,7 @@ Result<Replayed> replay(const ReplayOptions& options, const Commands& commands) 
                                           .prepare_ahead = false};
   Replayed replayed;
   const auto make = [&](const std::filesystem::path& directory) -> Result<std::uint64_t> {
-    auto made = make_database(**history, directory, commands);
+    auto made = make_database(**history, directory, commands, options.map_size);
     if (!made) return fail(made.error());
     replayed = *made;
     return static_cast<std::uint64_t>(replayed.time.time_since_epoch().count());

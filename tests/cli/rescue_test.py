@@ -8,8 +8,10 @@ import re
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
 sys.dont_write_bytecode = True
 from program_case import Member, ProgramCase, wait_until
@@ -191,6 +193,18 @@ class Rescue(ProgramCase):
         copy.run('backup', self.files / 'backup')
         original.close()
         self.assertIn('another history', self.refusal('replay', '--backup', self.files / 'backup', original.directory, self.files / 'new'))
+
+    def test_a_dump_of_a_replay_has_no_later_commands(self):
+        member = self.member('busy')
+        with ThreadPoolExecutor(30) as pool:  # commands are applied in batches
+            list(pool.map(lambda key: member.http('PUT', f'/tables/t/{key}', b'v'), range(120)))
+        member.close()
+        sizes = []
+        for index in range(40, 60):
+            self.program.run('replay', '--index', str(index), member.directory, self.files / 'earlier')
+            sizes.append(len(subprocess.check_output(['mdb_dump', '-s', 't', self.files / 'earlier/state'])))
+            shutil.rmtree(self.files / 'earlier')
+        self.assertEqual(len(set(sizes)), len(sizes))
 
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
