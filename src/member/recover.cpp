@@ -94,8 +94,7 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
       text +=
           ". Its data may still be there. Fix its permissions, or copy it from the failing disk, for example with "
           "ddrescue";
-      if (found.log) text += ". " + advice_without_database(found, survivors);
-      if (!found.log && has_others) text += ". If that fails, leave it out. That loses the commands that only it has";
+      if (has_others) text += ". If that fails, leave it out. That loses the commands that only it has";
     } else if (has_others) {
       text += ". To recover without it, leave it out. That loses the commands that only it has";
     } else if (error == Errc::damaged && found.problems.front().part != "mixed") {

@@ -206,6 +206,14 @@ class Rescue(ProgramCase):
             shutil.rmtree(self.files / 'earlier')
         self.assertEqual(len(set(sizes)), len(sizes))
 
+    def test_a_directory_that_cannot_be_read_is_not_called_old(self):
+        stale, newer = self.stale_and_newer()
+        (newer / 'state/lock.mdb').unlink()
+        (newer / 'state/lock.mdb').mkdir()
+        advice = self.refusal('recover', stale, newer)
+        self.assertIn('Its data may still be there', advice)
+        self.assertIn('loses the commands that only it has', advice)
+
     def test_a_copy_never_shares_files_with_its_original(self):
         member = self.member('data')
         self.write(member, 'a')
