@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/default_arithmetic.hpp"
 #include "flotilla/replay.hpp"
 #include "member/history.hpp"
 #include "state/observed_commands.hpp"
@@ -97,6 +98,7 @@ Result<void> explain_command(member::History& history, const raft::Entry& entry,
 }  // namespace
 
 Result<Explanation> explain(const ReplayOptions& options, Index index, const Commands& commands) {
+  const DefaultArithmetic arithmetic;
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   if (!index) return fail(Errc::invalid_argument, "the first entry has index 1");
   ReplayOptions before = options;
