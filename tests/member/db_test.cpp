@@ -420,40 +420,6 @@ TEST_CASE("above state_bytes_max commands are refused and reads go on, and a hig
   REQUIRE(db.command("put", {"more", "1"}).get());
 }
 
-TEST_CASE("commands are refused while free disk space is below the reserve, and accepted again afterwards") {
-  TempDir dir;
-  Options options = test_options(dir / "data");
-  const auto free = std::filesystem::space(dir / ".").available;
-  // Far more than other users of the disk are likely to take or free during the test.
-  const std::filesystem::path ballast = dir / "ballast";
-  constexpr std::uint64_t step = std::uint64_t{1} << 30;
-  REQUIRE(free > 4 * step);
-  options.disk_reserve_bytes = free - 2 * step;
-  std::atomic<int> refusals = 0;
-  std::atomic<int> ends = 0;
-  options.log_sink = [&](LogLevel, std::string_view line) {
-    refusals += line.starts_with("new commands are refused: ");
-    ends += line == "new commands are accepted again";
-  };
-  auto db = DB::open(options, test_commands()).value();
-  REQUIRE(db.command("put", {"a", "1"}).get());
-  const int file = ::open(ballast.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
-  REQUIRE(file >= 0);
-  REQUIRE(::posix_fallocate(file, 0, 3 * step) == 0);
-  eventually([&] { return db.status().refusing.has_value(); });
-  const auto refused = db.command("put", {"b", "1"}).get();
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error() == Errc::disk_full);
-  CHECK(refused.error().message().find("Options::disk_reserve_bytes") != std::string::npos);
-  CHECK(get(db, "a") == "1");
-  REQUIRE(::ftruncate(file, 0) == 0);
-  ::close(file);
-  eventually([&] { return !db.status().refusing; });
-  REQUIRE(db.command("put", {"b", "1"}).get());
-  eventually([&] { return ends == 1; });
-  CHECK(refusals == 1);
-}
-
 TEST_CASE("reduced durability loses nothing at an orderly close and is refused for a member with a port") {
   TempDir dir;
   for (const Durability durability : {Durability::interval, Durability::os}) {

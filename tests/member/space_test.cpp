@@ -465,6 +465,39 @@ TEST_CASE("a leader refuses commands while full followers keep it from committin
   log.reset();
 }
 
+TEST_CASE("commands are refused while free disk space is below the reserve, and accepted again afterwards") {
+  TempDir dir;
+  const Mount disk("-t tmpfs -o size=64m none", dir / "disk");
+  REQUIRE(disk.mounted());
+  Options options = test_options(dir / "disk" / "data");
+  options.segment_bytes = 256u << 10;
+  options.disk_reserve_bytes = 32u << 20;
+  const std::filesystem::path ballast = dir / "disk" / "ballast";
+  std::atomic<int> refusals = 0;
+  std::atomic<int> ends = 0;
+  options.log_sink = [&](LogLevel, std::string_view line) {
+    refusals += line.starts_with("new commands are refused: ");
+    ends += line == "new commands are accepted again";
+  };
+  auto db = DB::open(options, test_commands()).value();
+  REQUIRE(db.command("put", {"a", "1"}).get());
+  const int file = ::open(ballast.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+  REQUIRE(file >= 0);
+  REQUIRE(::posix_fallocate(file, 0, 40 << 20) == 0);
+  eventually([&] { return db.status().refusing.has_value(); });
+  const auto refused = db.command("put", {"b", "1"}).get();
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::disk_full);
+  CHECK(refused.error().message().find("Options::disk_reserve_bytes") != std::string::npos);
+  CHECK(get(db, "a") == "1");
+  REQUIRE(::ftruncate(file, 0) == 0);
+  ::close(file);
+  eventually([&] { return !db.status().refusing; });
+  REQUIRE(db.command("put", {"b", "1"}).get());
+  eventually([&] { return ends == 1; });
+  CHECK(refusals == 1);
+}
+
 TEST_CASE("a leader on a full disk transfers its leadership also if the maps of all members are full (I8)") {
   std::size_t opened = 0;
   std::unique_ptr<Mount> disk;
