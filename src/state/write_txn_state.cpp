@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "base/command_label.hpp"
 #include "flotilla/command.hpp"
 #include "state/payload.hpp"
 #include "state/rows.hpp"
@@ -123,6 +124,10 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
   };
   if (command.empty() || command.size() > Commands::name_bytes_max)
     return refuse("the name of a command has 1 to", Commands::name_bytes_max, "bytes", command.size());
+  if (parse_label(command).version != 1) {
+    return misused(Errc::invalid_argument,
+                   fmt::format("a timer was not started: name its command without a version, not as '{}'", command));
+  }
   if (args.size() > state::args_max) return refuse("a command has at most", state::args_max, "arguments", args.size());
   if (content.size() > timer_bytes_max)
     return refuse("its name and arguments, with their lengths, have at most", timer_bytes_max, "bytes", content.size());

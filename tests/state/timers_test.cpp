@@ -131,6 +131,7 @@ TEST_CASE("a timer that is too large fails its command with a reason") {
   REQUIRE_FALSE(too_large);
   CHECK(too_large.error() == Errc::invalid_argument);
   CHECK(too_large.error().message().find("at most 1048576 bytes") != std::string::npos);
+  CHECK_FALSE(rig.run([](WriteTxn& txn) -> Result<Bytes> { return txn.schedule(txn.time(), "count@2", {}); }));
   CHECK_FALSE(rig.run([](WriteTxn& txn) -> Result<Bytes> { return txn.schedule(txn.time(), "", {}); }));
   CHECK(rig.store().next_timer() == no_timer);
 }
