@@ -106,6 +106,9 @@ Result<Directory::Found> Directory::look(const std::filesystem::path& data_dir, 
   const auto number = target ? number_of(*target) : std::nullopt;
   if (!number) {
     const bool followed = !target && files.list(link).has_value();
+    if (!target && !followed)
+      return fail(Errc::damaged, fmt::format("{} is not a link to state.N, or cannot be read ({})", link.string(),
+                                             target.error().message()));
     return fail(Errc::damaged,
                 fmt::format("{} is not a link to state.N{}", link.string(),
                             followed ? ", but a directory: a copy was made that followed the link, as `cp -L` does. "
@@ -114,7 +117,8 @@ Result<Directory::Found> Directory::look(const std::filesystem::path& data_dir, 
                                      : ""));
   }
   const std::string kept = name_of(*number);
-  if (!files.list(data_dir / kept)) {
+  if (const auto names = files.list(data_dir / kept); !names) {
+    if (names.error() != Errc::not_found) return fail(names.error());
     return fail(Errc::damaged, fmt::format("{} leads to {}, which is missing", link.string(), *target));
   }
   auto leftovers = others(files, data_dir, kept);
