@@ -35,6 +35,7 @@ struct StatusWords {
 };
 
 constexpr std::chrono::seconds watch_interval{1};
+constexpr unsigned rounds_per_report = 15;
 constexpr int exit_gave_up = 3;
 
 const Metrics* metrics_of(const Survey::Result& survey, const MemberHealth& member) {
@@ -149,12 +150,14 @@ int run_status(const StatusWords& words) {
   Survey survey(client_options(words.connection));
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(words.timeout_seconds);
   CatchingUp catching_up;
-  for (;;) {
+  for (unsigned round = 0;; ++round) {
     const Survey::Result result = survey.ask();
     const bool waits = words.wait && !catching_up.is_complete(result.health);
     const bool again = words.watch || waits;
     const bool gives_up = waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline;
-    if (!words.json || words.watch || !waits || gives_up)
+    // A terminal shows each status in place of the one before. A file or pipe would keep them all.
+    const bool shows_progress = !words.json && (::isatty(STDOUT_FILENO) != 0 || round % rounds_per_report == 0);
+    if (shows_progress || words.watch || !waits || gives_up)
       show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
     if (std::ferror(stdout) != 0) return Exit::output_failed;
