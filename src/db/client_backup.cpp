@@ -15,10 +15,11 @@ constexpr std::size_t part_bytes = 1u << 20;
 }  // namespace
 
 void ClientBackup::start(std::shared_ptr<void> claim) {
-  make_backup(db_, std::move(claim), [self = shared_from_this()](Result<Backup> made) {
+  auto done = [self = shared_from_this()](Result<Backup> made) {
     const auto shared = std::make_shared<Result<Backup>>(std::move(made));
     self->frames_->post([self, shared] { self->begin_to_send(std::move(*shared)); });
-  });
+  };
+  make_backup(db_, std::move(claim), std::move(done), [frames = frames_] { return !frames->is_open(); });
 }
 
 void ClientBackup::begin_to_send(Result<Backup> made) {

@@ -66,6 +66,7 @@ struct InvariantBroken : std::logic_error {
 DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const net::Port& port)
     : work_pool({.name = "flotilla-work", .failed = failed, .started = [threads = port.threads()] { threads.join(); }}),
       bulk_pool({.name = "flotilla-bulk", .failed = failed}),
+      backup_pool({.name = "flotilla-backup", .failed = failed}),
       checkpoint_pool({.name = "flotilla-ckpt", .failed = failed}),
       feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
 
@@ -140,6 +141,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .log = threads_->log,
                               .apply = threads_->apply,
                               .bulk = threads_->bulk,
+                              .backup = threads_->backup,
                               .checkpoint = threads_->checkpoint,
                               .feed = threads_->feed,
                               .transport = port_->transport(),
@@ -217,9 +219,9 @@ void DbImpl::backup(const std::filesystem::path& path, Done done) {
   member_->backup(std::move(absolute), std::move(done));
 }
 
-void DbImpl::backup_inside(const std::filesystem::path& path, Done done) {
+void DbImpl::backup_inside(const std::filesystem::path& path, Done done, files::Cancelled cancelled) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->backup(path, std::move(done));
+  member_->backup(path, std::move(done), std::move(cancelled));
 }
 
 void DbImpl::checkpoint(Done done) {
@@ -284,6 +286,7 @@ Result<void> DbImpl::close() {
   if (port_) port_->run_and_wait([&] { member_->stop(Error(Errc::shutting_down, "the database was closed")); });
   if (streams_) streams_->close();
   if (threads_) {
+    threads_->backup.stop();
     // The last steps of a compaction pass from one of these threads to the next, in this order.
     threads_->bulk.stop();
     threads_->checkpoint.stop();

@@ -39,7 +39,7 @@ class DbImpl {
   void compact(Done done);
   void backup(const std::filesystem::path& path, Done done);
   /// The same, but `path` is in the data directory. The caller removes it.
-  void backup_inside(const std::filesystem::path& path, Done done);
+  void backup_inside(const std::filesystem::path& path, Done done, files::Cancelled cancelled);
   void checkpoint(Done done);
   Result<Subscription> subscribe(Subscribe wanted, FeedHandler handler);
   /// Whether the calling thread must not wait for a result, because it is needed to produce that result.
@@ -75,8 +75,9 @@ class DbImpl {
     static constexpr std::chrono::microseconds feed_pause{1000};
     /// The threads of log and apply also take turns of the loop, so they count as threads of the port.
     Threads(const std::function<void(const Error&)>& failed, const net::Port& port);
-    db::ThreadPool work_pool, bulk_pool, checkpoint_pool, feed_pool;
-    db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, checkpoint{checkpoint_pool}, feed{feed_pool};
+    db::ThreadPool work_pool, bulk_pool, backup_pool, checkpoint_pool, feed_pool;
+    db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, backup{backup_pool},
+        checkpoint{checkpoint_pool}, feed{feed_pool};
   };
   DbImpl(std::unique_ptr<member::Member> member, std::vector<CommandInfo> commands)
       : commands_(std::move(commands)), member_(std::move(member)) {}

@@ -34,17 +34,19 @@ Result<Backup> open_and_remove(const std::filesystem::path& path, std::shared_pt
 
 }  // namespace
 
-void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<void(Result<Backup>)> done) {
+void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<void(Result<Backup>)> done,
+                 files::Cancelled cancelled) {
   std::random_device device;
   const std::filesystem::path path =
       db.options().data_dir / fmt::format("{}{:0{}x}", name_begin, std::uint32_t{device()}, digits);
   // Copies of this callback may outlive the backup, so they must not keep the claim.
   const auto held = std::make_shared<std::shared_ptr<void>>(std::move(claim));
-  db.backup_inside(path, [path, held, done = std::move(done)](const Result<void>& made) {
+  auto written = [path, held, done = std::move(done)](const Result<void>& made) {
     Result<Backup> backup = made ? open_and_remove(path, *held) : fail(made.error());
     held->reset();
     done(std::move(backup));
-  });
+  };
+  db.backup_inside(path, std::move(written), std::move(cancelled));
 }
 
 void remove_unsent_backups(const std::filesystem::path& data_dir) {

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "files/file.hpp"
+#include "files/cancellable_file.hpp"
 #include "flotilla/backup.hpp"
 
 namespace flotilla::detail {
@@ -30,7 +30,8 @@ namespace flotilla::db {
 
 /// Makes a backup, which needs as much space as the data. Calls `done` on a thread of the database that may wait for the
 /// disk. `claim`: see DbImpl::claim_copying().
-void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<void(Result<Backup>)> done);
+void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<void(Result<Backup>)> done,
+                 files::Cancelled cancelled = {});
 
 /// Removes what backups have left in the data directory, because the process ended.
 void remove_unsent_backups(const std::filesystem::path& data_dir);

@@ -490,13 +490,6 @@ void Assembly::compact(Compaction::Done done) {
   driver_.schedule();
 }
 
-void Assembly::backup(const std::filesystem::path& path, std::function<void(Result<void>)> done) {
-  FLOTILLA_ASSERT_ON(platform_.loop);
-  platform_.bulk.post([&store = *storage_.started.store, path, done = std::move(done),
-                       cluster_id = context_.identity.cluster_id,
-                       reserve = options_.disk_reserve_bytes] { done(store.backup(path, cluster_id, reserve)); });
-}
-
 void Assembly::configuration_changed() {
   join_requests_.forget_addresses();
   if (!consensus_) return;

@@ -2,7 +2,6 @@
 // only parts that are constructed before it. Assembly handles every event that concerns several parts.
 #pragma once
 
-#include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
@@ -69,8 +68,6 @@ class Assembly {
   /// Thread: loop, but any thread may call submit() on the result.
   Requests& requests() { return requests_; }
   void compact(Compaction::Done done);
-  /// `done` runs on the bulk executor.
-  void backup(const std::filesystem::path& path, std::function<void(Result<void>)> done);
   void checkpoint(Checkpoints::Done done) {
     checkpoints_.take(std::move(done));
     driver_.schedule();

@@ -94,7 +94,7 @@ void Compaction::begin(Done done) {
         // If this frees more than it needs meanwhile, it may use the reserve. On a full disk, it may be the only help.
         const bool frees_more = store.file_bytes() > 2 * store.contents_bytes();
         run->uses_reserve = frees_more && store.free_disk_bytes() < store.contents_bytes() + reserve;
-        return store.compact_to(run->made, frees_more ? 0 : reserve);
+        return store.compact_to(run->made, frees_more ? 0 : reserve, [&] { return run->ended.load(); });
       },
       [this, run = run_] { open(run); });
 }

@@ -37,6 +37,7 @@ Member::~Member() = default;
 Result<void> Member::start(const Platform& platform) {
   FLOTILLA_ASSERT_ON(platform.loop);
   loop_ = &platform.loop;
+  backups_ = &platform.backup;
   if (!options_.listen.empty()) {
     if (auto listening = platform.mux.listen(options_.listen); !listening) {
       // No other member has seen this run, so the next start need not know of it.
@@ -202,8 +203,12 @@ void Member::compact(std::function<void(Result<void>)> done) {
   ask(std::move(done), [this](auto then) { assembly_->compact(std::move(then)); });
 }
 
-void Member::backup(std::filesystem::path path, std::function<void(Result<void>)> done) {
-  ask(std::move(done), [this, path = std::move(path)](auto then) { assembly_->backup(path, std::move(then)); });
+void Member::backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled) {
+  ask(std::move(done), [this, path = std::move(path), cancelled = std::move(cancelled)](auto then) {
+    backups_->post([this, path, cancelled, then = std::move(then), cluster_id = started_.identity.cluster_id] {
+      then(started_.store->backup(path, cluster_id, options_.disk_reserve_bytes, cancelled));
+    });
+  });
 }
 
 void Member::checkpoint(std::function<void(Result<void>)> done) {

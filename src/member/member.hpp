@@ -66,7 +66,8 @@ class Member {
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call);
   void compact(std::function<void(Result<void>)> done);
-  void backup(std::filesystem::path path, std::function<void(Result<void>)> done);
+  /// `done` runs on the backup executor, unless this member has stopped.
+  void backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled = {});
   void checkpoint(std::function<void(Result<void>)> done);
   /// See DB::subscribe().
   Subscription subscribe(Subscribe wanted, FeedHandler handler) {
@@ -113,6 +114,7 @@ class Member {
   Calls calls_;
   std::atomic<std::size_t> barriers_ = 0;  ///< number of barriers that wait
   Loop* loop_ = nullptr;
+  Executor* backups_ = nullptr;
   std::unique_ptr<Subscriptions> subscriptions_;  ///< after start(), like assembly_
   std::unique_ptr<Assembly> assembly_;
 };

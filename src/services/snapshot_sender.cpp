@@ -117,7 +117,8 @@ void SnapshotSender::make_copy() {
     if (alive.expired()) return;  // a member that stops must not wait for a copy
     // A small copy may use the reserve, so that a cluster can move away from a full disk.
     const bool is_small = store.contents_bytes() <= reserve / 4;
-    Result<Copy> copy = store.copy(path, is_small ? 0 : reserve).map([](state::SnapshotCopy&& made) {
+    const auto has_stopped = [&] { return alive.expired(); };
+    Result<Copy> copy = store.copy(path, is_small ? 0 : reserve, has_stopped).map([](state::SnapshotCopy&& made) {
       return Copy(std::make_shared<const state::SnapshotCopy>(std::move(made)));
     });
     loop.post([this, alive, copy = std::move(copy)]() mutable {

@@ -91,7 +91,7 @@ Result<SnapshotHash> hash_of(
 
 /// Adds the last page to a copy, and makes the file durable.
 Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
-                  const Copied& copied) {
+                  const Copied& copied, const files::Cancelled& cancelled) {
   const auto applied = read_applied(path);
   if (!applied) return fail(applied.error());
   const auto file = files.open(path, files::FileSystem::Mode::open);
@@ -103,7 +103,8 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
   if (auto written = (*file)->write_at(copied.bytes, last_page); !written) return written;
   if (auto synced = (*file)->sync(); !synced) return synced;
   // A copy repeats the damage of its original, and a restore would be too late to find that out.
-  const auto content = read_content(**file, *meta);
+  files::CancellableFile checked(**file, cancelled);
+  const auto content = read_content(checked, *meta);
   files::release_cache(**file, copied.bytes);
   if (!content && content.error() == Errc::damaged && hash_of(**file, backup) != copied.hash) {
     return fail(Errc::io_error,
@@ -117,7 +118,8 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
 }  // namespace
 
 Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
-                          const std::function<Result<Copied>(const std::filesystem::path&)>& copy) {
+                          const std::function<Result<Copied>(const std::filesystem::path&)>& copy,
+                          const files::Cancelled& cancelled) {
   const std::filesystem::path temporary = path.string() + ".unfinished";
   const auto check_name = [&] {
     return check_unused(files, path, "choose another name for the backup, or remove the file");
@@ -129,7 +131,7 @@ Result<void> write_backup(files::FileSystem& files, const std::filesystem::path&
     return unused;
   }
   const auto copied = copy(temporary);
-  Result<void> done = copied ? seal(files, temporary, cluster_id, *copied) : fail(copied.error());
+  Result<void> done = copied ? seal(files, temporary, cluster_id, *copied, cancelled) : fail(copied.error());
   if (done) done = check_name();  // the copy may have taken hours
   if (done) done = files.rename(temporary, path);
   if (done) {

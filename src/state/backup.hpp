@@ -6,6 +6,7 @@
 #include <functional>
 #include <string_view>
 
+#include "files/cancellable_file.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
@@ -26,10 +27,11 @@ struct Backup {
 
 /// Creates the file `path`. `copy` writes a compacted copy to the path that it gets. The file has a temporary name until
 /// it is durable. An error leaves no file. Errors: invalid_argument if a file has one of these names; those of `copy`;
-/// disk_full, io_error.
+/// disk_full, io_error; stopped, if it was cancelled.
 [[nodiscard]] Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path,
                                         const ClusterId& cluster_id,
-                                        const std::function<Result<Copied>(const std::filesystem::path&)>& copy);
+                                        const std::function<Result<Copied>(const std::filesystem::path&)>& copy,
+                                        const files::Cancelled& cancelled = {});
 
 /// Reads the last page only. Errors: not_found; version_unsupported; damaged, also if the file is no backup.
 [[nodiscard]] Result<Backup> read_backup(files::FileSystem& files, const std::filesystem::path& path);

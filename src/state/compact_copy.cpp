@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <chrono>
 #include <optional>
 #include <string>
@@ -157,6 +158,12 @@ Result<Copied> copy_compacted(files::File& from, const MetaPage& meta, files::Fi
   const std::uint64_t page_bytes = meta.page_bytes();
   const auto in_use = PagesInUse::of(from, meta);
   if (!in_use) return fail(in_use.error());
+  const std::uint64_t total_bytes = in_use->before(in_use->end()) * page_bytes;
+  // Not File::allocate(), because that writes the whole file on some network file systems.
+  if (options.claims_space &&
+      ::fallocate(to.descriptor(), FALLOC_FL_KEEP_SIZE, 0, static_cast<off_t>(total_bytes)) != 0 && errno == ENOSPC) {
+    return fail(Errc::disk_full, fmt::format("the disk has no room for a copy of {} bytes", total_bytes));
+  }
   Target target(to, options.stays_cached);
   if (auto done = target.append(meta_pages(meta, *in_use)); !done) return fail(done.error());
   Pages pages(*in_use, meta.page_bytes());
@@ -177,7 +184,7 @@ Result<Copied> copy_compacted(files::File& from, const MetaPage& meta, files::Fi
     if (options.yields()) std::this_thread::sleep_for(std::min(took * rest_factor, rest_max));
   }
   auto copied = target.finish();
-  if (copied && copied->bytes != in_use->before(in_use->end()) * page_bytes) {
+  if (copied && copied->bytes != total_bytes) {
     return fail(Errc::damaged, "data.mdb ends before the last page that it uses");
   }
   return copied;

@@ -18,6 +18,8 @@ struct CompactCopyOptions {
   std::function<bool()> yields = [] { return false; };
   /// The copy stays in the page cache, because it will be used at once.
   bool stays_cached = false;
+  /// The copy takes its disk space at the beginning, so that another copy does not count on the same space.
+  bool claims_space = false;
   /// Told after each piece which part is done, from 0 to 1.
   std::function<void(double)> progress = [](double) {};
 };

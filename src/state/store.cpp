@@ -76,7 +76,7 @@ Result<void> copy_open_file(const Environment& env, const std::filesystem::path&
 
 /// Copies the newest transaction, without unused pages, to a new file.
 Result<Copied> copy_newest(const Databases& databases, const std::filesystem::path& path, std::uint64_t reserve_bytes,
-                           bool stays_cached) {
+                           bool stays_cached, const files::Cancelled& cancelled) {
   const auto database = databases.get();
   const Environment& env = database->environment();
   if (env.forked()) return fail(Error(Errc::forked));
@@ -86,7 +86,7 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
   // A received snapshot may just have replaced the database.
   const auto pinned = env.pin_with_meta();
   if ((!data || !pinned) && databases.get() != database) {
-    return copy_newest(databases, path, reserve_bytes, stays_cached);
+    return copy_newest(databases, path, reserve_bytes, stays_cached, cancelled);
   }
   if (!data) return fail(data.error());
   if (!pinned) return fail(pinned.error());
@@ -96,18 +96,20 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
     const std::size_t newest = env.newest_txn_id();
     return std::exchange(seen, newest) != newest;
   };
-  auto copied =
-      copy_compacted(**data, pinned->second, **file, {.yields = has_new_commits, .stays_cached = stays_cached});
+  files::CancellableFile source(**data, cancelled);
+  auto copied = copy_compacted(source, pinned->second, **file,
+                               {.yields = has_new_commits, .stays_cached = stays_cached, .claims_space = true});
   if (auto sound = env.check_nothing_lost(); !sound) return fail(sound.error());
   return copied;
 }
 
 /// `before`: the checkpoint in force when this began.
 Result<void> make_compacted(const Databases& databases, files::FileSystem& files, const Checkpoint& before,
-                            const std::filesystem::path& directory, std::uint64_t reserve_bytes) {
+                            const std::filesystem::path& directory, std::uint64_t reserve_bytes,
+                            const files::Cancelled& cancelled) {
   const std::filesystem::path path = directory / "data.mdb";
   if (auto made = files.make_directory(directory); !made) return made;
-  if (auto copied = copy_newest(databases, path, reserve_bytes, true); !copied) return fail(copied.error());
+  if (auto copied = copy_newest(databases, path, reserve_bytes, true, cancelled); !copied) return fail(copied.error());
   const auto applied = read_applied(path);
   if (!applied) return fail(applied.error());
   const auto file = files.open(path, files::FileSystem::Mode::read);
@@ -279,9 +281,10 @@ Result<DueTimers> Store::due_timers(
 
 // --- Copies
 
-Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_t reserve_bytes) {
+Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_t reserve_bytes,
+                                 const files::Cancelled& cancelled) {
   if (fenced() == Errc::diverged) return fail(Error(Errc::diverged));
-  const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false);
+  const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false, cancelled);
   if (!copied) {
     static_cast<void>(parts_->options.files->remove(path));
     return fail(copied.error());
@@ -289,13 +292,14 @@ Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_
   return SnapshotCopy::take(path, *copied, *parts_->options.files);
 }
 
-Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& cluster_id,
-                           std::uint64_t reserve_bytes) {
+Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& cluster_id, std::uint64_t reserve_bytes,
+                           const files::Cancelled& cancelled) {
   if (const auto why = fenced()) return fail(*why, "the data of this member is wrong or old. Back up another member");
   const auto database = parts_->databases.get();
-  auto written = write_backup(*parts_->options.files, path, cluster_id, [&](const std::filesystem::path& copy) {
-    return copy_newest(parts_->databases, copy, reserve_bytes, false);
-  });
+  const auto copy_to = [&](const std::filesystem::path& copy) {
+    return copy_newest(parts_->databases, copy, reserve_bytes, false, cancelled);
+  };
+  auto written = write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
   if (written || written.error() != Errc::damaged) return written;
   database->environment().record_damage(written.error());
   return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
@@ -303,9 +307,10 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
                                          written.error().message()));
 }
 
-Result<void> Store::compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes) {
+Result<void> Store::compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes,
+                               const files::Cancelled& cancelled) {
   const Checkpoint before = last_checkpoint();
-  auto made = make_compacted(parts_->databases, *parts_->options.files, before, directory, reserve_bytes);
+  auto made = make_compacted(parts_->databases, *parts_->options.files, before, directory, reserve_bytes, cancelled);
   if (!made) static_cast<void>(parts_->options.files->remove(directory));
   return made;
 }

@@ -15,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "files/cancellable_file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
@@ -143,14 +144,16 @@ class Store {
 
   /// Makes a compacted copy of the newest committed transaction in a new file at `path`. Takes as long as reading
   /// and writing that much data; LMDB does not reuse the pages of that transaction while this runs. disk_full if the disk
-  /// lacks room for the copy and `reserve_bytes` more. An error leaves no file.
-  [[nodiscard]] Result<SnapshotCopy> copy(const std::filesystem::path& path, std::uint64_t reserve_bytes = 0);
+  /// lacks room for the copy and `reserve_bytes` more; stopped, if it was cancelled. An error leaves no file.
+  [[nodiscard]] Result<SnapshotCopy> copy(const std::filesystem::path& path, std::uint64_t reserve_bytes = 0,
+                                          const files::Cancelled& cancelled = {});
   /// Writes a backup (backup.hpp) of the newest committed transaction to the new file `path`. Otherwise like copy().
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path, const ClusterId& cluster_id,
-                                    std::uint64_t reserve_bytes);
+                                    std::uint64_t reserve_bytes, const files::Cancelled& cancelled = {});
   /// Like copy(), but creates `directory` with a complete database in it. Nothing of that is durable before its first
   /// finish_checkpoint().
-  [[nodiscard]] Result<void> compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes);
+  [[nodiscard]] Result<void> compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes,
+                                        const files::Cancelled& cancelled = {});
   /// Opens the result of compact_to() with the options and commands of this store. It may lag behind this store.
   /// Thread: apply.
   Result<std::unique_ptr<Store>> open_compacted(const std::filesystem::path& directory) const;

@@ -48,6 +48,7 @@ Result<void> Machine::start(const Commands& commands) {
                                                .log = threads.log_loop,
                                                .apply = threads.apply_loop,
                                                .bulk = threads.bulk_loop,
+                                               .backup = threads.backup_loop,
                                                .checkpoint = threads.checkpoint_loop,
                                                .feed = threads.feed_loop,
                                                .transport = running->transport,
@@ -64,6 +65,7 @@ void Machine::stop_threads() {
   running_->threads->loop.stop();
   running_->threads->log_loop.stop();
   running_->threads->apply_loop.stop();
+  running_->threads->backup_loop.stop();
   running_->threads->bulk_loop.stop();
   running_->threads->checkpoint_loop.stop();
   running_->threads->feed_loop.stop();
@@ -94,6 +96,7 @@ void Machine::close(std::function<void()> closed) {
 
 void Machine::finish_close(const std::function<void()>& closed) {
   running_->member->stop(Error(Errc::shutting_down, "the database was closed"));
+  running_->threads->backup_loop.finish();
   running_->threads->bulk_loop.finish();
   running_->threads->checkpoint_loop.finish();
   running_->threads->apply_loop.finish();
@@ -121,6 +124,7 @@ void Machine::pause(Duration until) {
   pause_disk(until);
   pause_apply(until);
   pause_copies(until);
+  pause_backups(until);
   pause_checkpoints(until);
   pause_feed(until);
 }

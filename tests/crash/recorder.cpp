@@ -481,6 +481,8 @@ int ftruncate64(int descriptor, off64_t size) noexcept {
   return ftruncate(descriptor, size);
 }
 int fallocate(int descriptor, int mode, off_t offset, off_t size) {
+  // This mode changes neither the contents nor the length.
+  if (mode == FALLOC_FL_KEEP_SIZE) return CRASH_REAL(fallocate)(descriptor, mode, offset, size);
   if (mode != 0 && recorded(descriptor)) not_modelled("fallocate with a mode");
   return do_resize(descriptor, offset + size, true,
                    [&] { return CRASH_REAL(fallocate)(descriptor, mode, offset, size); });

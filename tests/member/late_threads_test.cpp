@@ -55,6 +55,25 @@ TEST_CASE("a member catches up although its log is trimmed while it still remove
   test.catches_up();
 }
 
+TEST_CASE("a slow backup delays neither the sending nor the installation of a snapshot") {
+  Members members{short_log};
+  SimMember& leader = *members.leader();
+  SimMember& away = *members.follower();
+  away.kill();
+  members.write(leader, 3s);
+  REQUIRE(away.start().has_value());
+  int ended = 0;
+  for (SimMember* const one : {&leader, &away}) {
+    one->pause_backups(members.scheduler.now() + 40s);
+    one->member().backup(one->options().data_dir / "backup",
+                         [&](const Result<void>& done) { ended += done ? 1 : 100; });
+  }
+  CHECK(members.scheduler.run_until([&] { return away.status().snapshots_installed > 0; }, 30s));
+  CHECK(ended == 0);
+  members.scheduler.run_for(41s);
+  CHECK(ended == 2);
+}
+
 TEST_CASE("a member catches up although a snapshot includes entries that apply_interval still holds back") {
   Members members([](MemberOptions& options) {
     short_log(options);

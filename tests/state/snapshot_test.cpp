@@ -159,6 +159,24 @@ TEST_CASE("if any call fails, there is no copy and no backup, and the next attem
   }
 }
 
+TEST_CASE("a cancelled backup stops at its next read, leaves no file, and is not taken for damage") {
+  Source source;
+  source.fill(300);
+  const TempDir place;
+  int allowed = 0;
+  for (;; ++allowed) {
+    CAPTURE(allowed);
+    int reads = 0;
+    const auto done = source.store().backup(place.path() / "backup", {}, 0, [&] { return ++reads > allowed; });
+    if (done) break;
+    REQUIRE(done.error() == Errc::stopped);
+    CHECK(reads == allowed + 1);
+    CHECK(std::filesystem::is_empty(place.path()));
+  }
+  CHECK(allowed > 8);  // the copy needs fewer reads, so this has also cancelled the check
+  CHECK_FALSE(source.store().damage());
+}
+
 TEST_CASE("a snapshot whose bytes differ from those that were sent is refused (F5)") {
   Source source;
   const SnapshotCopy copy = source.copy();
