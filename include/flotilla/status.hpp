@@ -83,12 +83,12 @@ struct Connections {
   std::uint64_t refused = 0;  ///< closed since the start, because of a limit or a missing cluster secret
 };
 
-/// A version of a command that the cluster has replaced with a newer one (see Commands).
+/// A version of a command for which this program also has a newer one (see Commands).
 struct OldVersion {
   std::string command;
   unsigned version = 1;
-  /// Whether the log of this member may still contain the version. If no member needs it any more, it can be removed
-  /// from the program.
+  /// Whether the log of this member may still contain the version, or a later call may use it. It stays true until a newer
+  /// version has been called. If no member needs it any more, it can be removed from the program.
   bool needed = true;
 
   friend bool operator==(const OldVersion&, const OldVersion&) = default;

@@ -40,11 +40,30 @@ void CommandSets::update(const raft::Configuration& configuration, std::shared_p
   if (nodes == nodes_ && configuration == configuration_) return;
   configuration_ = configuration;
   nodes_ = std::move(nodes);
-  std::erase_if(registering_, [&](const auto& one) {
+  const auto is_applied = [&](const auto& one) {
     const auto run = nodes_->runs.find(one.first);
     return run != nodes_->runs.end() && run->second.incarnation >= one.second.incarnation;
-  });
+  };
+  std::erase_if(inherited_, is_applied);
+  std::erase_if(registering_, is_applied);
   compare();
+}
+
+void CommandSets::inherit(const std::vector<raft::Entry>& sessions) {
+  nodes_.reset();
+  inherited_.clear();
+  registering_.clear();
+  for (const raft::Entry& entry : sessions) {
+    const auto session = state::decode_session(entry.payload.view());
+    if (!session) continue;
+    state::SessionPayload& newest = inherited_.try_emplace(session->node_id, *session).first->second;
+    if (session->incarnation > newest.incarnation) newest = *session;
+  }
+}
+
+const Labels* CommandSets::recorded_commands(NodeId id) const {
+  const auto inherited = inherited_.find(id);
+  return inherited == inherited_.end() ? commands_of(id, *nodes_) : &inherited->second.commands;
 }
 
 void CommandSets::registers(const state::SessionPayload& session) {
@@ -55,25 +74,21 @@ void CommandSets::registers(const state::SessionPayload& session) {
 void CommandSets::compare() {
   std::vector<const Labels*> lists;
   std::vector<const state::Shapes*> shapes{&own_shapes_};
-  bool complete = true;
   for (const NodeId id : configuration_.ids()) {
     if (!configuration_.is_voter(id)) continue;
-    const Labels* const recorded = commands_of(id, *nodes_);
+    const Labels* const recorded = recorded_commands(id);
     const auto registering = registering_.find(id);
     if (recorded != nullptr) lists.push_back(recorded);
     if (registering != registering_.end()) lists.push_back(&registering->second.commands);
     if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.push_back(&at->second);
     if (registering != registering_.end()) shapes.push_back(&registering->second.shapes);
-    complete = complete && (recorded != nullptr || registering != registering_.end());
+    if (const auto at = inherited_.find(id); at != inherited_.end()) shapes.push_back(&at->second.shapes);
   }
   common_.clear();
   for (const std::string& label : lists.empty() ? own_ : common_to(lists)) {
     const CommandLabel command = parse_label(label);
-    const auto [known, first] = common_.emplace(command.name, command.version);
-    if (first) continue;
-    // A voter that has not recorded its commands yet runs the program with which the cluster was formed. It has the
-    // same commands, but perhaps not the newest versions.
-    known->second = complete ? std::max(known->second, command.version) : std::min(known->second, command.version);
+    unsigned& newest = common_[std::string(command.name)];
+    newest = std::max(newest, command.version);
   }
   collect_shapes(shapes);
   const std::vector<std::string> reported = std::exchange(without_version_, {});
@@ -125,7 +140,7 @@ Result<unsigned> CommandSets::version(std::string_view command) const {
   if (const auto at = common_.find(command); at != common_.end()) return at->second;
   for (const NodeId id : configuration_.ids()) {
     if (!configuration_.is_voter(id)) continue;
-    const Labels* commands = commands_of(id, *nodes_);
+    const Labels* commands = recorded_commands(id);
     if (commands == nullptr || has_any_version(*commands, command)) continue;
     return fail(Errc::unknown_command,
                 fmt::format("member {:016x} has no command '{}', so the call was not applied. Start every voter with a "

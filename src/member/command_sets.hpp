@@ -3,7 +3,7 @@
 //
 // Members record their commands when they register their client session. Every member does this before it
 // becomes a voter, except those that bootstrap the cluster together. They need no check until then, because they all
-// have the same commands (formation.cpp).
+// have the same commands and versions (formation.cpp).
 #pragma once
 
 #include <functional>
@@ -32,6 +32,9 @@ class CommandSets {
 
   /// Uses this configuration and these recorded commands from now on. Cheap if both are unchanged.
   void update(const raft::Configuration& configuration, std::shared_ptr<const state::Nodes> nodes);
+  /// A new leader has these session entries in its log, but has not applied them. The previous leader may have, so they
+  /// count as recorded. Call update() next.
+  void inherit(const std::vector<raft::Entry>& sessions);
   /// A member registers its commands with an entry that the leader appends now. They count at once, so that no entry
   /// after it has a version that the member lacks.
   void registers(const state::SessionPayload& session);
@@ -47,10 +50,12 @@ class CommandSets {
   const std::vector<std::string>& without_version() const { return without_version_; }
 
  private:
+  const std::vector<std::string>* recorded_commands(NodeId id) const;
   void compare();
   void collect_shapes(const std::vector<const state::Shapes*>& voters);
   raft::Configuration configuration_;
   std::shared_ptr<const state::Nodes> nodes_;
+  std::map<NodeId, state::SessionPayload> inherited_;    ///< not applied yet
   std::map<NodeId, state::SessionPayload> registering_;  ///< not applied yet
   const std::vector<std::string> own_;
   const state::Shapes own_shapes_;

@@ -7,9 +7,17 @@
 
 namespace flotilla::member {
 
+void Leadership::update_command_sets() {
+  const raft::Core& core = parts_.driver.core();
+  if (core.role() == Role::leader && std::exchange(term_, core.term()) != core.term()) {
+    command_sets_.inherit(core.unapplied(raft::EntryType::session));
+  }
+  command_sets_.update(core.configuration(), parts_.store.nodes());
+}
+
 void Leadership::append(Proposals& proposals) {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  update_command_sets();
   proposals.propose(parts_.driver.core(), parts_.timekeeper.log_time(),
                     [this](raft::EntryType type, std::string_view payload) { return admit(type, payload); });
 }
@@ -37,7 +45,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
 std::vector<services::Refusal> Leadership::append(std::vector<services::ForwardedCall> calls) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   std::vector<services::Refusal> refusals;
-  command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  update_command_sets();
   const std::uint64_t time = parts_.timekeeper.log_time();
   for (services::ForwardedCall& call : calls) {
     if (auto error = append(call, time)) {
@@ -64,7 +72,7 @@ std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint
 
 std::optional<Error> Leadership::append(SharedBytes timed_command) {
   FLOTILLA_ASSERT_ON(parts_.loop);
-  command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  update_command_sets();
   if (auto unfit = command_sets_.refuse_timer(state::decode_command(timed_command.view()).value())) return unfit;
   parts_.driver.schedule();
   return propose(raft::EntryType::command, std::move(timed_command), parts_.timekeeper.log_time());
@@ -112,7 +120,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
 
 std::vector<std::string> Leadership::commands_without_version() {
   if (parts_.driver.core().role() != Role::leader) return {};
-  command_sets_.update(parts_.driver.core().configuration(), parts_.store.nodes());
+  update_command_sets();
   return command_sets_.without_version();
 }
 

@@ -66,6 +66,7 @@ class Leadership {
   Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
   std::optional<Error> append(services::ForwardedCall& call, std::uint64_t time);
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
+  void update_command_sets();
   void sweep();
 
   const Parts parts_;
@@ -73,6 +74,7 @@ class Leadership {
   NodeId successor_;  ///< the voter that transfer_to_next() has last considered
   const Address& advertised_;
   CommandSets command_sets_;
+  Term term_;  ///< the last one in which this member has used command_sets_ as the leader
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

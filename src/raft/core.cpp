@@ -471,6 +471,15 @@ NodeId Core::ahead() const {
 std::optional<Index> Core::forgotten() const {
   return state_->forgotten;
 }
+std::vector<Entry> Core::unapplied(EntryType type) const {
+  const Tail& tail = state_->tail;
+  std::vector<Entry> found;
+  for (Index at = std::max(state_->applied_index.next(), tail.memory_first_index()); tail.in_memory(at);
+       at = at.next()) {
+    if (tail.at(at).type == type) found.push_back(tail.at(at));
+  }
+  return found;
+}
 bool Core::holds_entries() const {
   return state_->last_index() > Index{} || state_->offer.has_value();
 }

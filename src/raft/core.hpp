@@ -169,6 +169,8 @@ class Core {
   std::optional<Index> forgotten() const;
   /// True if this member belongs to a cluster: it holds an entry, or a snapshot is being installed.
   bool holds_entries() const;
+  /// Returns the entries of this type that follow the last applied one.
+  std::vector<Entry> unapplied(EntryType type) const;
   /// For a leader: true if this follower has everything that was committed one tick ago. A learner may then be
   /// promoted.
   bool caught_up(NodeId member) const;

@@ -446,13 +446,18 @@ Shapes Store::command_shapes() const {
 
 std::vector<OldVersion> Store::old_versions(Index first_index) const {
   std::vector<OldVersion> old;
-  const auto in_use = nodes()->versions;
-  if (in_use == nullptr) return old;
-  for (const auto& [name, newest] : *in_use) {
-    const auto registered = parts_->commands.all().find(name);
-    if (registered == parts_->commands.all().end()) continue;
-    for (const auto& [version, command] : registered->second) {
-      if (version < newest.version) old.push_back({name, version, first_index < newest.since});
+  const auto known = nodes();
+  for (const auto& [name, versions] : parts_->commands.all()) {
+    if (versions.size() < 2) continue;
+    const bool has_changed = known->versions != nullptr && known->versions->contains(name);
+    const VersionInUse in_use = has_changed ? known->versions->at(name) : VersionInUse();
+    // After a rollback, the next call returns to an older version.
+    const auto has_it = [label = command_label(name, in_use.version)](const auto& member) {
+      return std::ranges::binary_search(member.second, label);
+    };
+    const bool is_settled = first_index >= in_use.since && std::ranges::all_of(known->commands, has_it);
+    for (const auto& [version, command] : versions) {
+      if (version != versions.rbegin()->first) old.push_back({name, version, !is_settled || version >= in_use.version});
     }
   }
   return old;

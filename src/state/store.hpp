@@ -206,7 +206,7 @@ class Store {
   /// Labels of all versions of these commands, sorted (base/command_label.hpp).
   std::vector<std::string> command_labels() const;
   Shapes command_shapes() const;
-  /// The versions of these commands that the cluster has replaced by newer ones. `first_index` is the oldest entry of
+  /// The versions of these commands for which this program has newer ones. `first_index` is the oldest entry of
   /// the log.
   std::vector<OldVersion> old_versions(Index first_index) const;
   /// Whether the command was registered by Commands::add_removing().

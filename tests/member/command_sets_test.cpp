@@ -101,9 +101,9 @@ TEST_CASE("a command gets the newest version that all voters have") {
   CHECK(sets.version("a").value() == 2);
   CHECK(sets.version("b").error().message().find("no common version of the command 'b'") != std::string::npos);
   CHECK(sets.without_version() == std::vector<std::string>{"b"});
-  // The third voter has not recorded its commands yet, so it may lack the new versions.
+  // The third voter has not recorded its commands yet, so it counts as having those of the others.
   sets.update(voters({1, 2, 3}), nodes);
-  CHECK(sets.version("a").value() == 1);
+  CHECK(sets.version("a").value() == 2);
   sets.registers({NodeId{3}, 1, 1, {"a", "a@2"}});
   CHECK(sets.version("a").value() == 2);
   // A new run of the first voter is about to register. Until that is applied, both its lists count.

@@ -120,6 +120,34 @@ TEST_CASE("a one-member database whose program lacks a command of its log is ref
   CHECK(member.version(0) == 1);
 }
 
+TEST_CASE("a new cluster uses the newest version, even if a founder fails before it has recorded its commands") {
+  Supervised members;
+  for (const auto& member : members.all) member->use_program(2);
+  members.start_all();
+  REQUIRE(members.scheduler.run_until([&] { return members[0].core().holds_entries(); }, 60s));
+  members[2].kill();
+  members.write(0, 1);
+  CHECK(members[0].append_version() == 2);
+}
+
+TEST_CASE("a new leader knows of an upgrade that it has not applied yet") {
+  Upgraded members;
+  for (const std::size_t i : {0, 1}) members.restart(i, 2);
+  const auto elect = [&](std::size_t i) {
+    members[0].change(services::Change::transfer(members[i].id()), 30s);
+    REQUIRE(members.scheduler.run_until([&] { return members[i].status().role == Role::leader; }, 20s));
+  };
+  elect(0);
+  members.write(1, 1);
+  members[1].pause_apply(members.scheduler.now() + 100s);
+  members.restart(2, 2);
+  members.write(2, 1);
+  members.scheduler.run_for(100ms);
+  REQUIRE(members.version(0) == 2);
+  elect(1);
+  CHECK(members.version(0) == 2);
+}
+
 TEST_CASE("an old version is needed until the log no longer has it") {
   Upgraded members;
   CHECK(members.all[0]->status().old_versions.empty());
@@ -132,6 +160,10 @@ TEST_CASE("an old version is needed until the log no longer has it") {
   };
   for (int i = 0; i < 100 && !trimmed(); ++i) members.scheduler.run_for(1s);
   CHECK(trimmed());
+  // After a rollback, the next call will use it again.
+  members.restart(1, 1);
+  members.scheduler.run_for(10s);
+  CHECK(members.all[0]->status().old_versions == std::vector{OldVersion{"append", 1, true}});
 }
 
 TEST_SUITE_END();

@@ -299,7 +299,7 @@ TEST_CASE("an entry runs the version of its command, and the database knows sinc
   CHECK_FALSE(rig.apply({put(6, 2), entry_of(EntryType::command, 7, "short")}));
   rig.reopen();
   CHECK(in_use() == flotilla::state::VersionInUse{1, Index{4}});
-  CHECK(rig.store().old_versions(Index{1}).empty());
+  CHECK(rig.store().old_versions(Index{9}) == std::vector{flotilla::OldVersion{"versioned", 1, true}});
   REQUIRE(rig.apply({put(6, 2)}));
   CHECK(rig.store().old_versions(Index{5}) == std::vector{flotilla::OldVersion{"versioned", 1, true}});
   CHECK(rig.store().old_versions(Index{6}) == std::vector{flotilla::OldVersion{"versioned", 1, false}});
