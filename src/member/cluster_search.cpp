@@ -8,7 +8,6 @@
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
 #include "member/core_options.hpp"
-#include "member/log_clock.hpp"
 #include "member/membership.hpp"
 
 namespace flotilla::member {
@@ -127,7 +126,8 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
           context_.options.log_sink, LogLevel::info,
           "forming the new cluster {:016x}{:016x}: all members in Options::cluster answer, and none holds any data",
           context_.identity.cluster_id.high, context_.identity.cluster_id.low);
-      core.bootstrap(std::move(step.configuration), LogClock::plausible(context_.platform.wall_clock()));
+      // This entry has no time, because the clock of this member has not been compared with the others yet.
+      core.bootstrap(std::move(step.configuration), 0);
       ticks_without_leader_ = 0;
       core.campaign();
       driver_.schedule();

@@ -39,19 +39,18 @@ void LogClock::heard(NodeId member, std::uint64_t time, Duration now) {
   std::erase_if(heard_, [now](const auto& clock) { return now - clock.second.at > 6 * interval; });
 }
 
-std::uint64_t LogClock::clocks(Duration now) const {
+std::uint64_t LogClock::clocks(Duration now, std::uint64_t preferred) const {
   FLOTILLA_ASSERT(!heard_.empty());
   std::vector<std::uint64_t> times;
   times.reserve(heard_.size());
   for (const auto& [member, reading] : heard_) times.push_back(reading.after(now));
-  const auto middle = times.begin() + static_cast<std::ptrdiff_t>((times.size() - 1) / 2);
-  std::nth_element(times.begin(), middle, times.end());
-  return *middle;
+  std::ranges::sort(times);
+  return std::clamp(preferred, times[(times.size() - 1) / 2], times[times.size() / 2]);
 }
 
 void LogClock::set(std::uint64_t log_time, Duration now) {
   floor_ = {log_time, now};
-  clock_ = {clocks(now), now};
+  clock_ = {clocks(now, log_time), now};
   jumps_ = 0;
 }
 
@@ -60,7 +59,7 @@ void LogClock::begin_term(std::uint64_t log_time, Duration now) {
 }
 
 void LogClock::follow(Duration now) {
-  const Duration apart = difference(clocks(now), clock_.after(now));
+  const Duration apart = difference(clocks(now, time(now)), clock_.after(now));
   if (std::chrono::abs(apart) > jump && ++jumps_ < jumps_min) return;
   set(time(now), now);
 }

@@ -2,8 +2,9 @@
 //
 // The time of the log never decreases, so a time far in the future could never be taken back. One wrong clock must not
 // cause that:
-// - The members tell each other their clocks, and the median counts. If their number is even, the earlier of the two
-//   clocks in the middle counts, because time that is behind can catch up.
+// - The members tell each other their clocks, and the median counts. If their number is even, either of the two
+//   clocks in the middle may be the right one. The log's time then runs on as long as it is between them. If it is behind
+//   both, the earlier one counts, because time that is behind can catch up.
 // - A leader reads the clocks when its term begins, and then adds the time that passes. If the clocks jump later, it
 //   follows only after a minute. So it follows the clock of a machine that slept or was corrected, but not a clock that
 //   is wrong for a short time.
@@ -55,7 +56,8 @@ class LogClock {
     Duration at{};
     std::uint64_t after(Duration now, std::int64_t slowness = 1) const;
   };
-  std::uint64_t clocks(Duration now) const;
+  /// Returns the median that is closest to `preferred`.
+  std::uint64_t clocks(Duration now, std::uint64_t preferred = 0) const;
   void set(std::uint64_t log_time, Duration now);
 
   std::map<NodeId, Reading> heard_;

@@ -53,11 +53,9 @@ bool Timekeeper::tick() {
   clock_.heard(core_.id(), wall_clock_(), now);
   const Duration deviation = this->deviation();
   if (begins(clock_deviates_, std::chrono::abs(deviation))) {
-    log_line(
-        log_sink_, LogLevel::warning,
-        "the clock of this machine is {} s {} the clocks of the other members. Commands do not see it, but correct "
-        "it before this machine is needed as a leader",
-        std::chrono::abs(deviation) / std::chrono::seconds(1), deviation > Duration{} ? "ahead of" : "behind");
+    log_line(log_sink_, LogLevel::warning,
+             "the clock of this machine is {} s {} the clocks of the other members. Correct the clock that is wrong",
+             std::chrono::abs(deviation) / std::chrono::seconds(1), deviation > Duration{} ? "ahead of" : "behind");
   }
   if (core_.role() != Role::leader) return true;
   static_cast<void>(log_time());  // sets the clock if the term has no entry yet

@@ -58,6 +58,18 @@ TEST_CASE("of two clocks the earlier one counts, because time that is behind can
   CHECK(clock.time(5s) == today);
 }
 
+TEST_CASE("if one of two clocks agrees with the log, a slow one does not stop its time") {
+  LogClock clock;
+  for (std::uint64_t seconds = 0; seconds < 200; seconds += 10) {
+    const Duration now = std::chrono::seconds(seconds);
+    const std::uint64_t right = today + seconds * second_us;
+    clock.heard(self, right, now);
+    clock.heard(second, right - years, now);
+    seconds == 0 ? clock.begin_term(today, now) : clock.follow(now);
+    REQUIRE(clock.time(now) == right);
+  }
+}
+
 TEST_CASE("while the log is ahead of the clocks, its time advances at a thousandth of the normal speed") {
   LogClock clock;
   clock.heard(self, today, 0s);

@@ -2,6 +2,7 @@
 #include <doctest/doctest.h>
 
 #include "sim_members.hpp"
+#include "supervised.hpp"
 
 using namespace flotilla;
 using namespace flotilla::sim;
@@ -30,6 +31,17 @@ TEST_CASE("a leader whose clock is ten years ahead uses the time of the other me
   }
   CHECK(members.history.succeeded() == 6);
   CHECK(members.history.first_broken() == std::nullopt);
+}
+
+TEST_CASE("the wrong clock of the member that forms the cluster does not enter the log") {
+  for (const std::size_t wrong : {0, 1, 2}) {
+    Supervised members;
+    members[wrong].options().clock_ahead = 24 * 3'600'000'000ull;
+    members.start_all();
+    members.await_whole();
+    members.scheduler.run_for(20s);
+    CHECK(members.leader().status().time_ahead < 1s);
+  }
 }
 
 TEST_CASE("if all clocks are set forward, no member says that its clock differs from the others") {
