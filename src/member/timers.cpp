@@ -123,7 +123,9 @@ void Timers::append(state::DueTimers due) {
         name);
   }
   const bool learned = lacking_.size() != known;  // then the next round looks at all again, but skips these
-  rest_ = learned ? std::string() : std::move(due.rest);
+  // Unless timers that must wait are in the way, each round begins at the front, where commands may have added timers.
+  const bool passes_over = refused || !lacking_.empty() || !rest_.empty();
+  rest_ = passes_over && !learned ? std::move(due.rest) : std::string();
   if (core.last_index() != before) return;
   if (learned || !rest_.empty()) return advance();
   if (!refused && lacking_.empty()) return;  // the commands of all timers that are due are in the log

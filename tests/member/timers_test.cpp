@@ -209,6 +209,26 @@ TEST_CASE("a leader that is elected again runs a timer whose entry it has lost")
   CHECK(size(cluster, first, "late") == 1);
 }
 
+TEST_CASE("a timer in the past does not wait for the end of a long backlog") {
+  Commands commands = timer_commands();
+  commands.add("crowd", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.schedule(txn.time() - 1s, "hurry", {});
+    for (int i = 0; i < 10'000; ++i) txn.schedule(txn.time(), "run", {std::to_string(i), "0"});
+    return Bytes();
+  });
+  commands.add("hurry",
+               [](WriteTxn& txn, const Args&) -> Result<Bytes> { return txn.schedule(txn.time() - 1s, "count", {}); });
+  commands.add("count", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    if (txn.table("late").size() < 5000) txn.table("in time").put("ran", "");
+    return Bytes();
+  });
+  testing::Cluster cluster(commands);
+  cluster.run_for(2s);
+  REQUIRE(cluster.command(0, "crowd", {}));
+  cluster.run_for(3s);
+  CHECK(size(cluster, 0, "in time") == 1);
+}
+
 TEST_CASE("an idle member that is alone ticks once per second, and its timers still run on time") {
   testing::Cluster cluster(timer_commands(), {.members = 1});
   const auto ticks_in = [&](std::chrono::milliseconds span) {
