@@ -456,6 +456,21 @@ TEST_CASE("the leader reports a silent voter, how many more may fail, and the ca
   CHECK(members.leader().status().silent_voters.empty());
 }
 
+TEST_CASE("a member that has asked to join under a wrong address can correct it") {
+  Supervised members(1, 2);
+  members[0].options().cluster = {members[0].address()};
+  members[1].options().cluster.clear();
+  members[1].options().join = {members[0].address()};
+  members[1].options().advertise = "10.0.0.9:7000";
+  members.start_all();
+  REQUIRE(members.scheduler.run_until([&] { return members[0].status().members.size() == 2; }, 60s));
+  members.scheduler.run_for(2s);
+  members[1].kill();
+  members[1].options().advertise.clear();
+  members.start(1);
+  CHECK(members.scheduler.run_until([&] { return members.is_whole(); }, 10s));
+}
+
 TEST_CASE("members never form two clusters, even if they crash or lose a disk while they form one (D20)") {
   for (std::uint64_t seed = 1; seed <= flotilla::test::rounds(60); ++seed) {
     CAPTURE(seed);
