@@ -167,7 +167,7 @@ class Client : public TypedCalls<Client> {
   /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see
-  /// ClientSubscription::connected().
+  /// ClientSubscription::connected(). Without Subscribe::from, the first content is a linearizable read, so it needs a majority.
   ///
   /// All subscriptions and backups of a client share one thread. A slow handler or `progress` function delays the others,
   /// and a backup that cannot begin in time fails with no_leader. So give a slow handler a Client of its own.

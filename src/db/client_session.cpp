@@ -174,6 +174,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void read_on();
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
+  void begin_feed(const Request& request, Subscribe wanted);
   void backup(const Request& request, Consistency consistency);
   void summarize(const Request& request, Index at);
 
@@ -189,6 +190,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
 
   detail::DbImpl& db_;
   std::shared_ptr<client::FrameStream> frames_;
+  bool has_subscribed_ = false;
   std::shared_ptr<ClientFlow> flow_;
   std::deque<std::pair<Request, Read>> reads_;  ///< that wait until earlier answers are sent
   bool is_reading_ = false;  ///< the first of them holds a transaction, so it must not wait for the client
@@ -349,6 +351,20 @@ void ClientSession::subscribe(const Request& request, Decoder& in) {
   if (!wanted.prefix.empty() && wanted.table.empty()) {
     return answer(request, fail(Errc::invalid_argument, "a subscription to a prefix needs a table"));
   }
+  if (std::exchange(has_subscribed_, true)) return frames_->close();
+  if (wanted.from) return begin_feed(request, std::move(wanted));
+  // The first content must include every command that has been acknowledged.
+  db_.barrier(
+      [self = shared_from_this(), request, wanted](const Result<Index>& reached) {
+        self->frames_->post([self, request, wanted, is_current = reached.has_value()] {
+          is_current ? self->begin_feed(request, wanted) : self->frames_->close();  // the client tries again
+        });
+      },
+      request.call);
+}
+
+void ClientSession::begin_feed(const Request& request, Subscribe wanted) {
+  if (flow_ || !frames_->is_open()) return frames_->close();
   answer(request, std::string());
   flow_ = std::make_shared<ClientFeed>(db_, frames_, std::move(wanted));
   flow_->go_on();

@@ -45,3 +45,18 @@ TEST_CASE("the first news of a subscription to a prefix have only the keys with 
       });
   CHECK(first.get_future().get() == "bob");
 }
+
+TEST_CASE("the first news of a client include all acknowledged commands, even if its member is behind") {
+  test::Cluster cluster(3, [](Options& options) { options.apply_interval = std::chrono::seconds(1); });
+  const std::size_t follower = cluster[0].is_leader() ? 1 : 0;
+  ClientOptions options = cluster[follower].client_options();
+  options.addresses = {cluster[follower].status().listen};
+  options.only_these = true;
+  std::promise<std::size_t> first;
+  Client client = Client::open(options).value();
+  REQUIRE(cluster[2].command("put", {"a", "1"}).get());
+  const auto subscription = client.subscribe({.table = "t"}, [&, once = false](const ClientNews& news) mutable {
+    if (!std::exchange(once, true)) first.set_value(news.events.size());
+  });
+  CHECK(first.get_future().get() == 1);
+}
