@@ -50,7 +50,9 @@ Bytes run_locally(const Command& command, const Words& words, Space& space, cons
 std::optional<Bytes> first_look(DB& db, unsigned database, const Command& command, const Words& words,
                                 std::optional<Wait>& wait) {
   return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
-    for (const std::string_view key : wait.emplace(command, words, space).keys()) {
+    Space stored(txn, database);
+    stored.ignore_expiry();
+    for (const std::string_view key : wait.emplace(command, words, stored).keys()) {
       if ((space.find(key) && command.kind >= Command::writes) || space.met_due()) return std::nullopt;
     }
     return run_locally(command, words, space, txn);
@@ -59,9 +61,10 @@ std::optional<Bytes> first_look(DB& db, unsigned database, const Command& comman
 
 /// Returns the reply to a client that was woken, or nullopt if `attempt` must run in a log entry.
 std::optional<Bytes> next_look(DB& db, unsigned database, const Command& command, const Wait& wait,
-                               std::vector<std::string>& attempt) {
+                               const Wait::IsFirst& is_first, std::vector<std::string>& attempt) {
   return look_into(db, database, [&](Space& space, const ReadTxn& txn) -> std::optional<Bytes> {
-    attempt = wait.attempt(space);
+    space.ignore_expiry();
+    attempt = wait.attempt(space, is_first);
     if (attempt.empty()) return Bytes(no_list);
     if (command.kind >= Command::writes) return std::nullopt;
     return run_locally(command, Words(attempt.begin(), attempt.end()), space, txn);
@@ -154,11 +157,21 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
   std::optional<Bytes> reply;
   // A log entry needs no barrier before it, but a reply from the local database does.
   if (command.kind < Command::writes || first_look(db_, database_, command, words, wait)) {
+    if (command.kind >= Command::writes) listen();
     const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
     if (!may_still_run(words)) co_return refuse(rights_lost);
     reply = reached ? first_look(db_, database_, command, words, wait) : error_reply(text_of(reached.error()));
+    // The barrier may have lasted for a whole election. A client that has left must not take what has arrived since.
+    if (!reply && ended_ && command.kind >= Command::writes) {
+      open_ = false;
+      co_return;
+    }
   }
-  if (!reply) reply = co_await run_attempt(command, words);
+  if (!reply) {
+    reply = co_await run_attempt(command, words);
+    if (!is_nothing(*reply)) note_written(words);
+    if (!written_.empty()) co_await let_waiters_go_first();
+  }
   if (is_nothing(*reply)) {
     send();  // the replies to earlier commands
     note_state();
@@ -203,7 +216,11 @@ asio::awaitable<Bytes> Session::wait_for(const Command& command, const Words& as
       rows = std::move(now);
       id = waiters.add(rows, wait.rivalry(), alarm());
     }
-    reply = next_look(db_, database_, command, wait, attempt);
+    // The first row is not that of a key. The others are missing if the database could not be read.
+    const auto is_first = [&](std::size_t key) {
+      return key + 1 >= rows.size() || waiters.is_first(id, rows[key + 1]);
+    };
+    reply = next_look(db_, database_, command, wait, is_first, attempt);
     const Words words(attempt.begin(), attempt.end());
     if (!reply) reply = co_await run_attempt(command, words);
   }

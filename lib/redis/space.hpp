@@ -59,6 +59,8 @@ class Space {
   std::uint64_t random();
   /// Whether a read found a key that has expired by the local clock. It must then run again, as a command.
   bool met_due() const { return met_due_; }
+  /// Lets a reader see each key until the log has removed it, whatever the local clock says.
+  void ignore_expiry() { now_ = 0; }
 
   /// Charges one step that handles so many bytes. A log entry that has spent 1 GiB fails as a whole, with
   /// std::length_error. Without this limit, a short entry could take all memory or time of all members, and again after

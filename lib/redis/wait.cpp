@@ -66,8 +66,7 @@ void Wait::of_streams(bool in_group, Space& space) {
 bool Wait::is_ready(Space& space, std::size_t position) const {
   const auto row = space.find(keys_[position]);
   if (!row || row->type != type_) {
-    // A key that has expired only by the local clock changes again when the log removes it.
-    if (group_ && !space.met_due()) refuse("UNBLOCKED the stream key no longer exists");
+    if (group_) refuse("UNBLOCKED the stream key no longer exists");
     return false;
   }
   if (type_ != Type::stream) return true;
@@ -77,9 +76,9 @@ bool Wait::is_ready(Space& space, std::size_t position) const {
   return !stream.entries(IdRange::after(group ? group->last : starts_[position], 1)).empty();
 }
 
-std::vector<std::string> Wait::attempt(Space& space) const {
+std::vector<std::string> Wait::attempt(Space& space, const IsFirst& is_first) const {
   for (std::size_t i = 0; i < keys_.size(); ++i) {
-    if (!is_ready(space, i)) continue;
+    if (!is_ready(space, i) || !is_first(i)) continue;
     std::vector<std::string> words = before_;
     words.emplace_back(keys_[i]);
     words.insert(words.end(), after_.begin(), after_.end());

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <span>
 #include <string>
 #include <string_view>
@@ -24,8 +25,10 @@ class Wait {
   std::int64_t timeout_ms() const { return timeout_ms_; }
   /// Clients with the same rivalry compete for the same elements of a key. It is empty if the command takes nothing.
   const std::string& rivalry() const { return rivalry_; }
+  /// Whether no rival has waited longer for the key at this position.
+  using IsFirst = std::function<bool(std::size_t key)>;
   /// Returns the command for the first key that has something for it, or no words. Refuses if no key ever will.
-  std::vector<std::string> attempt(Space& space) const;
+  std::vector<std::string> attempt(Space& space, const IsFirst& is_first) const;
 
  private:
   void of_streams(bool in_group, Space& space);

@@ -50,6 +50,11 @@ bool Waiters::take_turn(std::uint64_t id) {
   return std::exchange(client.woken, false);
 }
 
+bool Waiters::is_first(std::uint64_t id, const RowName& row) {
+  const std::lock_guard lock(mutex_);
+  return *queues_.at(row).by_rivalry.at(queue_name(id, clients_.at(id).rivalry, row)).begin() == id;
+}
+
 void Waiters::remove(std::uint64_t id, std::span<const std::string_view> written) {
   std::map<RowName, Queues> ended;
   const std::lock_guard lock(mutex_);

@@ -35,6 +35,8 @@ class Waiters {
   std::uint64_t add(const Rows& rows, const std::string& rivalry, Wake wake);
   /// Returns whether the client was woken since the last call. If it was not, its turn is over.
   bool take_turn(std::uint64_t id);
+  /// Whether the client is at the front of its queue for one of its rows.
+  bool is_first(std::uint64_t id, const RowName& row);
   /// The client no longer waits. `written`: the keys that it has changed.
   void remove(std::uint64_t id, std::span<const std::string_view> written = {});
   /// Wakes the clients that wait for these keys. Keeps `writer` until they have had their turns, and also the clients

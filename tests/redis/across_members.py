@@ -93,6 +93,13 @@ class AcrossMembers(unittest.TestCase):
             return seen"""
         self.assertEqual(self.here.ask('EVAL', script, 0), b':6000')
 
+    def test_a_malformed_subcommand_aborts_its_transaction(self):
+        client = self.connect(0)
+        for words in ['XGROUP', 'CREATE', 's'], ['SCRIPT', 'LOAD'], ['OBJECT', 'nothing']:
+            client.ask('MULTI')
+            client.ask(*words)
+            self.assertIn(b'EXECABORT', client.ask('EXEC'))
+
     def test_watch_notices_a_swap_that_was_undone(self):
         self.there.ask('SET', 'balance', 100)
         for swaps, outcome in (2, None), (0, []):

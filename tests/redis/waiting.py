@@ -42,6 +42,30 @@ def a_client_that_waits_for_another_type_holds_up_no_other(members, writer):
     assert scores.read() == [b'key', b'b', b'1']
 
 
+def a_client_with_several_keys_overtakes_nobody(members, writer):
+    first, second = waiting(members[0], 'BLPOP', 'hi', 20), waiting(members[0], 'BLPOP', 'hi', 'lo', 20)
+    for words in ['MULTI'], ['RPUSH', 'lo', 'L'], ['RPUSH', 'hi', 'H'], ['EXEC']:
+        writer.ask(*words)
+    assert second.read() == [b'lo', b'L']
+    assert first.read() == [b'hi', b'H']
+
+
+def a_client_that_leaves_during_an_election_takes_nothing(cluster):
+    leader = cluster.leader()
+    follower = next(member for member in cluster.members if member is not leader)
+    client, writer = Client(follower.port), Client(follower.port)
+    assert client.ask('PING') == writer.ask('PING')
+    leader.kill()
+    client.socket.sendall(b'BLPOP work 0\r\n')
+    client.socket.shutdown(socket.SHUT_WR)
+    writer.ask('PING')
+    assert writer.ask('RPUSH', 'work', 'job') == b':1'
+    taken = client.file.read()
+    assert writer.ask('LLEN', 'work') == b':1', taken
+    leader.start()
+    cluster.wait_for(leader)
+
+
 def a_key_expires_for_subscribers_of_all_members_in_its_present_database(members, writer):
     assert writer.ask('CONFIG', 'SET', 'notify-keyspace-events', 'Ex') == b'+OK'
     assert writer.ask('CONFIG', 'SET', 'notify-keyspace-events', '?').startswith(b'-ERR CONFIG SET failed')
@@ -98,9 +122,11 @@ def main():
         writer = Client(cluster.members[0].port)
         all_readers_get_an_entry_and_one_consumer_of_a_group(cluster.members, writer)
         a_client_that_waits_for_another_type_holds_up_no_other(cluster.members, writer)
+        a_client_with_several_keys_overtakes_nobody(cluster.members, writer)
         a_key_expires_for_subscribers_of_all_members_in_its_present_database(cluster.members, writer)
         a_client_that_has_left_takes_nothing(cluster.members[1], writer)
         a_user_who_was_deleted_during_a_wait_runs_no_more_commands(cluster.members[1])
+        a_client_that_leaves_during_an_election_takes_nothing(cluster)
         a_consumer_goes_on_to_wait_when_the_leader_is_killed(cluster)
 
 

@@ -30,6 +30,20 @@ class WrongClock(ProgramCase):
             here.ask('MULTI')
             self.assertEqual(here.ask('EXEC'), outcome)
 
+    def test_a_client_waits_for_a_key_that_has_expired_only_by_the_clock_of_its_member(self):
+        leader = self.member('leader')
+        hasty = self.enterContext(Member(self.ahead(2000), self.files / 'hasty', '--join', leader.address, '--learner'))
+        hasty.wait()
+        here, observer, there = (self.enterContext(member.redis()) for member in (hasty, hasty, leader))
+        there.ask('XADD', 's', 1, 'old', 1)
+        there.ask('EXPIRE', 's', 1000)
+        here.send(['XREAD', 'BLOCK', 20_000, 'STREAMS', 's', '$'])
+        deadline = time.time() + 20
+        while b'blocked_clients:1' not in observer.ask('INFO', 'clients'):
+            self.assertLess(time.time(), deadline)
+        there.ask('XADD', 's', 2, 'new', 1)
+        self.assertEqual(here.read(), [[b's', [[b'2-0', [b'new', b'1']]]]])
+
     def test_an_import_does_not_use_the_clock_of_its_machine_or_its_member(self):
         source, target = self.member('source'), self.member('target')
         self.enterContext(source.redis()).ask('SET', 'k', 1, 'EX', 1000)
