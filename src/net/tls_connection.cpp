@@ -131,6 +131,20 @@ auto begin_check(ssl_ctx_st& context) {
   return check;
 }
 
+/// Of the trusted certificates with the name and key of `issuer`, returns the one that expires last. The context owns it.
+const X509* last_renewal(X509_STORE_CTX& check, const X509* issuer) {
+  STACK_OF(X509)* const namesakes = X509_STORE_CTX_get1_certs(&check, X509_get_subject_name(issuer));
+  for (int i = 0; i < sk_X509_num(namesakes); ++i) {
+    const X509* const other = sk_X509_value(namesakes, i);
+    const bool continues = ASN1_TIME_compare(X509_get0_notBefore(other), X509_get0_notAfter(issuer)) <= 0 &&
+                           ASN1_TIME_compare(X509_get0_notAfter(other), X509_get0_notAfter(issuer)) > 0;
+    if (continues && EVP_PKEY_eq(X509_get0_pubkey(other), X509_get0_pubkey(issuer)) == 1) issuer = other;
+  }
+  sk_X509_pop_free(namesakes, X509_free);
+  ERR_clear_error();
+  return issuer;
+}
+
 /// Shakes hands with itself, as two members with this context would. Returns why that fails; empty if it succeeds.
 std::string rehearse(ssl_ctx_st& context) {
   using Side = std::unique_ptr<SSL, decltype(&SSL_free)>;
@@ -210,8 +224,9 @@ std::vector<Expiry> expiries_of(ssl_ctx_st& context) {
   std::vector<Expiry> expiries;
   const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check.get());
   for (int i = 0; i < sk_X509_num(chain); ++i) {
-    const auto end = time_of(X509_get0_notAfter(sk_X509_value(chain, i)));
-    const auto lifetime = end - time_of(X509_get0_notBefore(sk_X509_value(chain, i)));
+    const X509* const certificate = i == 0 ? sk_X509_value(chain, i) : last_renewal(*check, sk_X509_value(chain, i));
+    const auto end = time_of(X509_get0_notAfter(certificate));
+    const auto lifetime = end - time_of(X509_get0_notBefore(certificate));
     // Certificates that are renewed every day must not always cause a warning.
     const auto notice = std::clamp<std::chrono::seconds>(lifetime / 5, {}, std::chrono::days(14));
     expiries.push_back({end - notice, end, i > 0});

@@ -3,6 +3,7 @@
 
 #include <cstdlib>
 #include <filesystem>
+#include <fstream>
 #include <string>
 
 #include <doctest/doctest.h>
@@ -30,6 +31,11 @@ class Authority {
     std::filesystem::permissions(own + ".key",
                                  std::filesystem::perms::owner_read | std::filesystem::perms::owner_write);
     return {{}, own + ".crt", own + ".key", with_authority ? file(".crt") : std::string()};
+  }
+  /// Appends a certificate with the same name and key to the authority's file.
+  void renew(const std::string& days) const {
+    run("x509 -in " + file(".crt") + " -key " + file(".key") + " -days " + days + " -out " + file(".new"));
+    std::ofstream(file(".crt"), std::ios::app) << std::ifstream(file(".new")).rdbuf();
   }
 
  private:

@@ -42,6 +42,9 @@ TEST_CASE("a certificate is reported near the end of its life, and so is its aut
   const std::string warning = file->expiring(now + 26 * 24h + 12h);
   CHECK(warning.starts_with("the authority that signed"));
   CHECK(warning.ends_with("expires in 3 days"));
+  authority.renew("365");
+  file->current();
+  CHECK(file->expiring(now + 40 * 24h).empty());
 }
 
 TEST_CASE("a certificate of another authority replaces the old one only when that authority is trusted") {
