@@ -171,11 +171,14 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
   if (status) return MemberInfo{.id = status->node_id, .address = address, .voter = true};
   return fail(
       Errc::no_leader,
-      fmt::format("No member answers at {}. First start it there, with a new directory:\n"
-                  "  flotilla serve DIR --listen {} --join {} --learner{}\n"
-                  "If it runs already, read its log. It needs the same secret as the others. Nothing was changed.",
-                  address, address, health.leader ? health.leader->address : "ADDRESS",
-                  words.secret.empty() ? "" : " --secret FILE"));
+      fmt::format(
+          "No member answers at {}. First start it there, with a new directory:\n"
+          "  flotilla serve DIR --listen {} --join {} --learner{}\n"
+          "If it runs already, read its log. It needs the same secret or authority as the others. Nothing was changed.",
+          address, address, health.leader ? health.leader->address : "ADDRESS",
+          !words.secret.empty()     ? " --secret FILE"
+          : words.authority.empty() ? ""
+                                    : " --certificate FILE --key FILE --authority FILE"));
 }
 
 /// Fails if this member lacks the commands or the space that a voter needs.

@@ -215,7 +215,8 @@ int run_recover(const RecoverWords& words) {
   const bool nameless = std::ranges::any_of(survivors, &member::Examination::lacks_identity);
   if (!lost.empty() && !(nameless && found.configuration.members.size() == 1)) {
     print(stdout, fmt::format("You named no directory for {}{}.\n"
-                              "If one of these members still has data, answer no, and name its directory too.\n",
+                              "If one of these members still has data, answer no, and name its directory too,\n"
+                              "unless this verb has told you to leave it out.\n",
                               fmt::join(lost, ", "), nameless ? ", unless it is one without the file `node`" : ""));
     const auto is_new = [&](const member::Examination& one) {
       return !found.configuration.is_voter(one.identity->node_id);

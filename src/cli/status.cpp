@@ -120,6 +120,12 @@ std::string json_of(const Survey::Result& survey) {
          "\n";
 }
 
+/// Voters that cannot reach each other could elect no leader if the leader were restarted next.
+bool misses(const MemberHealth& member, const MemberHealth& other) {
+  return member.info.voter && other.info.voter && member.works && other.works &&
+         std::ranges::count(member.status->unreachable, other.info.id) > 0;
+}
+
 /// Whether all members work, and none is far behind. A disk that fills up does not matter here.
 bool all_work(const Health& health) {
   return health.condition != Condition::unavailable &&
@@ -128,10 +134,7 @@ bool all_work(const Health& health) {
            if (!member.works || member.info.joining || member.behind.value_or(0) > behind_max) return false;
            // Right after a restart, the leader still remembers the member's last run, so ask the member itself.
            const Status& status = *member.status;
-           // Voters that cannot reach each other could elect no leader if the leader were restarted next.
-           const auto is_missed = [&](const MemberHealth& other) {
-             return member.info.voter && other.info.voter && std::ranges::count(status.unreachable, other.info.id) > 0;
-           };
+           const auto is_missed = [&](const MemberHealth& other) { return misses(member, other); };
            return !status.fenced && status.leader && !status.cannot_forward &&
                   std::ranges::none_of(health.members, is_missed) &&
                   std::count(status.unreachable.begin(), status.unreachable.end(), status.leader->id) == 0;
@@ -143,6 +146,14 @@ int give_up(unsigned seconds, const Health& health) {
                                     "connecting or catching up, repeat this with a longer --timeout.",
                                     seconds, health.problems.empty() ? "" : " The status above says what is missing."),
                         ""));
+  for (const MemberHealth& member : health.members) {
+    const auto missed = std::ranges::find_if(health.members, [&](const auto& other) { return misses(member, other); });
+    if (missed == health.members.end()) continue;
+    print(stderr, wrapped(fmt::format("{} is not connected to {}. Do not restart another member until it is.",
+                                      member.info.address, missed->info.address),
+                          ""));
+    break;
+  }
   return exit_gave_up;
 }
 
