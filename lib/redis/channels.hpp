@@ -55,6 +55,9 @@ class Channels {
   LazyFeed feed_;                                                         // last: it ends before the rest is destroyed
 };
 
+/// Clients that use Sentinel listen here for the address of a new leader.
+inline constexpr std::string_view failover_channel = "+switch-master";
+
 /// Sends a message within a command.
 void publish(WriteTxn& txn, std::string_view channel, std::string_view message, Channels::Kind kind = Channels::plain);
 

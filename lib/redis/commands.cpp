@@ -65,6 +65,9 @@ namespace {
 
 template <Channels::Kind kind>
 void send_message(Call& call) {
+  // Clients that use Sentinel would send their password to the address in such a message.
+  constexpr std::string_view reserved[] = {failover_channel, "+sentinel", "+slave", "+sdown", "-sdown"};
+  if (std::ranges::count(reserved, call.args[0]) > 0) refuse("ERR this channel is reserved for the events of Sentinel");
   publish(*call.txn, call.args[0], call.args[1], kind);
   call.out.integer(0);  // within a log entry, it is not known who listens
 }

@@ -16,7 +16,9 @@ namespace {
 
 std::pair<std::string, std::string> host_and_port(const Address& address) {
   const std::size_t colon = address.rfind(':');
-  return {address.substr(0, colon), colon == std::string::npos ? "0" : address.substr(colon + 1)};
+  std::string host = address.substr(0, colon);
+  if (host.starts_with('[') && host.ends_with(']')) host = host.substr(1, host.size() - 2);
+  return {host, colon == std::string::npos ? "0" : address.substr(colon + 1)};
 }
 
 void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, std::string_view>> fields) {
@@ -183,6 +185,7 @@ void Session::latency(const Words& words, Writer& out) {
 void Session::sentinel(const Words& words, Writer& out) {
   const Status status = db_.status();
   const auto leader = db_.leader();
+  known_leader_ = leader ? leader->address : Address();
   // No structured binding, because clang 14 cannot capture one.
   const std::pair<std::string, std::string> place = host_and_port(leader ? leader->address : status.listen);
   const std::string others = std::to_string(status.members.size() - 1);

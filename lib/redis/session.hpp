@@ -152,6 +152,7 @@ class Session : public std::enable_shared_from_this<Session> {
   void push(std::string_view reply);
   void join(Channels::Kind kind, std::string_view name, Index since);
   void confirm(const std::string& what, std::optional<std::string_view> name);
+  void watch_leader();
   void unsubscribe_all();
   bool is_subscribed() const {
     return channels_[Channels::plain].size() + channels_[Channels::pattern].size() + channels_[Channels::shard].size() >
@@ -249,6 +250,9 @@ class Session : public std::enable_shared_from_this<Session> {
   std::optional<TrackingOptions> tracking_;
   bool caching_ = false;  ///< CLIENT CACHING applies to the next command
   bool resting_ = false;  ///< no reply is being made, so messages can be sent
+
+  std::optional<Address> known_leader_;  ///< for a client that uses Sentinel
+  asio::steady_timer leader_check_{client_.get_executor()};
 
   // While a command waits. `wake_` is cancelled when one of these changes.
   asio::steady_timer wake_;

@@ -103,6 +103,20 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
     join(kind_of_subscription(what), words[i], since);
     confirm(what, words[i]);
   }
+  watch_leader();
+}
+
+/// A client that waits for a failover asks for the leader again when it is disconnected. An event would need the name that
+/// the client uses for the master.
+void Session::watch_leader() {
+  if (!channels_[Channels::plain].contains(std::string(failover_channel))) return;
+  const auto leader = db_.leader();
+  if (!known_leader_) known_leader_ = leader ? leader->address : Address();
+  if (leader && leader->address != known_leader_) return mailbox_->expel();
+  leader_check_.expires_after(std::chrono::milliseconds(250));
+  leader_check_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+    if (const auto self = weak.lock(); self && !error) self->watch_leader();
+  });
 }
 
 asio::awaitable<void> Session::monitor(const Words& words) {

@@ -80,7 +80,10 @@ void User::apply(std::string_view rule) {
       return;
     case '~':
     case '%': return add_keys(rule);
-    case '&': return move_to_end(channels_, std::string(rule));
+    case '&':
+      if (rest != "*" && std::ranges::count(channels_, "&*") > 0)
+        refuse_rule(rule, "The user already has all channels. Use 'resetchannels' first");
+      return move_to_end(channels_, std::string(rule));
     case '+':
     case '-':
       if (is(rest, "@ALL")) commands_.clear();
@@ -114,7 +117,11 @@ void User::add_keys(std::string_view rule) {
   const std::string rights = tilde == 0 ? "rw" : lower(rule.substr(1, tilde - 1));
   if (tilde == std::string_view::npos || (rights != "r" && rights != "w" && rights != "rw" && rights != "wr"))
     refuse_rule(rule, "Syntax error");
-  move_to_end(keys_, KeyPattern{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))});
+  const KeyPattern added{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))};
+  const KeyPattern all{.pattern = "*"};
+  if (added != all && std::ranges::count(keys_, all) > 0)
+    refuse_rule(rule, "The user already has all keys. Use 'resetkeys' first");
+  move_to_end(keys_, added);
 }
 
 std::string User::key_rules() const {

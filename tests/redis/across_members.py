@@ -100,6 +100,22 @@ class AcrossMembers(unittest.TestCase):
             client.ask(*words)
             self.assertIn(b'EXECABORT', client.ask('EXEC'))
 
+    def test_a_pattern_that_would_restrict_nothing_is_refused(self):
+        client = self.connect(0)
+        self.assertIn(b'resetkeys', client.ask('ACL', 'SETUSER', 'wide', '~*', '~shop:*'))
+        self.assertIn(b'resetchannels', client.ask('ACL', 'SETUSER', 'wide', '&*', '&shop:*'))
+
+    def test_a_client_of_sentinel_hears_of_a_new_leader_and_of_no_false_one(self):
+        leader = self.cluster.leader()
+        number = next(i for i, member in enumerate(self.cluster.members) if member is not leader)
+        client = self.connect(number)
+        self.assertIn(b'reserved', client.ask('PUBLISH', '+switch-master', 'mymaster a 1 evil 2'))
+        client.ask('SUBSCRIBE', '+switch-master')
+        leader.kill()
+        self.assertEqual(client.file.read(), b'')
+        leader.start()
+        self.cluster.wait_for(leader)
+
     def test_watch_notices_a_swap_that_was_undone(self):
         self.there.ask('SET', 'balance', 100)
         for swaps, outcome in (2, None), (0, []):
