@@ -59,6 +59,14 @@ std::optional<Bytes> first_look(DB& db, unsigned database, const Command& comman
   });
 }
 
+void look_after_first_attempt(DB& db, unsigned database, Wait& wait) {
+  look_into(db, database, [&](Space& space, const ReadTxn&) -> std::optional<Bytes> {
+    space.ignore_expiry();
+    wait.forget_removed_streams(space);
+    return std::nullopt;
+  });
+}
+
 /// Returns the reply to a client that was woken, or nullopt if `attempt` must run in a log entry.
 std::optional<Bytes> next_look(DB& db, unsigned database, const Command& command, const Wait& wait,
                                const Wait::IsFirst& is_first, std::vector<std::string>& attempt) {
@@ -169,7 +177,7 @@ asio::awaitable<void> Session::run_blocking(const Command& command, const Words&
   }
   if (!reply) {
     reply = co_await run_attempt(command, words);
-    if (!is_nothing(*reply)) note_written(words);
+    is_nothing(*reply) ? look_after_first_attempt(db_, database_, *wait) : note_written(words);
     if (!written_.empty()) co_await let_waiters_go_first();
   }
   if (is_nothing(*reply)) {

@@ -40,6 +40,7 @@ bool write_value(ValueReader& in, Writer& out) {
 }  // namespace
 
 asio::awaitable<void> Session::call_other(const Words& words) {
+  if (const auto why = refuse_writes()) co_return refuse(text_of(*why));
   const CommandInfo* const known = server_->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());

@@ -63,6 +63,13 @@ void Wait::of_streams(bool in_group, Space& space) {
   }
 }
 
+void Wait::forget_removed_streams(Space& space) {
+  const auto ids = words_.last(starts_.size());
+  for (std::size_t i = 0; i < starts_.size(); ++i) {
+    if (ids[i] == "$" && !space.find(keys_[i])) starts_[i] = StreamId();
+  }
+}
+
 bool Wait::is_ready(Space& space, std::size_t position) const {
   const auto row = space.find(keys_[position]);
   if (!row || row->type != type_) {
@@ -78,7 +85,8 @@ bool Wait::is_ready(Space& space, std::size_t position) const {
 
 std::vector<std::string> Wait::attempt(Space& space, const IsFirst& is_first) const {
   for (std::size_t i = 0; i < keys_.size(); ++i) {
-    if (!is_ready(space, i) || !is_first(i)) continue;
+    if (!is_ready(space, i)) continue;
+    if (!is_first(i)) break;
     std::vector<std::string> words = before_;
     words.emplace_back(keys_[i]);
     words.insert(words.end(), after_.begin(), after_.end());

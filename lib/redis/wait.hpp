@@ -25,6 +25,8 @@ class Wait {
   std::int64_t timeout_ms() const { return timeout_ms_; }
   /// Clients with the same rivalry compete for the same elements of a key. It is empty if the command takes nothing.
   const std::string& rivalry() const { return rivalry_; }
+  /// The first attempt may have removed a stream that had expired. "$" then stands for the beginning of the next one.
+  void forget_removed_streams(Space& space);
   /// Whether no rival has waited longer for the key at this position.
   using IsFirst = std::function<bool(std::size_t key)>;
   /// Returns the command for the first key that has something for it, or no words. Refuses if no key ever will.

@@ -46,19 +46,36 @@ void Waiters::subscribe(const RowName& row) {
 bool Waiters::take_turn(std::uint64_t id) {
   const std::lock_guard lock(mutex_);
   Client& client = clients_.at(id);
-  if (!client.woken) client.writers.clear();
+  if (client.woken) {
+    client.gives_way = false;
+  } else if (!client.gives_way) {
+    end_turn(client);
+  }
   return std::exchange(client.woken, false);
 }
 
 bool Waiters::is_first(std::uint64_t id, const RowName& row) {
   const std::lock_guard lock(mutex_);
-  return *queues_.at(row).by_rivalry.at(queue_name(id, clients_.at(id).rivalry, row)).begin() == id;
+  Client& client = clients_.at(id);
+  const std::uint64_t first = *queues_.at(row).by_rivalry.at(queue_name(id, client.rivalry, row)).begin();
+  if (first == id) return true;
+  client.gives_way = true;
+  clients_.at(first).behind.insert(id);
+  wake(first, client.writers);
+  return false;
+}
+
+void Waiters::end_turn(Client& client) {
+  for (const std::uint64_t id : std::exchange(client.behind, {})) {
+    if (clients_.contains(id)) wake(id, client.writers);
+  }
+  client.writers.clear();
 }
 
 void Waiters::remove(std::uint64_t id, std::span<const std::string_view> written) {
   std::map<RowName, Queues> ended;
   const std::lock_guard lock(mutex_);
-  const Client client = std::move(clients_.at(id));
+  Client client = std::move(clients_.at(id));
   clients_.erase(id);
   for (const RowName& row : client.rows) {
     const auto at = queues_.find(row);
@@ -74,6 +91,7 @@ void Waiters::remove(std::uint64_t id, std::span<const std::string_view> written
     if (all.empty()) ended.insert(queues_.extract(at));
   }
   wake(written, client.writers);
+  end_turn(client);
 }
 
 void Waiters::serve(std::span<const std::string_view> keys, std::shared_ptr<void> writer) {

@@ -35,7 +35,8 @@ class Waiters {
   std::uint64_t add(const Rows& rows, const std::string& rivalry, Wake wake);
   /// Returns whether the client was woken since the last call. If it was not, its turn is over.
   bool take_turn(std::uint64_t id);
-  /// Whether the client is at the front of its queue for one of its rows.
+  /// Whether the client is at the front of its queue for one of its rows. If not, it is woken again after the turn of the
+  /// client that is.
   bool is_first(std::uint64_t id, const RowName& row);
   /// The client no longer waits. `written`: the keys that it has changed.
   void remove(std::uint64_t id, std::span<const std::string_view> written = {});
@@ -56,6 +57,8 @@ class Waiters {
     Wake wake;
     bool woken = true;
     Writers writers = {};
+    bool gives_way = false;               ///< its turn is not over, but it lets an earlier client go first
+    std::set<std::uint64_t> behind = {};  ///< the clients that give way to it
   };
   struct Queues {
     std::map<std::string, std::set<std::uint64_t>> by_rivalry;
@@ -63,6 +66,7 @@ class Waiters {
   };
   void subscribe(const RowName& row);
   // These need the lock.
+  void end_turn(Client& client);
   void wake(std::uint64_t id, const Writers& writers);
   void wake(const Queues& queues, const Writers& writers);
   void wake(std::span<const std::string_view> keys, const Writers& writers);

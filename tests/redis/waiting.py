@@ -43,11 +43,22 @@ def a_client_that_waits_for_another_type_holds_up_no_other(members, writer):
 
 
 def a_client_with_several_keys_overtakes_nobody(members, writer):
-    first, second = waiting(members[0], 'BLPOP', 'hi', 20), waiting(members[0], 'BLPOP', 'hi', 'lo', 20)
-    for words in ['MULTI'], ['RPUSH', 'lo', 'L'], ['RPUSH', 'hi', 'H'], ['EXEC']:
+    for high, rest in (['H'], [b'lo', b'L']), (['H', 'H2'], [b'hi', b'H2']):
+        first, second = waiting(members[0], 'BLPOP', 'hi', 20), waiting(members[0], 'BLPOP', 'hi', 'lo', 20)
+        for words in ['MULTI'], ['RPUSH', 'hi', *high], ['RPUSH', 'lo', 'L'], ['EXEC']:
+            writer.ask(*words)
+        assert second.read() == rest
+        assert first.read() == [b'hi', b'H']
+
+
+def a_reader_of_an_expired_stream_gets_the_first_entry_of_the_next_one(members, writer):
+    # After the sweep for the first key, the next one is 0.1 s away.
+    for words in ['XADD', 'old', 100, 'a', 1], ['SET', 'sooner', 1, 'PX', 10], ['PEXPIRE', 'old', 25]:
         writer.ask(*words)
-    assert second.read() == [b'lo', b'L']
-    assert first.read() == [b'hi', b'H']
+    time.sleep(0.04)
+    reader = waiting(members[0], 'XREAD', 'BLOCK', 20_000, 'STREAMS', 'old', '$')
+    writer.ask('XADD', 'old', 1, 'b', 2)
+    assert reader.read() == [[b'old', [[b'1-0', [b'b', b'2']]]]]
 
 
 def a_client_that_leaves_during_an_election_takes_nothing(cluster):
@@ -123,6 +134,7 @@ def main():
         all_readers_get_an_entry_and_one_consumer_of_a_group(cluster.members, writer)
         a_client_that_waits_for_another_type_holds_up_no_other(cluster.members, writer)
         a_client_with_several_keys_overtakes_nobody(cluster.members, writer)
+        a_reader_of_an_expired_stream_gets_the_first_entry_of_the_next_one(cluster.members, writer)
         a_key_expires_for_subscribers_of_all_members_in_its_present_database(cluster.members, writer)
         a_client_that_has_left_takes_nothing(cluster.members[1], writer)
         a_user_who_was_deleted_during_a_wait_runs_no_more_commands(cluster.members[1])
