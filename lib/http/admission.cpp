@@ -39,7 +39,8 @@ bool is_from_other_site(const beast::request_header<>& request, std::string_view
   // A page can also make a browser load an address as an image or frame, which sends no Origin. To follow a link is
   // allowed.
   const auto site = request["Sec-Fetch-Site"];
-  return (site == "cross-site" || site == "same-site") && request["Sec-Fetch-Dest"] != "document";
+  const bool follows_link = request.method() == beast::verb::get && request["Sec-Fetch-Dest"] == "document";
+  return (site == "cross-site" || site == "same-site") && !follows_link;
 }
 
 bool has_token(std::string_view authorization, std::string_view token) {
@@ -63,7 +64,7 @@ bool is_probe(const beast::request_header<>& request) {
 std::optional<Objection> objection_to(const beast::request_header<>& request, const Address& remote,
                                       const HttpOptions& options) {
   const std::string_view encoding = field_of(request, beast::field::transfer_encoding);
-  if (!encoding.empty() && (request.count(beast::field::transfer_encoding) > 1 || !is_same_word(encoding, "chunked"))) {
+  if (request.count(beast::field::transfer_encoding) > 1 || (!encoding.empty() && !is_same_word(encoding, "chunked"))) {
     return Objection{beast::status::not_implemented, "the only transfer encoding is `chunked`"};
   }
   const std::string_view host = field_of(request, beast::field::host);

@@ -13,6 +13,7 @@ Reply make_reply(beast::status status, std::string_view type, std::string body) 
   if (!type.empty()) reply.set(beast::field::content_type, boost::beast::string_view(type.data(), type.size()));
   reply.set(beast::field::cache_control, "no-store");
   reply.set("X-Content-Type-Options", "nosniff");
+  reply.set("Cross-Origin-Resource-Policy", "same-origin");  // over plain HTTP, browsers do not say which page asks
   reply.body() = std::move(body);
   return reply;
 }

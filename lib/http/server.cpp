@@ -41,7 +41,7 @@ asio::awaitable<void> answer(Exchange& exchange, Page& page) {
   if (path == "tables") return answer_tables(exchange);
   if (path == "commands" || (path == "openapi.json" && exchange.target.second.empty()))
     return answer_commands(exchange);
-  if (path == "batch") return answer_batch(exchange);
+  if (path == "batch" && exchange.target.second.empty()) return answer_batch(exchange);
   if (path == "members" || path == "transfer") return answer_members(exchange);
   if (path == "backup" && exchange.target.second.empty()) return answer_backup(exchange);
   const bool of_page = path.empty() || (path == "status" && !exchange.target.second.empty());
@@ -203,6 +203,10 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, 
 Result<void> serve_http(DB& db, HttpOptions options) {
   if (db.status().listen.empty()) {
     return tl::unexpected(Error(Errc::invalid_argument, "the database has no port: set Options::listen"));
+  }
+  if (options.token.ends_with(' ') || options.token.ends_with('\t')) {
+    return fail(Errc::invalid_argument,
+                "the token ends with white space, which an HTTP header cannot carry. Remove it");
   }
   const auto shared = std::make_shared<const HttpOptions>(std::move(options));
   const auto page = std::make_shared<http::Page>();

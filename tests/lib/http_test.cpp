@@ -409,9 +409,9 @@ TEST_CASE("only those who may use the server do") {
   CHECK(status_of(open.ask("PUT", "/tables/t/k", "1", "Origin: http://evil.example\r\n")) == 403);
   CHECK(status_of(open.ask("PUT", "/tables/t/k", "1", "Origin: http://localhost\r\n")) == 204);
   // A form or an image of another page needs no body and no permission of the browser.
-  for (const char* const header :
-       {"Origin: http://evil.example", "Origin: null", "Origin: http://localhost:3000", "Sec-Fetch-Site: cross-site",
-        "Sec-Fetch-Site: same-site\r\nSec-Fetch-Mode: no-cors"}) {
+  for (const char* const header : {"Origin: http://evil.example", "Origin: null", "Origin: http://localhost:3000",
+                                   "Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site\r\nSec-Fetch-Mode: no-cors",
+                                   "Sec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document"}) {
     CHECK(status_of(open.ask("POST", "/transfer", "", std::string(header) + "\r\n")) == 403);
     CHECK(status_of(open.ask("POST", "/commands/noop", "", std::string(header) + "\r\n")) == 403);
   }
