@@ -145,7 +145,11 @@ std::optional<std::string> refuse(const Change& change, const std::vector<Member
     const auto holder = std::find_if(members.begin(), members.end(), [&](const MemberInfo& line) {
       return line.address == self.address && line.id != self.id;
     });
-    if (holder != members.end() && holder->id != change.id) {
+    // Such a member cannot exchange addresses with the holder (see relocate()), and upkeep() would remove the holder.
+    const MemberInfo* const known = find(members, self.id);
+    const bool leaves_shared_address =
+        known != nullptr && known->joining && std::ranges::count(members, known->address, &MemberInfo::address) > 1;
+    if (holder != members.end() && (holder->id != change.id || leaves_shared_address)) {
       return fmt::format("{} is the address of {}", self.address, name_of(holder->id));
     }
   }

@@ -471,6 +471,28 @@ TEST_CASE("a member that has asked to join under a wrong address can correct it"
   CHECK(members.scheduler.run_until([&] { return members.is_whole(); }, 10s));
 }
 
+TEST_CASE("a member that gets its data back does not replace the voter whose address it takes") {
+  Supervised members;
+  members.start_all();
+  members.await_whole();
+  members.write(0);
+  REQUIRE(&members.leader() == &members[0]);
+  members.lose_disk(2);
+  members.start(2);
+  members[2].pause_apply(members.scheduler.now() + 1h);
+  REQUIRE(members.scheduler.run_until([&] { return members[1].status().members.size() == 4; }, 60s));
+  members[2].pause(members.scheduler.now() + 1h);
+  members.scheduler.run_for(1s);
+  const NodeId voter = members[1].id();
+  for (const std::size_t i : {1, 2}) members[i].kill();
+  std::swap(members[1].options().host, members[2].options().host);
+  members.start(2);
+  members.scheduler.run_for(500ms);
+  members.start(1);
+  members.await_whole();
+  CHECK(members[0].core().configuration().is_voter(voter));
+}
+
 TEST_CASE("members never form two clusters, even if they crash or lose a disk while they form one (D20)") {
   for (std::uint64_t seed = 1; seed <= flotilla::test::rounds(60); ++seed) {
     CAPTURE(seed);
