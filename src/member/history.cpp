@@ -340,8 +340,11 @@ Result<void> History::confirm(state::Store& store) {
   if (next == marks.end() || next->index > committed_) return {};
   auto confirmed = apply(store, next->index);
   // A command that is missing here has not changed the data before it.
-  if (!confirmed && confirmed.error() == Errc::unknown_command) return {};
-  return confirmed;
+  if (confirmed || confirmed.error() != Errc::unknown_command) return confirmed;
+  log_line(log_sink_or_default(options_.log_sink), LogLevel::warning,
+           "this program lacks a later command, so it could not check that the last commands did the same as in their "
+           "first run");
+  return {};
 }
 
 }  // namespace flotilla::member

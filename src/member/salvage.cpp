@@ -22,6 +22,17 @@ Result<void> copy_later_entries(log::Log& from, log::Log& to) {
   return {};
 }
 
+/// With this mark, the next start notices a command that has changed.
+Result<void> copy_newest_mark(const log::Log& from, log::Log& to) {
+  const std::vector<DigestAt>& marks = from.recovered().marks;
+  if (marks.empty() || marks.back().index < to.first_index() || marks.back().index > to.last_index()) return {};
+  const auto term = to.term_at(marks.back().index);
+  if (!term) return fail(term.error());
+  to.applied(*term, marks.back());
+  const log::Log::Write nothing{std::nullopt, {}, Index{}};
+  return to.append({&nothing, 1});
+}
+
 Result<void> write_salvaged_log(files::FileSystem& files, const Examination& found, const std::string& directory) {
   const auto usable = usable_log(files, found);
   if (!usable) return fail(usable.error());
@@ -33,7 +44,10 @@ Result<void> write_salvaged_log(files::FileSystem& files, const Examination& fou
   const log::Log::Write write{raft::HardState{term, NodeId{}}, {}, Index{}};
   if (auto written = (*made)->append({&write, 1}); !written) return written;
   if (auto begun = (*made)->reset(base.index, base.term); !begun) return begun;
-  return usable->log ? copy_later_entries(*usable->log, **made) : Result<void>();
+  if (!usable->log) return {};
+  if (auto copied = copy_later_entries(*usable->log, **made); !copied) return copied;
+  const bool must_repeat_itself = !found.has_damaged_tables() && !found.diverged;
+  return must_repeat_itself ? copy_newest_mark(*usable->log, **made) : Result<void>();
 }
 
 }  // namespace

@@ -556,6 +556,24 @@ TEST_CASE("a power loss during a salvage loses none of the entries that can be s
   });
 }
 
+TEST_CASE("a changed command is still refused after a salvage") {
+  const TempDir dir;
+  const Options options = test_options(dir / "member");
+  opened(options);
+  using enum std::filesystem::copy_options;
+  std::filesystem::copy(options.data_dir, dir / "copy", recursive | copy_symlinks);
+  REQUIRE(opened(options).command("put", {"k", "v"}).get());
+  for (const char* const name : {"log", "node"})  // the log is then ahead of the checkpoint
+    std::filesystem::copy(options.data_dir / name, dir / "copy" / name, recursive | overwrite_existing);
+  std::ofstream(dir / "copy" / "log" / log::segment_name(9)) << "the segments before this one are missing";
+  REQUIRE(member::recover(surroundings_of(files::posix_file_system()), examined({dir / "copy"}), 0));
+  Commands changed = test_commands();
+  changed.add("put", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  const auto refused = DB::open(test_options(dir / "copy"), changed);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+}
+
 TEST_CASE("a backup that cannot be restored does not pass its check") {
   const TempDir directory;
   const Path file = directory / "backup";
