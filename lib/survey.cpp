@@ -75,6 +75,10 @@ Survey::Result Survey::ask() {
         if (!all.contains(member.address)) wanted.insert(member.address);
       }
     }
+    if (std::ranges::any_of(all, [](const auto& one) { return one.second.answer.status.has_value(); })) continue;
+    for (const Address& address : last_members_) {
+      if (!all.contains(address)) wanted.insert(address);
+    }
   }
   // A client stays with its first cluster, but the next survey must see whatever answers at the address.
   for (const auto& [address, asked] : all) {
@@ -99,8 +103,10 @@ Survey::Result Survey::ask() {
     }
     result.health = assess(answers);
   }
-  // A member may answer at several addresses, and another cluster may answer at some.
+  if (!result.health.members.empty()) last_members_.clear();
   for (const MemberHealth& member : result.health.members) {
+    last_members_.push_back(member.info.address);
+    // A member may answer at several addresses, and another cluster may answer at some.
     for (const auto& [address, asked] : all) {
       const bool is_its = member.status && asked.metrics && asked.answer.status->node_id == member.info.id &&
                           asked.answer.status->cluster_id == member.status->cluster_id &&

@@ -14,6 +14,7 @@
 
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "flotilla/client.hpp"
 #include "flotilla/health.hpp"
@@ -41,6 +42,7 @@ class Survey {
   Asked ask(const Address& address);
 
   const ClientOptions options_;
+  std::vector<Address> last_members_;  ///< asked if none of the named members runs any more
   std::map<Address, Client> clients_;  ///< one for each member
 };
 

@@ -64,8 +64,15 @@ void print_value(const DataWords& words, std::string_view value) {
   print(stdout, (words.json || words.typed ? json_of(words, value) : text_or_escaped(value)) + "\n");
 }
 
+/// A local read must not move on to a member that was not named.
+Result<Client> client_for(const DataWords& words) {
+  ClientOptions options = client_options(words.connection);
+  options.only_these = words.local;
+  return Client::open(std::move(options));
+}
+
 int run_call(const DataWords& words) {
-  auto client = connect(words.connection);
+  auto client = client_for(words);
   if (!client) return refuse(client.error());
   const auto status = client->status();
   if (!status) return refuse(status.error());
@@ -84,7 +91,7 @@ int run_call(const DataWords& words) {
 }
 
 int run_put(const DataWords& words) {
-  auto client = connect(words.connection);
+  auto client = client_for(words);
   if (!client) return refuse(client.error());
   const auto put = run_command(*client, words, "put", {words.table, words.key, words.value});
   return put ? int{Exit::done} : refuse(put.error());
@@ -99,7 +106,7 @@ int missing(const DataWords& words) {
 }
 
 int run_get(const DataWords& words) {
-  auto client = connect(words.connection);
+  auto client = client_for(words);
   if (!client) return refuse(client.error());
   const auto value = client->get(words.table, words.key, words.consistency());
   if (!value) return refuse(value.error());
@@ -109,7 +116,7 @@ int run_get(const DataWords& words) {
 }
 
 int run_del(const DataWords& words) {
-  auto client = connect(words.connection);
+  auto client = client_for(words);
   if (!client) return refuse(client.error());
   const auto removed = run_command(*client, words, "remove", {words.table, words.key});
   if (!removed) return refuse(removed.error());
@@ -127,7 +134,7 @@ int list_tables(const DataWords& words, Client& client) {
 }
 
 int run_ls(const DataWords& words) {
-  auto client = connect(words.connection);
+  auto client = client_for(words);
   if (!client) return refuse(client.error());
   if (words.table.empty()) return list_tables(words, *client);
   Rows rows{.low = words.key, .high = end_of_prefix(words.key), .consistency = words.consistency()};

@@ -77,10 +77,13 @@ void add_log_lines(Lines& lines, const member::Examination& found) {
 
 void add_versions(Lines& lines, const member::Examination& found) {
   if (!found.content || !found.content->applied.versions || !found.log) return;
+  const bool has_more = found.log->last_index > found.content->applied.index;
   for (const auto& [name, in_use] : *found.content->applied.versions) {
     const bool needed = found.log->first_index < in_use.since;
     lines.add("command", "{} has version {} since entry {}; the log {}", name, in_use.version, in_use.since.value,
-              needed ? "still needs the version before" : "needs no other version");
+              needed     ? "still needs the version before"
+              : has_more ? "may have other versions after the checkpoint, which `flotilla log` shows"
+                         : "needs no other version");
   }
 }
 

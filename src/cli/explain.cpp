@@ -38,8 +38,12 @@ std::string_view text_of(CommandEffect::Run run) {
   return {};
 }
 
-void add_effect(Lines& lines, const CommandEffect& effect, bool typed, std::size_t bytes_max) {
-  lines.add("effect", "{}", text_of(effect.run));
+void add_effect(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
+  const CommandEffect& effect = *explained.effect;
+  const bool timer_is_gone = explained.timer && effect.run == CommandEffect::Run::repeated_request;
+  lines.add(
+      "effect", "{}",
+      timer_is_gone ? "it did not run, because the timer had been cancelled or had already run" : text_of(effect.run));
   if (effect.result) {
     lines.add("result", "{}", value_text(*effect.result, typed, bytes_max));
   } else {
@@ -63,7 +67,7 @@ void add_command(Lines& lines, const Explanation& explained, bool typed, std::si
     lines.add("timer", "{}", in_quotes(explained.request_id, bytes_max));
   if (!explained.request_id.empty() && !explained.timer)
     lines.add("request id", "{}", in_quotes(explained.request_id, bytes_max));
-  if (explained.effect) add_effect(lines, *explained.effect, typed, bytes_max);
+  if (explained.effect) add_effect(lines, explained, typed, bytes_max);
 }
 
 int run_explain(const ExplainWords& words, const Commands& commands) {

@@ -145,7 +145,9 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
 }
 
 CLI::Validator at_least_one() {
-  const auto objection = [](const std::string& text) {
+  const auto objection = [](const std::string& text) -> std::string {
+    if (text.size() > 1 && text[0] == '0' && text[1] != '.')
+      return "write it without a leading 0";  // it would be octal
     return CLI::PositiveNumber(text).empty() ? "" : fmt::format("it must be a number above 0, not '{}'", text);
   };
   return {objection, ""};

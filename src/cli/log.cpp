@@ -21,6 +21,7 @@ constexpr auto log_details =
 
 An entry may have several Redis commands. Each gets a line with the number of its database, such as redis[0] DEL("a").
 --command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
+Changes of users and settings have other names, such as redis_set_user.
 
 Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
 
@@ -52,14 +53,17 @@ std::string line_of(const raft::Entry& entry, std::string_view name, std::span<c
 /// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
 std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted,
                      const Commands& commands) {
-  const bool all = wanted.empty() || command.name == wanted;
   const std::string label = command_label(command.name, entry.revision + 1u);
+  const bool all = wanted.empty() || command.name == wanted || label == wanted;
   const auto redis = decode_redis_entry(command.name, command.args);
   if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";
   std::string lines;
+  std::string_view database = redis->database;
   for (const RedisEntry::Command& one : redis->commands) {
-    if (all || one.is(wanted))
-      lines += line_of(entry, fmt::format("{}[{}] {}", label, redis->database, one.name), one.args);
+    if (all || one.is(wanted)) lines += line_of(entry, fmt::format("{}[{}] {}", label, database, one.name), one.args);
+    const bool selects = one.is("SELECT") && one.args.size() == 1 &&
+                         one.args[0].find_first_not_of("0123456789") == std::string_view::npos;
+    if (selects) database = one.args[0];
   }
   return lines;
 }

@@ -70,22 +70,26 @@ Result<Health> ask_cluster(const ConnectionWords& words) {
 enum class Direction : std::uint8_t { joins, leaves };
 
 /// Waits for a change. If it takes long, this says how far the members are.
-int finish(const ConnectionWords& words, const std::string& member, Direction direction, std::string_view done,
-           const std::function<Result<void>(Client&, CallOptions)>& change) {
+int finish(ConnectionWords words, const Health& before, const std::string& member, Direction direction,
+           std::string_view done, const std::function<Result<void>(Client&, CallOptions)>& change) {
+  // The named member may be the one that leaves.
+  for (const MemberHealth& one : before.members) {
+    if (one.works && std::ranges::count(words.addresses, one.info.address) == 0)
+      words.addresses.push_back(one.info.address);
+  }
   auto client = connect(words);
   if (!client) return refuse(client.error());
   auto result = std::async(std::launch::async, [&] { return change(*client, {.timeout = change_timeout}); });
   Survey survey(client_options(words));
-  bool is_explained = false;
+  if (result.wait_for(seconds(1)) != std::future_status::ready) {
+    print(stderr,
+          fmt::format("The change may continue if you interrupt this.{}\n",
+                      direction == Direction::joins ? fmt::format(" To cancel it: flotilla remove {}", member) : ""));
+  }
   for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
     const Health health = survey.ask().health;
     const auto one = std::find_if(health.members.begin(), health.members.end(),
                                   [&](const MemberHealth& other) { return other.info.address == member; });
-    if (!std::exchange(is_explained, true)) {
-      print(stderr,
-            fmt::format("The change may continue if you interrupt this.{}\n",
-                        direction == Direction::joins ? fmt::format(" To cancel it: flotilla remove {}", member) : ""));
-    }
     unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
     if (unavailable >= unavailable_max) {
       // The call cannot be cancelled, and its future would wait for it.
@@ -212,7 +216,7 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
                   after.may_fail() > before.may_fail() ? "" : " That is not more than now: an odd number is best."));
   if (!confirmed("Make it a voter?", words.yes)) return not_confirmed();
-  return finish(words.connection, member.address, Direction::joins, "It is a voter.",
+  return finish(words.connection, health, member.address, Direction::joins, "It is a voter.",
                 [&](Client& client, const CallOptions& call) {
                   if (!is_member) {
                     if (auto learner = client.add_learner(member.id, member.address, call); !learner) return learner;
@@ -275,9 +279,37 @@ int run_remove(const MemberWords& words) {
     say(fmt::format("{} does not vote, so the cluster survives as many failures as now.", name_of(info)));
   }
   if (!confirmed("Remove it?", words.yes)) return not_confirmed();
-  return finish(words.connection, info.address, Direction::leaves,
+  return finish(words.connection, *health, info.address, Direction::leaves,
                 "It is removed. If it runs, it stops. To join again, it needs an empty directory.",
                 [&](Client& client, const CallOptions& call) { return client.remove(info.id, call); });
+}
+
+/// Returns the cluster as it would be with `successor` as a voter. A learner that still lacks the list of members connects to
+/// nobody, so its links count as working.
+Health with_successor(Health health, const MemberInfo& successor) {
+  MemberHealth voter{.info = successor, .works = true, .has_room = true};
+  for (const MemberHealth& one : health.members) {
+    if (one.info.id == successor.id && one.status &&
+        std::ranges::count(one.status->members, successor.id, &MemberInfo::id) > 0)
+      voter.status = one.status;
+  }
+  std::erase_if(health.members, [&](const MemberHealth& one) { return one.info.id == successor.id; });
+  health.members.push_back(std::move(voter));
+  return health;
+}
+
+/// Fails if the replacement would make the cluster less available.
+Result<void> check_links(const Health& health, NodeId old, const MemberInfo& successor) {
+  const Health then = with_successor(health, successor);
+  const Quorum after = Quorum::of(then.members).without(old);
+  const bool needs_election = health.leader && health.leader->id == old;
+  const auto is_cut_off = [&](const MemberHealth& one) {
+    return is_link_broken(one, then.members.back()) || is_link_broken(then.members.back(), one);
+  };
+  if (std::ranges::none_of(after.members, is_cut_off) && (!needs_election || after.can_elect(then, old))) return {};
+  return fail(Errc::invalid_argument, fmt::format("{} and the voters that stay cannot all reach each other, so nothing "
+                                                  "was changed. Check the network between them",
+                                                  successor.address));
 }
 
 int run_replace(const MemberWords& words) {
@@ -285,6 +317,12 @@ int run_replace(const MemberWords& words) {
   if (!health) return refuse(health.error());
   const auto old = find(*health, words.member);
   if (!old) return refuse(old.error());
+  // While a member gets its data back, its lost self still has the vote.
+  const auto voter = std::ranges::find_if(health->members, [&](const MemberHealth& one) {
+    return old->info.joining && one.info.voter && one.info.address == old->info.address;
+  });
+  const NodeId replaced =
+      voter == health->members.end() || words.address == old->info.address ? old->info.id : voter->info.id;
   auto successor = new_member(words.connection, words.address, *health);
   if (!successor) return refuse(successor.error());
   successor->voter = old->info.voter || old->info.joining;
@@ -299,6 +337,7 @@ int run_replace(const MemberWords& words) {
                           "If you want that: flotilla remove {}",
                           words.address, old->info.address)));
   }
+  if (auto linked = check_links(*health, replaced, *successor); !linked) return refuse(linked.error());
   say(old->info.voter
           ? fmt::format("{} receives the data. Then it takes the place of {}, which keeps its vote until then. "
                         "The cluster survives as many failures as before, or more.",
@@ -306,9 +345,12 @@ int run_replace(const MemberWords& words) {
           : fmt::format("{} takes the place of {}, and {}.", name_of(*successor), name_of(old->info),
                         successor->voter ? "becomes a voter" : "is a learner too"));
   if (!confirmed("Replace it?", words.yes)) return not_confirmed();
-  return finish(
-      words.connection, words.address, Direction::joins, fmt::format("{} is replaced.", old->info.address),
-      [&](Client& client, const CallOptions& call) { return client.replace(old->info.id, *successor, call); });
+  const auto replace = [&](Client& client, const CallOptions& call) {
+    auto done = client.replace(replaced, *successor, call);
+    return done && replaced != old->info.id ? client.remove(old->info.id, call) : done;
+  };
+  return finish(words.connection, *health, words.address, Direction::joins,
+                fmt::format("{} is replaced.", old->info.address), replace);
 }
 
 int run_transfer(const MemberWords& words) {

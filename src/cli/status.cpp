@@ -184,10 +184,11 @@ bool CatchingUp::is_complete(const Health& health) {
     goal_.reset();
     return false;
   }
-  const auto [least, most] = std::ranges::minmax_element(
-      health.members, {}, [](const MemberHealth& member) { return member.status->commit_index; });
+  const auto most = std::ranges::max_element(health.members, {},
+                                             [](const MemberHealth& member) { return member.status->commit_index; });
   goal_ = std::min(goal_.value_or(most->status->commit_index), most->status->commit_index);
-  return least->status->commit_index >= *goal_;
+  return std::ranges::all_of(health.members,
+                             [this](const MemberHealth& member) { return member.status->applied_index >= *goal_; });
 }
 
 void show(std::string text, bool again) {

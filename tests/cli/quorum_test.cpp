@@ -52,7 +52,7 @@ TEST_CASE("a wait ends only when a member that is a little behind has caught up,
   Health health{.condition = Condition::healthy};
   const MemberInfo leader{NodeId{1}, "a", true};
   for (const std::uint64_t committed : {100, 100, 90}) {
-    const Status status{.leader = leader, .commit_index = Index{committed}};
+    const Status status{.leader = leader, .commit_index = Index{committed}, .applied_index = Index{committed}};
     health.members.push_back({.info = leader, .status = status, .works = true});
   }
   cli::CatchingUp catching_up;
@@ -60,6 +60,8 @@ TEST_CASE("a wait ends only when a member that is a little behind has caught up,
   health.members[0].status->commit_index = Index{200};
   CHECK_FALSE(catching_up.is_complete(health));
   health.members[2].status->commit_index = Index{100};
+  CHECK_FALSE(catching_up.is_complete(health));
+  health.members[2].status->applied_index = Index{100};
   CHECK(catching_up.is_complete(health));
 }
 
