@@ -68,7 +68,7 @@ inline std::string state_of(const SnapshotTransfer& transfer, const std::string&
                             const std::string& last_failure) {
   std::string text = name;
   if (transfer.bytes == 0) {
-    text += " waits for a snapshot. The leader first finishes any compaction, and then copies its database.";
+    text += " waits for a snapshot. The leader first copies its database.";
   } else {
     text += fmt::format(" has received {} of the {} MiB of a snapshot, and checks it at the end.", transfer.bytes >> 20,
                         transfer.total_bytes >> 20);

@@ -37,7 +37,7 @@
 //   for (auto [key, value] : table.all()) table.put(key, std::string(value) + "!");
 //
 // A command must not keep its transaction, tables or cursors. If they are used after the command has returned, or in
-// another thread, functions that return a Result fail with `command_failed`, and all others throw std::logic_error. If
+// another thread, their functions throw std::logic_error. If
 // this happens inside a later command, that command fails as well. The exception is a reference to an old WriteTxn,
 // which then refers to the transaction of the later command. Such mistakes can make members diverge (Errc::diverged),
 // because the object exists only in the process that kept it.

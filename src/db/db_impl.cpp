@@ -66,7 +66,7 @@ struct InvariantBroken : std::logic_error {
 DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const net::Port& port)
     : work_pool({.name = "flotilla-work", .failed = failed, .started = [threads = port.threads()] { threads.join(); }}),
       bulk_pool({.name = "flotilla-bulk", .failed = failed}),
-      backup_pool({.name = "flotilla-backup", .failed = failed}),
+      snapshot_pool({.name = "flotilla-snap", .failed = failed}),
       checkpoint_pool({.name = "flotilla-ckpt", .failed = failed}),
       feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
 
@@ -141,7 +141,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .log = threads_->log,
                               .apply = threads_->apply,
                               .bulk = threads_->bulk,
-                              .backup = threads_->backup,
+                              .snapshot = threads_->snapshot,
                               .checkpoint = threads_->checkpoint,
                               .feed = threads_->feed,
                               .transport = port_->transport(),
@@ -149,6 +149,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .wall_clock = wall_clock,
                               .seed = random_bits()});
   });
+  if (!secrets_.expired()) watch_credentials();
   if (!started || !member_->committed_at_start()) return started;
   // Waits until the first read sees everything that this member knows to be committed.
   std::promise<Result<Index>> applied;
@@ -157,6 +158,14 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                    {.timeout = std::chrono::milliseconds::max()}, member_->committed_at_start());
   if (auto result = reached.get(); !result) return fail(member_->status().fault.value_or(result.error()));
   return {};
+}
+
+/// Otherwise, only a new connection would reveal that a file has become unusable.
+void DbImpl::watch_credentials() {
+  later(std::chrono::seconds(1), [this] {
+    if (const auto secrets = secrets_.lock()) secrets->current();
+    watch_credentials();
+  });
 }
 
 std::optional<Error> DbImpl::refuse() const {
@@ -286,7 +295,7 @@ Result<void> DbImpl::close() {
   if (port_) port_->run_and_wait([&] { member_->stop(Error(Errc::shutting_down, "the database was closed")); });
   if (streams_) streams_->close();
   if (threads_) {
-    threads_->backup.stop();
+    threads_->snapshot.stop();
     // The last steps of a compaction pass from one of these threads to the next, in this order.
     threads_->bulk.stop();
     threads_->checkpoint.stop();
@@ -299,10 +308,10 @@ Result<void> DbImpl::close() {
     const std::lock_guard lock(last_mutex_);
     last_ = member_->last();
   }
-  member_->close();  // without the lock, because the application's functions may ask for the status
+  auto closed = member_->close();  // without the lock, because the application's functions may ask for the status
   // Last, because handlers may still have waited for the database, or for its changes.
   if (port_) port_->services().stop();
-  return {};
+  return closed;
 }
 
 Result<std::shared_ptr<void>> DbImpl::claim_copying() {

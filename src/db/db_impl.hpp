@@ -75,8 +75,8 @@ class DbImpl {
     static constexpr std::chrono::microseconds feed_pause{1000};
     /// The threads of log and apply also take turns of the loop, so they count as threads of the port.
     Threads(const std::function<void(const Error&)>& failed, const net::Port& port);
-    db::ThreadPool work_pool, bulk_pool, backup_pool, checkpoint_pool, feed_pool;
-    db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, backup{backup_pool},
+    db::ThreadPool work_pool, bulk_pool, snapshot_pool, checkpoint_pool, feed_pool;
+    db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, snapshot{snapshot_pool},
         checkpoint{checkpoint_pool}, feed{feed_pool};
   };
   DbImpl(std::unique_ptr<member::Member> member, std::vector<CommandInfo> commands)
@@ -84,6 +84,7 @@ class DbImpl {
 
   Result<void> run(std::shared_ptr<net::SecretFile> secrets);
   std::optional<Error> refuse() const;
+  void watch_credentials();
   void transfer_leadership();
   void fail_stop(const Error& error);
   void release_forked();
@@ -93,7 +94,7 @@ class DbImpl {
   const std::vector<CommandInfo> commands_;
   std::unique_ptr<member::Member> member_;
   std::shared_ptr<net::Port> port_;
-  std::weak_ptr<const net::SecretFile> secrets_;
+  std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
   std::optional<StreamMux> streams_;
   std::mutex copying_mutex_;

@@ -131,6 +131,8 @@ Result<void> check_combinations(const Options& options) {
   if (options.data_dir.empty()) return invalid("Options::data_dir is not set: set it to a directory for this member");
   if (options.listen.empty() && !options.join.empty())
     return invalid("Options::join is set, but Options::listen is not: set it to the address of this member");
+  if (options.listen.empty() && !options.cluster.empty())
+    return invalid("Options::cluster is set, but Options::listen is not: set it to the address of this member");
   if (options.certificate_file.empty() != options.key_file.empty())
     return invalid("Options::certificate_file and Options::key_file must both be set, or neither");
   if (!options.authority_file.empty() && options.certificate_file.empty())
@@ -171,6 +173,7 @@ Result<void> limit_numbers(Options& options) {
     return outside("service_threads", std::to_string(options.service_threads),
                    fmt::format("1 to {}", service_threads_limit));
   }
+  if (options.connections_max == 0) return outside("connections_max", "0", "at least 1");
   if (options.unclassified_max == 0) return outside("unclassified_max", "0", "at least 1");
   if (options.connections_per_address_max == 0) return outside("connections_per_address_max", "0", "at least 1");
   if (options.readers_max == 0 || options.readers_max > readers_limit) {

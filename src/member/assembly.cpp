@@ -256,6 +256,7 @@ void Assembly::fail_stop(const Error& error) {
   board_.end(fault);
   const Error why(Errc::stopped, "this member stopped: " + fault.message());
   stop(why);
+  log_upkeep_.stop();
   if (!address_.empty()) services_.open<services::Farewell>(context_.services(), why);
   if (gone || lost_database || storage_.started.lost_log) {
     save_lost_files_soon(platform_, storage_.files, storage_.started, options_);

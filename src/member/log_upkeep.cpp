@@ -52,6 +52,10 @@ void LogUpkeep::tick() {
   }
 }
 
+void LogUpkeep::stop() {
+  if (sync_interval_) driver_.log_writer().sync([] {});
+}
+
 std::function<void(std::function<void()>)> LogUpkeep::syncer() {
   if (!sync_interval_) return {};
   return [this](std::function<void()> then) { driver_.log_writer().sync(std::move(then)); };

@@ -19,6 +19,8 @@ class LogUpkeep {
   LogUpkeep(const Loop& loop, Driver& driver, const Options& options);
 
   void tick();
+  /// Syncs what was acknowledged without a sync, because no tick and no checkpoint follows a fault.
+  void stop();
   /// Whether a later tick has to sync the log.
   bool owes_sync() const;
   /// Returns a function that runs `then` once all applied entries are durable in the log. It is empty if applied

@@ -37,7 +37,7 @@ Member::~Member() = default;
 Result<void> Member::start(const Platform& platform) {
   FLOTILLA_ASSERT_ON(platform.loop);
   loop_ = &platform.loop;
-  backups_ = &platform.backup;
+  bulk_ = &platform.bulk;
   if (!options_.listen.empty()) {
     if (auto listening = platform.mux.listen(options_.listen); !listening) {
       // No other member has seen this run, so the next start need not know of it.
@@ -80,16 +80,30 @@ Member::Last Member::last() const {
   return assembly_ ? Last{assembly_->status(), assembly_->metrics()} : Last();
 }
 
-void Member::close() {
+Result<void> Member::close() {
   if (assembly_) assembly_->loop_ended();
   calls_.refuse_new(Error(Errc::shutting_down, "the database was closed"));  // replaces an earlier reason
   const std::optional<Error> fault = last().status.fault;
   if (!fault) protect_log();
+  const Result<void> synced = sync_acknowledged();
   take_last_checkpoint(fault);
   started_.store->close();
   subscriptions_.reset();  // destroys the handlers
   started_.log.reset();
   started_.lock.reset();
+  return synced;
+}
+
+Result<void> Member::sync_acknowledged() {
+  // If the log is lost, a checkpoint saves the commands instead.
+  if (options_.durability == Durability::every_commit || started_.lost_log) return {};
+  const auto synced = started_.log->sync();
+  if (synced) return {};
+  const Error error(synced.error().code(),
+                    fmt::format("the database is closed, but the commands since its last sync may be lost: {}",
+                                synced.error().message()));
+  log_line(options_.log_sink, LogLevel::error, "{}", error.message());
+  return fail(error);
 }
 
 /// Writes an empty block after the last group, as LogUpkeep does for an idle log. If that fails, the log ends as after
@@ -205,7 +219,10 @@ void Member::compact(std::function<void(Result<void>)> done) {
 
 void Member::backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled) {
   ask(std::move(done), [this, path = std::move(path), cancelled = std::move(cancelled)](auto then) {
-    backups_->post([this, path, cancelled, then = std::move(then), cluster_id = started_.identity.cluster_id] {
+    if (!started_.store->applied_index()) {
+      return then(fail(Errc::not_found, "this member has no data yet, so no backup was made. Back up another member"));
+    }
+    bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = started_.identity.cluster_id] {
       then(started_.store->backup(path, cluster_id, options_.disk_reserve_bytes, cancelled));
     });
   });

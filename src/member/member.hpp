@@ -57,7 +57,7 @@ class Member {
   Last last() const;
   /// Takes a last checkpoint, so that the next start has nothing to replay, and releases the directory. It runs the
   /// completions of late calls, and the log sink. Requires: the executors of the platform have ended.
-  void close();
+  Result<void> close();
 
   /// `until`: see state::RequestName.
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
@@ -66,7 +66,7 @@ class Member {
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call);
   void compact(std::function<void(Result<void>)> done);
-  /// `done` runs on the backup executor, unless this member has stopped.
+  /// `done` runs on the bulk executor, unless this member has stopped.
   void backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled = {});
   void checkpoint(std::function<void(Result<void>)> done);
   /// See DB::subscribe().
@@ -103,6 +103,7 @@ class Member {
   Duration deadline(const CallOptions& call, Duration now) const;
   Address advertised() const;
   void ask(std::function<void(Result<void>)> done, std::function<void(std::function<void(Result<void>)>)> begin);
+  Result<void> sync_acknowledged();
   void protect_log();
   void take_last_checkpoint(const std::optional<Error>& fault);
 
@@ -114,7 +115,7 @@ class Member {
   Calls calls_;
   std::atomic<std::size_t> barriers_ = 0;  ///< number of barriers that wait
   Loop* loop_ = nullptr;
-  Executor* backups_ = nullptr;
+  Executor* bulk_ = nullptr;
   std::unique_ptr<Subscriptions> subscriptions_;  ///< after start(), like assembly_
   std::unique_ptr<Assembly> assembly_;
 };

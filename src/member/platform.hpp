@@ -16,8 +16,8 @@ struct Platform {
   Loop& loop;            ///< sockets, timers, and all decisions
   Executor& log;         ///< the only one that writes the log
   Executor& apply;       ///< the only one that writes the database
-  Executor& bulk;        ///< copies the database, which may take long
-  Executor& backup;      ///< separate from `bulk`, so that snapshots need not wait for backups
+  Executor& bulk;        ///< makes backups and compactions, one copy at a time
+  Executor& snapshot;    ///< separate from `bulk`, so that snapshots need not wait for these
   Executor& checkpoint;  ///< separate from `bulk`, so that checkpoints need not wait for copies
   Executor& feed;        ///< runs the handlers of subscriptions
   net::Transport& transport;

@@ -24,7 +24,7 @@ Snapshots::Snapshots(const Context& context, Parts parts, Events events)
       parts_.driver.schedule();
     };
   };
-  parts_.services.open(sender_, context.services(), context.platform.bulk, parts_.store, parts_.directory,
+  parts_.services.open(sender_, context.services(), context.platform.snapshot, parts_.store, parts_.directory,
                        services::SnapshotSender::Options{.reserve_bytes = context.options.disk_reserve_bytes},
                        services::SnapshotSender::Events{
                            .sent = with_core([this](raft::Core& core, NodeId id, const auto& meta) {
@@ -39,7 +39,7 @@ Snapshots::Snapshots(const Context& context, Parts parts, Events events)
     // A member that is joining has no list of members yet.
     return core.configuration().members.empty() || core.configuration().contains(id);
   };
-  parts_.services.open(receiver_, context.services(), context.platform.bulk, parts_.directory,
+  parts_.services.open(receiver_, context.services(), context.platform.snapshot, parts_.directory,
                        services::SnapshotReceiver::Options{
                            .bytes_max = context.options.map_size + state::map_reserve(context.options.map_size),
                            .reserve_bytes = context.options.disk_reserve_bytes},

@@ -31,7 +31,7 @@ struct SnapshotReceiver::Arriving {
   bool silent = false;
   Duration lost_at{};  ///< if it is silent
   Duration answered_at{};
-  std::optional<state::SnapshotWriter> writer;  ///< bulk thread
+  std::optional<state::SnapshotWriter> writer;  ///< snapshot thread
 
   /// Whether the sender waits for the disk of this member.
   bool disk_is_busy() const { return !silent && (!created || written < received || written == wanted.bytes); }
@@ -41,11 +41,11 @@ struct SnapshotReceiver::Arriving {
   }
 };
 
-SnapshotReceiver::SnapshotReceiver(const Context& context, Executor& bulk, const state::Directory& directory,
+SnapshotReceiver::SnapshotReceiver(const Context& context, Executor& worker, const state::Directory& directory,
                                    Options options, Callbacks callbacks)
     : context_(with_snapshot_limits(context)),
       loop_(context.loop),
-      bulk_(bulk),
+      worker_(worker),
       directory_(directory),
       options_(std::move(options)),
       callbacks_(std::move(callbacks)),
@@ -120,7 +120,7 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
   complete_.reset();
   arriving->answered_at = loop_.now();
   arriving_ = arriving;
-  bulk_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_] {
+  worker_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_] {
     auto writer = state::SnapshotWriter::create(arriving->wanted);
     if (writer) arriving->writer.emplace(std::move(*writer));
     loop.post([this, arriving, alive, created = std::move(writer).map([](auto&&) { return std::uint64_t{0}; })] {
@@ -141,7 +141,7 @@ void SnapshotReceiver::go_on(ConnectionId connection, Term term) {
   arriving_->sender = senders_[connection];
   arriving_->term = term;
   // What has arrived must be written first, because the sender begins after the bytes that this answer names.
-  bulk_.post([this, arriving = arriving_, connection, alive = std::weak_ptr(alive_), &loop = loop_] {
+  worker_.post([this, arriving = arriving_, connection, alive = std::weak_ptr(alive_), &loop = loop_] {
     loop.post([this, arriving, connection, alive] {
       if (alive.expired() || arriving != arriving_ || arriving->connection != connection) return;
       arriving->silent = false;
@@ -167,7 +167,7 @@ void SnapshotReceiver::take_chunk(ConnectionId connection, const net::ReceivedFr
     return server_.drop(connection);
   }
   arriving_->received += bytes;
-  bulk_.post([this, arriving = arriving_, chunk = frame.body, alive = std::weak_ptr(alive_), &loop = loop_] {
+  worker_.post([this, arriving = arriving_, chunk = frame.body, alive = std::weak_ptr(alive_), &loop = loop_] {
     if (!arriving->writer) return;  // it could not be created, and the loop is told so
     Result<std::uint64_t> done = arriving->writer->write(chunk.view().substr(head_bytes)).map([&arriving] {
       return arriving->writer->written();
@@ -206,7 +206,7 @@ void SnapshotReceiver::report_progress() {
 }
 
 void SnapshotReceiver::finish(const std::shared_ptr<Arriving>& arriving) {
-  bulk_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_] {
+  worker_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_] {
     auto applied = arriving->writer->finish();
     arriving->writer.reset();
     loop.post([this, arriving, alive, applied = std::move(applied)]() mutable {
@@ -247,9 +247,9 @@ void SnapshotReceiver::abandon() {
   remove_files();
 }
 
-/// Runs on the bulk thread, so after its outstanding writes and before the next snapshot.
+/// Runs on the snapshot thread, so after its outstanding writes and before the next snapshot.
 void SnapshotReceiver::remove_files() {
-  bulk_.post(
+  worker_.post(
       [arriving = directory_.incoming(), &files = directory_.files()] { state::Directory::discard(arriving, files); });
 }
 

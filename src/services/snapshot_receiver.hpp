@@ -30,7 +30,7 @@ class SnapshotReceiver final : public Service {
     std::function<Term()> term;                 ///< the current term of this member
     std::function<bool(NodeId)> may_be_leader;  ///< as far as this member knows
   };
-  SnapshotReceiver(const Context& context, Executor& bulk, const state::Directory& directory, Options options,
+  SnapshotReceiver(const Context& context, Executor& worker, const state::Directory& directory, Options options,
                    Callbacks callbacks);
   ~SnapshotReceiver() override;
 
@@ -87,7 +87,7 @@ class SnapshotReceiver final : public Service {
 
   const Context context_;
   Loop& loop_;
-  Executor& bulk_;
+  Executor& worker_;
   const state::Directory& directory_;
   const Options options_;
   const Callbacks callbacks_;

@@ -29,17 +29,17 @@ struct SnapshotSender::Transfer {
   std::unique_ptr<net::Link> link;
   bool up = false;
   Copy copy;                  ///< nullptr until the copy is made
-  std::uint64_t read = 0;     ///< bytes that the bulk thread was asked to read
+  std::uint64_t read = 0;     ///< bytes that the snapshot thread was asked to read
   std::uint64_t written = 0;  ///< bytes that the receiver has written
   bool sent = false;
   Duration progress_at{};
 };
 
-SnapshotSender::SnapshotSender(const Context& context, Executor& bulk, state::Store& store,
+SnapshotSender::SnapshotSender(const Context& context, Executor& worker, state::Store& store,
                                const state::Directory& directory, Options options, Events events)
     : context_(with_snapshot_limits(context)),
       loop_(context.loop),
-      bulk_(bulk),
+      worker_(worker),
       store_(store),
       directory_(directory),
       options_(std::move(options)),
@@ -112,8 +112,8 @@ void SnapshotSender::copy_for(const Transfer& transfer) {
 void SnapshotSender::make_copy() {
   copying_ = true;
   keep(nullptr);  // the new copy needs its disk space
-  bulk_.post([this, path = directory_.outgoing(++copies_), reserve = options_.reserve_bytes,
-              alive = std::weak_ptr(alive_), &loop = loop_, &store = store_] {
+  worker_.post([this, path = directory_.outgoing(++copies_), reserve = options_.reserve_bytes,
+                alive = std::weak_ptr(alive_), &loop = loop_, &store = store_] {
     if (alive.expired()) return;  // a member that stops must not wait for a copy
     // A small copy may use the reserve, so that a cluster can move away from a full disk.
     const bool is_small = store.contents_bytes() <= reserve / 4;
@@ -131,7 +131,7 @@ void SnapshotSender::copied(Result<Copy> copy) {
   copying_ = false;
   if (std::exchange(outdated_, false) && copy) {
     keep(std::move(*copy));
-    keep(nullptr);  // the bulk thread removes it
+    keep(nullptr);  // the snapshot thread removes it
     copy = fail(Errc::stopped, "all transfers were aborted while the copy was made");
   }
   std::vector<std::shared_ptr<Transfer>> waiting;
@@ -154,7 +154,7 @@ void SnapshotSender::copied(Result<Copy> copy) {
 void SnapshotSender::verify(Copy copy) {
   if (verified_.lock() == copy) return;
   verified_ = copy;
-  bulk_.post([this, copy = std::move(copy), alive = std::weak_ptr(alive_), &loop = loop_] {
+  worker_.post([this, copy = std::move(copy), alive = std::weak_ptr(alive_), &loop = loop_] {
     if (alive.expired()) return;
     const auto sound = copy->verify();
     if (sound) return;
@@ -238,8 +238,8 @@ void SnapshotSender::pump(const std::shared_ptr<Transfer>& transfer) {
   while (transfer->read < bytes && transfer->read - transfer->written < snapshot_window_bytes) {
     const std::uint64_t offset = transfer->read;
     transfer->read = std::min(bytes, offset + snapshot_chunk_bytes);
-    bulk_.post([this, offset, copy = transfer->copy, weak = std::weak_ptr(transfer), alive = std::weak_ptr(alive_),
-                &loop = loop_] {
+    worker_.post([this, offset, copy = transfer->copy, weak = std::weak_ptr(transfer), alive = std::weak_ptr(alive_),
+                  &loop = loop_] {
       auto read = copy->read(offset, snapshot_chunk_bytes);
       loop.post([this, offset, weak, alive, read = std::move(read)]() mutable {
         const auto target = alive.expired() ? nullptr : weak.lock();
@@ -317,17 +317,17 @@ bool SnapshotSender::sends_to(NodeId receiver) const {
   return at != transfers_.end() && !at->second->sent;
 }
 
-/// Destroys the transfer a turn later, because its link may be calling this function. The bulk thread closes the file,
+/// Destroys the transfer a turn later, because its link may be calling this function. The snapshot thread closes the file,
 /// because that may take long.
 void SnapshotSender::let_go(std::shared_ptr<Transfer> transfer) {
-  loop_.post([transfer = std::move(transfer), &bulk = bulk_]() mutable {
-    bulk.post([copy = std::move(transfer->copy)]() mutable { copy.reset(); });
+  loop_.post([transfer = std::move(transfer), &worker = worker_]() mutable {
+    worker.post([copy = std::move(transfer->copy)]() mutable { copy.reset(); });
     transfer.reset();
   });
 }
 
 void SnapshotSender::keep(Copy copy) {
-  bulk_.post([before = std::exchange(newest_, std::move(copy))]() mutable { before.reset(); });
+  worker_.post([before = std::exchange(newest_, std::move(copy))]() mutable { before.reset(); });
   newest_used_at_ = loop_.now();
 }
 

@@ -30,8 +30,8 @@ class SnapshotSender final : public Service {
     /// The database of this member is damaged, so no receiver accepts a copy of it.
     std::function<void(const Error&)> damaged = [](const Error&) {};
   };
-  /// `bulk` runs the slow work: making the copy and reading it.
-  SnapshotSender(const Context& context, Executor& bulk, state::Store& store, const state::Directory& directory,
+  /// `worker` runs the slow work: making the copy and reading it.
+  SnapshotSender(const Context& context, Executor& worker, state::Store& store, const state::Directory& directory,
                  Options options, Events events);
   ~SnapshotSender() override;
 
@@ -95,7 +95,7 @@ class SnapshotSender final : public Service {
 
   Context context_;
   Loop& loop_;
-  Executor& bulk_;
+  Executor& worker_;
   state::Store& store_;
   const state::Directory& directory_;
   const Options options_;

@@ -42,6 +42,7 @@ struct Store::Parts {
   LastCheckpoint last_checkpoint;
   Feed feed;
   StateMachine machine;
+  std::atomic<std::uint64_t> snapshots = 0;  ///< how many have replaced the database
   std::atomic<bool> was_written_again = false;
 };
 
@@ -295,13 +296,15 @@ Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_
 Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& cluster_id, std::uint64_t reserve_bytes,
                            const files::Cancelled& cancelled) {
   if (const auto why = fenced()) return fail(*why, "the data of this member is wrong or old. Back up another member");
-  const auto database = parts_->databases.get();
+  const std::uint64_t snapshots = parts_->snapshots;
   const auto copy_to = [&](const std::filesystem::path& copy) {
     return copy_newest(parts_->databases, copy, reserve_bytes, false, cancelled);
   };
   auto written = write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
   if (written || written.error() != Errc::damaged) return written;
-  database->environment().record_damage(written.error());
+  // A compaction may have replaced the database meanwhile, but its copy has the same damage.
+  const auto database = parts_->databases.get();
+  if (parts_->snapshots == snapshots) database->environment().record_damage(written.error());
   return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
                                          "another member, and keep your earlier backups",
                                          written.error().message()));
@@ -355,6 +358,7 @@ Result<void> Store::adopt(Store& other, const std::function<Result<void>()>& pub
   }
   // A compacted copy has the same changes as this database.
   const bool is_copy = !fenced() && other.applied().index == applied().index;
+  if (!is_copy) ++parts_->snapshots;
   parts_->databases.use(other.parts_->databases.current());
   parts_->last_checkpoint.use(parts_->databases.current()->shared_environment(), other.last_checkpoint());
   parts_->machine.adopt(other.parts_->machine);

@@ -234,7 +234,7 @@ detail::WriteTxnState& counted(std::string_view key = {}, std::string_view value
 }  // namespace
 
 WriteResult WriteTable::put(std::string_view key, std::string_view value) {
-  if (ended()) return WriteResult(fail(detail::ended(table_ended)));
+  if (ended()) detail::throw_ended(table_ended);
   return counted(key, value).put(handle_, kind_, key, value);
 }
 bool WriteTable::insert(std::string_view key, std::string_view value) {
@@ -250,7 +250,7 @@ bool WriteTable::remove(std::string_view key, std::string_view value) {
   return value_or_throw(counted(key, value).remove(handle_, kind_, key, value));
 }
 WriteResult WriteTable::clear() {
-  if (ended()) return WriteResult(fail(detail::ended(table_ended)));
+  if (ended()) detail::throw_ended(table_ended);
   return counted().clear(handle_);
 }
 

@@ -42,13 +42,14 @@ Result<void> Machine::start(const Commands& commands) {
   threads.log_loop.set_post_delay(options_.disk_delay);
   threads.apply_loop.set_post_delay(options_.apply_delay);
   threads.bulk_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
+  threads.snapshot_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   threads.checkpoint_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   if (options_.apply_time > Duration::zero()) scheduler_.set_event_time(&threads.apply_loop, options_.apply_time);
   const auto started = running->member->start({.loop = threads.loop,
                                                .log = threads.log_loop,
                                                .apply = threads.apply_loop,
                                                .bulk = threads.bulk_loop,
-                                               .backup = threads.backup_loop,
+                                               .snapshot = threads.snapshot_loop,
                                                .checkpoint = threads.checkpoint_loop,
                                                .feed = threads.feed_loop,
                                                .transport = running->transport,
@@ -65,7 +66,7 @@ void Machine::stop_threads() {
   running_->threads->loop.stop();
   running_->threads->log_loop.stop();
   running_->threads->apply_loop.stop();
-  running_->threads->backup_loop.stop();
+  running_->threads->snapshot_loop.stop();
   running_->threads->bulk_loop.stop();
   running_->threads->checkpoint_loop.stop();
   running_->threads->feed_loop.stop();
@@ -96,7 +97,7 @@ void Machine::close(std::function<void()> closed) {
 
 void Machine::finish_close(const std::function<void()>& closed) {
   running_->member->stop(Error(Errc::shutting_down, "the database was closed"));
-  running_->threads->backup_loop.finish();
+  running_->threads->snapshot_loop.finish();
   running_->threads->bulk_loop.finish();
   running_->threads->checkpoint_loop.finish();
   running_->threads->apply_loop.finish();
@@ -111,7 +112,7 @@ void Machine::end(bool closes) {
   if (running()) {
     ending();
     network_.kill(options_.host);
-    if (closes) running_->member->close();
+    if (closes) static_cast<void>(running_->member->close());
     ended_.push_back(std::move(running_->threads));
     running_.reset();
   }
@@ -124,7 +125,6 @@ void Machine::pause(Duration until) {
   pause_disk(until);
   pause_apply(until);
   pause_copies(until);
-  pause_backups(until);
   pause_checkpoints(until);
   pause_feed(until);
 }

@@ -86,8 +86,11 @@ class Machine {
   void pause_loop(Duration until) { scheduler_.pause(&running_->threads->loop, until); }
   void pause_disk(Duration until) { scheduler_.pause(&running_->threads->log_loop, until); }
   void pause_apply(Duration until) { scheduler_.pause(&running_->threads->apply_loop, until); }
-  void pause_copies(Duration until) { scheduler_.pause(&running_->threads->bulk_loop, until); }
-  void pause_backups(Duration until) { scheduler_.pause(&running_->threads->backup_loop, until); }
+  void pause_backups(Duration until) { scheduler_.pause(&running_->threads->bulk_loop, until); }
+  void pause_copies(Duration until) {
+    pause_backups(until);
+    scheduler_.pause(&running_->threads->snapshot_loop, until);
+  }
   void pause_checkpoints(Duration until) { scheduler_.pause(&running_->threads->checkpoint_loop, until); }
   void pause_feed(Duration until) { scheduler_.pause(&running_->threads->feed_loop, until); }
   /// Makes the next task of the apply thread take until then.
@@ -113,14 +116,14 @@ class Machine {
           log_loop(scheduler),
           apply_loop(scheduler),
           bulk_loop(scheduler),
-          backup_loop(scheduler),
+          snapshot_loop(scheduler),
           checkpoint_loop(scheduler),
           feed_loop(scheduler) {}
     SimLoop loop;
     SimLoop log_loop;
     SimLoop apply_loop;
     SimLoop bulk_loop;
-    SimLoop backup_loop;
+    SimLoop snapshot_loop;
     SimLoop checkpoint_loop;
     SimLoop feed_loop;
   };

@@ -282,7 +282,7 @@ Result<void> CrashMember::checkpoint() {
 Result<void> CrashMember::close() {
   checkpoint_.reset();
   const auto last = member_->last();
-  member_->close();
+  static_cast<void>(member_->close());
   stop();
   return last.status.fault ? Result<void>(fail(*last.status.fault)) : Result<void>();
 }

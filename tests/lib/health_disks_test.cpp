@@ -59,7 +59,7 @@ TEST_CASE("a long snapshot shows its progress, even after a failed attempt") {
   receiver.stalled = 60s;
   receiver.snapshot_failure = "it made no progress";
   cluster[0].snapshots.push_back({receiver.id, true, 0, 900u << 20});
-  says(assess(cluster.answers), "first finishes any compaction");
+  says(assess(cluster.answers), "first copies its database");
   cluster[0].snapshots[0].bytes = 300u << 20;
   says(assess(cluster.answers), "has received 300 of the 900 MiB");
 }

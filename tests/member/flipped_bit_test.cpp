@@ -5,6 +5,7 @@
 
 #include "db_fixture.hpp"
 #include "flotilla/standard.hpp"
+#include "state/store.hpp"
 #include "support/change_bytes.hpp"
 #include "support/program.hpp"
 
@@ -63,6 +64,24 @@ TEST_CASE("a value that has changed on the disk does not get into a backup") {
   REQUIRE_FALSE(made);
   CHECK(made.error() == Errc::damaged);
   CHECK(has(made.error().message(), "in table t"));
+}
+
+TEST_CASE("the damage that a backup finds counts even if a compaction has replaced the database meanwhile") {
+  const TempDir directory;
+  {
+    DB db = DB::open(test_options(directory / "data"), test_commands()).value();
+    put_balance(db);
+  }
+  const auto store = state::Store::open({.directory = directory / "data" / "state", .map_size = 64u << 20}, {}).value();
+  flip_balance(directory / "data");
+  REQUIRE(store->compact_to(directory / "copy", 0));
+  auto copy = store->open_compacted(directory / "copy").value();
+  const auto change_over = [&] {
+    if (copy) REQUIRE(store->adopt(*std::exchange(copy, nullptr), [] { return Result<void>(); }));
+    return false;
+  };
+  CHECK_FALSE(store->backup(directory / "backup", {}, 0, change_over));
+  CHECK(store->damage());
 }
 
 TEST_CASE("a comparison verifies the checksums of an only member") {

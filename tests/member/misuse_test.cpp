@@ -308,7 +308,7 @@ TEST_CASE("a DB object that was moved from refuses every call") {
   CHECK(get(db, "k") == "v");
 }
 
-TEST_CASE("a table or transaction that is used after its command has ended returns an error") {
+TEST_CASE("a table or transaction that is used after its command has ended throws") {
   TempDir dir;
   std::optional<WriteTable> table;
   WriteTxn* txn = nullptr;
@@ -325,7 +325,7 @@ TEST_CASE("a table or transaction that is used after its command has ended retur
   auto db = DB::open(test_options(dir / "data"), commands);
   REQUIRE(db);
   REQUIRE(db->command("keep", {}).get());
-  CHECK(table->put("k", "from outside").error() == Errc::command_failed);
+  CHECK_THROWS_AS(table->put("k", "from outside"), std::logic_error);
   CHECK_THROWS_AS(static_cast<void>(table->get("k")), std::logic_error);
   CHECK_THROWS_AS(static_cast<void>(txn->time()), std::logic_error);
   const auto used = db->command("use", {}).get();
@@ -335,7 +335,7 @@ TEST_CASE("a table or transaction that is used after its command has ended retur
   REQUIRE(db->command("put", {"k", "v"}).get());
   CHECK(get(*db, "k") == "v");
   REQUIRE(db->close());
-  CHECK(table->put("k", "after the end").error() == Errc::command_failed);
+  CHECK_THROWS_AS(table->put("k", "after the end"), std::logic_error);
   CHECK_THROWS_AS(static_cast<void>(txn->table("t")), std::logic_error);
 }
 
@@ -470,6 +470,29 @@ TEST_CASE("an address that other hosts may reach needs a secret or an authority"
     options.authority_file = "authority.crt";
     CHECK(db::check_options(options));
   }
+}
+
+TEST_CASE("a member of a cluster needs a port, and has no backup before it has data") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.advertise = "127.0.0.1:1";
+  options.cluster = {"127.0.0.1:1", "127.0.0.1:2"};
+  CHECK_FALSE(db::check_options(options));
+  options.listen = "127.0.0.1:0";
+  DB db = DB::open(options, test_commands()).value();
+  CHECK_FALSE(db.backup(dir / "backup").get());
+}
+
+TEST_CASE("an unusable secret file is reported without a new connection") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = true;
+  options.secret_file = dir / "secret";
+  REQUIRE(files::write_file_durably(files::posix_file_system(), options.secret_file, std::string(64, 'a')));
+  DB db = DB::open(options, test_commands()).value();
+  std::filesystem::remove(options.secret_file);
+  eventually([&] { return db.status().bad_credentials.has_value(); });
 }
 
 TEST_CASE("the next backup can begin as soon as the previous one is gone") {

@@ -27,11 +27,11 @@ TEST_CASE("a table that a command kept cannot be used later, and a later command
     return Bytes();
   };
   const auto refuses_writes = [&] {
-    CHECK(kept->table.put("k", "w").error() == Errc::command_failed);
+    CHECK_THROWS_AS(kept->table.put("k", "w"), std::logic_error);
     CHECK_THROWS_AS(kept->table.insert("l", "w"), std::logic_error);
     CHECK_THROWS_AS(kept->table.remove("k"), std::logic_error);
     CHECK_THROWS_AS(kept->table.remove("k", "v"), std::logic_error);
-    CHECK(kept->table.clear().error() == Errc::command_failed);
+    CHECK_THROWS_AS(kept->table.clear(), std::logic_error);
   };
   const auto refuses_reads = [&] {
     CHECK_THROWS_AS(static_cast<void>(kept->table.get("k")), std::logic_error);
@@ -55,7 +55,7 @@ TEST_CASE("a table that a command kept cannot be used later, and a later command
 
   // A later command fails even if it ignores the error, and even if it runs in the same LMDB transaction.
   const std::function<void()> misuses[] = {
-      [&] { static_cast<void>(kept->table.put("k", "w")); },
+      [&] { CHECK_THROWS(kept->table.put("k", "w")); },
       [&] { CHECK_THROWS(static_cast<void>(kept->table.get("k"))); },
       [&] { CHECK_THROWS(static_cast<void>(kept->walk.begin())); },
   };
