@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <map>
 #include <random>
 #include <stdexcept>
 
@@ -21,7 +22,6 @@ constexpr unsigned char long_key_flag = 0x80;
 
 constexpr std::size_t short_key_max = key_bytes_max - 1;
 constexpr std::size_t digest_bytes = 32;
-constexpr std::string_view due_table = "redis:due";    // sorted duplicates: time and database -> names of rows
 constexpr std::string_view gone_table = "redis:gone";  // collection id and database of elements that are to be removed
 constexpr std::uint64_t step_bytes = 128;
 constexpr std::uint64_t spent_bytes_max = std::uint64_t{1} << 30;
@@ -31,15 +31,29 @@ constexpr std::int64_t sweep_late_max = 60'000;
 /// No timer is set for a later time, which is about the year 10,900.
 constexpr std::int64_t timer_max = std::int64_t{1} << 48;
 
-std::string with_database(std::uint64_t value, unsigned database) {
-  return sortable(value) + static_cast<char>(database);
+std::string time_key(std::int64_t time) {
+  return sortable(static_cast<std::uint64_t>(time));
 }
 
+/// Sorted duplicates: the time at which rows expire, and their names. It has exactly one pair for each such row.
+std::string due_of(unsigned stored) {
+  return fmt::format("redis:d{}", stored);
+}
 std::string rows_of(unsigned stored) {
   return fmt::format("redis:k{}", stored);
 }
 std::string elements_of(unsigned stored) {
   return fmt::format("redis:e{}", stored);
+}
+
+/// The earliest time of each stored database in which keys expire.
+std::multimap<std::int64_t, unsigned> first_times(WriteTxn& txn) {
+  std::multimap<std::int64_t, unsigned> times;
+  for (unsigned stored = 0; stored < databases_max; ++stored) {
+    const WriteTable due = txn.duplicates_table(due_of(stored));
+    if (Cursor at = due.cursor(); at.first()) times.emplace(static_cast<std::int64_t>(unsortable(at.key())), stored);
+  }
+  return times;
 }
 
 std::string swap_row(unsigned database) {
@@ -137,18 +151,7 @@ void Space::open_tables() {
 }
 
 std::uint64_t Space::expiring() const {
-  constexpr std::uint64_t counted_max = 10'000;
-  std::uint64_t left = counted_max;
-  std::uint64_t found = 0;
-  const Table due = write_ != nullptr ? write_->duplicates_table(due_table) : read_->table(due_table);
-  for (auto [when, name] : due.all()) {
-    if (left-- == 0) break;
-    if (static_cast<unsigned char>(when.at(8)) != stored_) continue;
-    // A row remains here until its time, also if the key has another one now.
-    const auto row = rows().get(name);
-    found += row && decode(*row).expires >= static_cast<std::int64_t>(unsortable(when)) ? 1 : 0;
-  }
-  return std::min(found, size());
+  return write_ != nullptr ? write_->duplicates_table(due_of(stored_)).size() : read_->table(due_of(stored_)).size();
 }
 
 std::uint64_t Space::random() {
@@ -241,7 +244,6 @@ void Space::put(std::string_view key, Type type, std::string_view payload, std::
   put_row(name, key, Row{.type = type, .large = large, .expires = expires, .payload = payload}, expired_before);
 }
 
-/// A later time needs no row in `due`, because the sweep that finds the one of the earlier time adds it.
 void Space::put_row(const std::string& name, std::string_view key, Row row, std::int64_t expired_before) {
   const bool long_key = key.size() > short_key_max;
   std::string stored;
@@ -253,9 +255,17 @@ void Space::put_row(const std::string& name, std::string_view key, Row row, std:
   if (long_key) stored.append(sortable(std::uint64_t{key.size()})).append(key);
   stored += row.payload;
   write_rows_->put(name, stored);
-  if (row.expires == 0 || (expired_before != 0 && expired_before <= row.expires)) return;
-  write_->duplicates_table(due_table).put(with_database(static_cast<std::uint64_t>(row.expires), stored_), name);
-  expect_sweep(row.expires);
+  reschedule(name, expired_before, row.expires);
+}
+
+/// Moves a row in the table of due times. 0 stands for no time.
+void Space::reschedule(std::string_view name, std::int64_t before, std::int64_t expires) {
+  if (before == expires) return;
+  WriteTable due = write_->duplicates_table(due_of(stored_));
+  if (before != 0) due.remove(time_key(before), name);
+  if (expires == 0) return;
+  due.put(time_key(expires), name);
+  expect_sweep(expires);
 }
 
 bool Space::remove(std::string_view key, std::string_view event) {
@@ -265,6 +275,7 @@ bool Space::remove(std::string_view key, std::string_view event) {
   const Row row = decode(*stored);
   if (row.large) forget_elements(row);
   write_rows_->remove(name);
+  reschedule(name, row.expires, 0);
   has_expired(row) ? notify(Events::expired, "expired", key) : notify(Events::generic, event, key);
   return !has_expired(row);
 }
@@ -277,6 +288,7 @@ void Space::forget_elements(const Row& row) {
 void Space::rename(std::string_view from, std::string_view key) {
   const Row row = decode(*rows().get(row_name(from)));
   write_rows_->remove(row_name(from));
+  reschedule(row_name(from), row.expires, 0);
   remove(key, no_event);
   put(key, row.type, row.payload, row.expires, row.large);
   notify(Events::generic, "rename_from", from);
@@ -311,6 +323,7 @@ void Space::clear() {
   write_->notify(flushes_topic, "");
   if (!write_rows_->empty()) write_rows_->clear();  // a write would create the table
   if (!write_elements_->empty()) write_elements_->clear();
+  if (WriteTable due = write_->duplicates_table(due_of(stored_)); !due.empty()) due.clear();
 }
 
 void Space::swap(unsigned one, unsigned other) {
@@ -349,14 +362,8 @@ void Space::expect_sweep(std::int64_t time) {
   meta.put("sweep", when + write_->schedule(at, "redis_sweep", {}));
 }
 
-Result<Bytes> Space::sweep(WriteTxn& txn) {
-  WriteTable meta = txn.table(meta_table);
-  // If a client has called this command, the timer still exists.
-  if (const auto expected = meta.get("sweep"); expected && expected->size() > 8) txn.cancel(expected->substr(8));
-  meta.remove("sweep");
-  Space space(txn, 0);
-  WriteTable due = txn.duplicates_table(due_table);
-  WriteTable gone = txn.table(gone_table);
+/// `left`: how many rows the sweep may still remove.
+void Space::remove_expired(int& left) {
   const auto is_sound = [](std::string_view row) {  // one malformed row must not keep all others from expiring
     try {
       decode(row);
@@ -365,27 +372,34 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
       return false;
     }
   };
-  int left = sweep_rows_max;
-  Cursor at = due.cursor();
-  for (bool more = at.first(); more && left > 0; more = at.next(), --left) {
-    const std::string_view when = at.key();
-    if (static_cast<std::int64_t>(unsortable(when)) > space.now_) break;
-    space.select_stored(static_cast<unsigned char>(when.at(8)));
-    const std::string_view name = at.value();
-    if (const auto stored = space.rows().get(name); stored && is_sound(*stored)) {
-      const Row row = decode(*stored);
-      if (space.has_expired(row)) {
-        if (row.large) space.forget_elements(row);
-        space.write_rows_->remove(name);
-        const std::string_view key = key_of(name, *stored);
-        space.notify(Events::expired, "expired", key);
-        left -=
-            static_cast<int>(key.size() >> 14);  // notifications of long keys count towards what a command may write
-      } else if (row.expires != 0) {             // it was extended
-        due.put(with_database(static_cast<std::uint64_t>(row.expires), space.stored_), name);
-      }
+  WriteTable due = write_->duplicates_table(due_of(stored_));
+  for (auto [when, name] : due.all()) {
+    if (left <= 0 || static_cast<std::int64_t>(unsortable(when)) > now_) break;
+    --left;
+    if (const auto stored = rows().get(name); stored && is_sound(*stored) && has_expired(decode(*stored))) {
+      if (const Row row = decode(*stored); row.large) forget_elements(row);
+      write_rows_->remove(name);
+      const std::string_view key = key_of(name, *stored);
+      notify(Events::expired, "expired", key);
+      left -= static_cast<int>(key.size() >> 14);  // notifications of long keys count towards what a command may write
     }
     due.remove(when, name);
+  }
+}
+
+Result<Bytes> Space::sweep(WriteTxn& txn) {
+  WriteTable meta = txn.table(meta_table);
+  // If a client has called this command, the timer still exists.
+  if (const auto expected = meta.get("sweep"); expected && expected->size() > 8) txn.cancel(expected->substr(8));
+  meta.remove("sweep");
+  Space space(txn, 0);
+  WriteTable gone = txn.table(gone_table);
+  int left = sweep_rows_max;
+  // The database with the oldest time goes first, so a busy one cannot hold up the others.
+  for (const auto& [time, stored] : first_times(txn)) {
+    if (time > space.now_) break;
+    space.select_stored(stored);
+    space.remove_expired(left);
   }
   for (auto [id, nothing] : gone.all()) {
     WriteTable elements = txn.table(elements_of(static_cast<unsigned char>(id.at(8))));
@@ -396,10 +410,11 @@ Result<Bytes> Space::sweep(WriteTxn& txn) {
     if (left <= 0) break;
     gone.remove(id);
   }
-  if (!gone.empty() || (left <= 0 && !due.empty())) {
+  const auto next = first_times(txn);
+  if (!gone.empty() || (left <= 0 && !next.empty())) {
     space.expect_sweep(space.now_);
-  } else if (at = due.cursor(); at.first()) {
-    space.expect_sweep(std::max(static_cast<std::int64_t>(unsortable(at.key())), space.now_ + sweep_interval));
+  } else if (!next.empty()) {
+    space.expect_sweep(std::max(next.begin()->first, space.now_ + sweep_interval));
   }
   return Bytes();
 }

@@ -93,7 +93,7 @@ class Space {
 
   /// The number of keys. It includes those that have expired since the last sweep.
   std::uint64_t size() const { return rows().size(); }
-  /// About how many of them expire. Counts at most 10,000.
+  /// How many of them expire.
   std::uint64_t expiring() const;
   const Table& rows() const { return write_rows_ ? *write_rows_ : *read_rows_; }
   /// The elements of all large collections.
@@ -118,6 +118,8 @@ class Space {
   void select_stored(unsigned stored);
   void open_tables();
   std::optional<std::string_view> replaced_row(std::string_view name);
+  void reschedule(std::string_view name, std::int64_t before, std::int64_t expires);
+  void remove_expired(int& left);
   void expect_sweep(std::int64_t time);
   void forget_elements(const Row& row);
   void put_row(const std::string& name, std::string_view key, Row row, std::int64_t expired_before);

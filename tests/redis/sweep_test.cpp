@@ -12,11 +12,17 @@ namespace {
 
 struct Sweeping : testing::Scratch {
   explicit Sweeping(const Commands& commands = redis::data_types().for_database()) : Scratch(commands) {}
-  void set(std::string_view key, std::string_view seconds) {
-    redis::Entry entry(0);
-    const std::string_view words[] = {"SET", key, "1", "EX", seconds};
-    entry.add(words);
+  void run(std::initializer_list<std::string_view> words, unsigned database = 0) {
+    redis::Entry entry(database);
+    entry.add(std::span(words.begin(), words.size()));
     REQUIRE(command("redis", entry.arguments({})));
+  }
+  void set(std::string_view key, std::string_view seconds) { run({"SET", key, "1", "EX", seconds}); }
+  std::uint64_t rows() const {
+    const ReadTxn txn = read();
+    std::uint64_t sum = 0;
+    for (const std::string& table : txn.tables()) sum += table == "redis:meta" ? 0 : txn.table(table).size();
+    return sum;
   }
   std::uint64_t keys() const {
     const ReadTxn txn = read();
@@ -51,4 +57,28 @@ TEST_CASE("keys expire again after a sweep has failed") {
   db.set("b", "1");
   REQUIRE(db.pass_time(2s));
   CHECK(db.keys() == 0);
+}
+
+TEST_CASE("a key that no longer expires at some time leaves no row for that time") {
+  Sweeping db;
+  db.run({"SET", "other", "1", "EX", "10"}, 1);
+  const auto rows_after = [&](std::initializer_list<std::string_view> words) {
+    db.set("a", "1000");
+    db.run(words);
+    db.run({"DEL", "a", "b"});
+    return db.rows();
+  };
+  CHECK(rows_after({"PING"}) == 2);
+  CHECK(rows_after({"SET", "a", "2"}) == 2);
+  CHECK(rows_after({"PERSIST", "a"}) == 2);
+  CHECK(rows_after({"EXPIRE", "a", "500"}) == 2);
+  CHECK(rows_after({"EXPIRE", "a", "2000"}) == 2);
+  CHECK(rows_after({"RENAME", "a", "b"}) == 2);
+  CHECK(rows_after({"FLUSHDB"}) == 2);
+  db.set("a", "5");
+  db.run({"EXPIRE", "a", "20"});
+  REQUIRE(db.pass_time(11s));
+  CHECK(db.rows() == 2);
+  REQUIRE(db.pass_time(10s));
+  CHECK(db.rows() == 0);
 }
