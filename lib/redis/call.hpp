@@ -125,6 +125,8 @@ class CommandTable {
   std::unordered_map<std::string, Command> commands_;
 };
 
+/// Whether a session answers this command itself, so that no CommandTable has it.
+bool is_of_session(std::string_view name);
 /// Whether this is a command of Redis that only reads or removes data.
 bool adds_nothing(const Command& command, std::span<const std::string_view> words);
 /// Whether the client wants to wait while there is nothing for it. `words`: with the name.

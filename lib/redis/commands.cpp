@@ -102,6 +102,12 @@ void add_connection(CommandTable& table) {
 
 }  // namespace
 
+/// Copies of a Commands, and the servers that use it, must not get the commands that are added later.
+static CommandTable& unshared(std::shared_ptr<CommandTable>& table) {
+  if (table.use_count() > 1) table = std::make_shared<CommandTable>(*table);
+  return *table;
+}
+
 Commands::Commands() : table_(std::make_shared<CommandTable>()) {
   add_connection(*table_);
 }
@@ -120,7 +126,7 @@ Commands& Commands::write(std::string_view name, unsigned version, Arguments arg
   added.runs_alone = true;
   added.is_of_application = true;
   own_.push_back(std::make_shared<const Own>(Own{added, version, std::string(name)}));
-  table_->add(std::move(added));
+  unshared(table_).add(std::move(added));
   return *this;
 }
 
@@ -129,7 +135,7 @@ Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run)
                 [run = std::move(run)](Call& call) { call.out.append(run(View(*call.read), call.args).encoded()); }};
   added.entry = no_entry;
   added.is_of_application = true;
-  table_->add(std::move(added));
+  unshared(table_).add(std::move(added));
   return *this;
 }
 

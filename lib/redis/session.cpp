@@ -487,6 +487,10 @@ asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::strin
   co_return result;
 }
 
+bool is_of_session(std::string_view name) {
+  return Session::answers_itself(name);
+}
+
 namespace {
 
 /// A client that means a command of the application must not get one of Redis unnoticed.
@@ -536,7 +540,9 @@ Result<void> redis::serve(DB& db, const Commands& commands, Options options) {
   };
   // Most clients begin with a list. Others are silent at first, or type a line.
   if (auto lists = db.streams().peeked_service("*", handler); !lists) return lists;
-  return db.streams().default_service(handler);
+  auto served = db.streams().default_service(handler);
+  if (!served) db.streams().remove_service('*');
+  return served;
 }
 
 }  // namespace flotilla

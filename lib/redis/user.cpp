@@ -117,11 +117,15 @@ void User::add_keys(std::string_view rule) {
   const std::string rights = tilde == 0 ? "rw" : lower(rule.substr(1, tilde - 1));
   if (tilde == std::string_view::npos || (rights != "r" && rights != "w" && rights != "rw" && rights != "wr"))
     refuse_rule(rule, "Syntax error");
-  const KeyPattern added{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))};
+  KeyPattern added{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))};
   const KeyPattern all{.pattern = "*"};
   if (added != all && std::ranges::count(keys_, all) > 0)
     refuse_rule(rule, "The user already has all keys. Use 'resetkeys' first");
-  move_to_end(keys_, added);
+  if (const auto same = std::ranges::find(keys_, added.pattern, &KeyPattern::pattern); same != keys_.end()) {
+    added = {added.reads || same->reads, added.writes || same->writes, added.pattern};
+    keys_.erase(same);
+  }
+  keys_.push_back(std::move(added));
 }
 
 std::string User::key_rules() const {
@@ -176,7 +180,8 @@ bool User::may_run(std::span<const std::string_view> words, const CommandTable& 
   const std::string_view name = lowered;  // a view compares the sizes first
   if (name == "auth" || name == "hello" || name == "quit" || name == "reset") return true;
   const Command* const command = table.find(name);
-  const Description* const known = command != nullptr && command->is_of_application ? nullptr : describe(words);
+  const bool is_of_redis = command != nullptr ? !command->is_of_application : is_of_session(name);
+  const Description* const known = is_of_redis ? describe(words) : nullptr;
   bool restricted = !has_all_keys(true);
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {
     const bool allows = rule->front() == '+';

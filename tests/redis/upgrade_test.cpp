@@ -26,6 +26,21 @@ TEST_CASE("a read command of the application never gets into the log") {
   CHECK(client.ask({"EXEC"}).starts_with("-EXECABORT"));
 }
 
+TEST_CASE("a command of the database does not get the categories of a Redis command with its name") {
+  const test::TempDir directory;
+  const redis::Commands bare;
+  redis::Commands(bare).read("secret", 0, [](const auto&, const Args&) { return redis::Reply::nothing(); });
+  Commands commands = bare.for_database();
+  commands.add("get", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  DB db = DB::open(test::RedisServer::options_in(directory), commands).value();
+  REQUIRE(redis::serve(db, bare));
+  test::RedisClient client(db.status().listen);
+  CHECK(client.ask({"secret"}).starts_with("-ERR unknown command"));  // only the copy has it
+  client.ask({"ACL", "SETUSER", "reader", "on", ">p", "~*", "+@read"});
+  client.ask({"AUTH", "reader", "p"});
+  CHECK(client.ask({"get", "k"}).starts_with("-NOPERM"));
+}
+
 TEST_CASE("a replacement does not inherit the ACL categories of the command of Redis") {
   const auto mine = [](auto&, const Args&) { return redis::Reply::status("mine"); };
   const redis::Commands served = redis::data_types().write("touch", 1, mine).read("get", 1, mine);
