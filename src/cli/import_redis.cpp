@@ -180,7 +180,8 @@ class Import {
     for (const auto& [name, code] : *wanted) {
       if (const auto done = target_.ask(Words{"FUNCTION", "LOAD", "REPLACE", code}); !done) {
         return fail(Errc::command_failed,
-                    fmt::format("the function library {} was not copied: {}", name, done.error().message()));
+                    fmt::format("the function library {} and those after it in the alphabet were not copied: {}", name,
+                                done.error().message()));
       }
     }
     return {};
@@ -289,7 +290,11 @@ class Import {
       adds.push_back(value.elements[type == "zset" ? i ^ 1 : i].bytes);
       bytes += adds.back().size();
       const bool whole = type == "list" || type == "set" || i % 2 == 1;
-      if (!whole || (adds.size() < elements_max && bytes < write_bytes && i + 1 < value.elements.size())) continue;
+      // A large element, or its pair, begins a new command.
+      const std::size_t last = value.elements.size() - 1;
+      const auto size_of = [&](std::size_t at) { return value.elements[std::min(at, last)].bytes.size(); };
+      const bool has_room = adds.size() < elements_max && bytes + size_of(i + 1) + size_of(i + 2) < write_bytes;
+      if (!whole || (has_room && i < last)) continue;
       bytes = 0;
       write(std::exchange(adds, {}));
       if (bytes_ <= write_bytes) continue;
@@ -308,8 +313,17 @@ class Import {
   }
 
   void write(Words command) {
-    for (const std::string& word : command) bytes_ += word.size();
+    std::size_t bytes = 0;
+    for (const std::string& word : command) bytes += word.size();
+    // The member would close the connection instead of refusing it.
+    if (bytes > value_bytes_max - (1u << 20)) return note_refusal(command, "one of its elements is too large");
+    bytes_ += bytes;
     writes_.push_back(std::move(command));
+  }
+
+  void note_refusal(const Words& command, std::string_view why) {
+    const std::string& key = command[command[0] == "XGROUP" ? 2 : 1];
+    if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", printable(key), why));
   }
 
   Result<void> flush() {
@@ -324,8 +338,7 @@ class Import {
       const bool stops = reply.bytes.starts_with("TRYAGAIN") || reply.bytes.starts_with("UNKNOWN") ||
                          reply.bytes.starts_with("OOM") || reply.bytes.starts_with("NOAUTH");
       if (stops) return fail(Errc::command_failed, "this cluster refused a write: " + reply.bytes);
-      const std::string& key = writes[i][writes[i][0] == "XGROUP" ? 2 : 1];
-      if (++refused_count_ <= 10) refused_.push_back(fmt::format("{}: {}", printable(key), reply.bytes));
+      note_refusal(writes[i], reply.bytes);
     }
     return {};
   }
@@ -427,6 +440,11 @@ Result<std::string> import_all(const ImportWords& words) {
       return fail(Errc::invalid_argument,
                   fmt::format("the source has keys in database {}, and this cluster has only 0 to 15", database));
   }
+  if (words.removes && field_of(*source, "master_link_status:") == "down") {
+    return fail(Errc::invalid_argument,
+                "the source is a replica that has lost its master, so --delete could remove keys that it merely lacks. "
+                "Nothing was written. If it has all data, first run REPLICAOF NO ONE there");
+  }
   Import import(*source, *target, words.source, *id);
   if (const auto begun = words.goes_on ? Result<void>() : import.forget_places(); !begun) return fail(begun.error());
   std::uint64_t more = 0;
@@ -438,11 +456,15 @@ Result<std::string> import_all(const ImportWords& words) {
     if (::isatty(STDERR_FILENO) != 0) print(stderr, "\n");
     if (!done)
       return fail(Errc::command_failed,
-                  fmt::format("{}\nThe copy is not complete. Run the same command again{}.", done.error().message(),
+                  fmt::format("{}\nThe copy is not complete. Remove the cause. If the cluster is full, it needs room "
+                              "for the old keys and the new ones.\nRun the same command again{}.",
+                              done.error().message(),
                               words.removes || words.goes_on ? "" : ", or add --continue to copy only the rest"));
   }
   if (const auto finished = import.forget_places(); !finished) return fail(finished.error());
-  for (int database = 0; database < database_count; ++database) {
+  // A server of a Redis Cluster refuses questions about the keys of the others.
+  const bool is_shard = field_of(*source, "redis_mode:") == "cluster";
+  for (int database = 0; database < database_count && (words.removes || !is_shard); ++database) {
     const auto compared = import.compare_database(std::to_string(database), words.removes);
     if (!compared) return fail(compared.error());
     more += *compared;
@@ -451,8 +473,7 @@ Result<std::string> import_all(const ImportWords& words) {
   if (words.goes_on) said += "Keys that were copied before the interruption were not read again.\n";
   if (field_of(*source, "master_link_status:") == "down")
     said += "That server is a replica that has lost its master, so it may lack recent writes.\n";
-  if (field_of(*source, "redis_mode:") == "cluster")
-    said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";
+  if (is_shard) said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";
   if (import.left_out() > 0)
     said += fmt::format("{} were left out, because their types belong to modules or are newer than Redis 7.0.\n",
                         import.left_out());

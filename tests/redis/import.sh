@@ -52,6 +52,10 @@ import --delete | grep 'removed'
 head -c 9000000 /dev/zero | redis-cli -p $from -x hset large field >/dev/null
 import >"$directory/said" 2>&1 && exit 1
 grep -q 'large: ' "$directory/said"
+redis-cli -p $from config set proto-max-bulk-len 100mb >/dev/null
+head -c 68000000 /dev/zero | redis-cli -p $from -x hset large field >/dev/null
+import >"$directory/said" 2>&1 && exit 1
+grep -q 'large: ' "$directory/said"
 redis-cli -p $from del large >/dev/null
 # An error of the source is no answer, so it neither removes nor skips keys.
 for command in pttl type exists; do
