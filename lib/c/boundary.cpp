@@ -19,6 +19,10 @@ void require_plausible(std::size_t size) {
 
 }  // namespace
 
+bool is_last_error(int code) {
+  return code == last_code;
+}
+
 unsigned long memory_shortages() noexcept {
   return shortages;
 }

@@ -14,6 +14,8 @@ namespace flotilla::c {
 
 /// How often memory ran out in calls of this thread.
 unsigned long memory_shortages() noexcept;
+/// Whether this is the code of the last error on this thread.
+bool is_last_error(int code);
 
 /// The message for a code that a callback returned. It is never that of an error with another code.
 const char* message_for(int code) noexcept;

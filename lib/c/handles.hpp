@@ -46,6 +46,7 @@ struct flotilla_txn {
   const flotilla::ReadTxn* const read = nullptr;
   flotilla::WriteTxn* const write = nullptr;
   flotilla::Bytes result;
+  bool has_result = false;
   std::map<std::pair<std::string, int>, flotilla_table> tables;  ///< by name and kind
   std::list<flotilla_cursor> cursors;                            ///< the newest first
 };

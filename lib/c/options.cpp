@@ -10,7 +10,8 @@ using namespace flotilla::c;
 
 namespace {
 
-Result<Bytes> run_command(flotilla_command_fn run, void* context, WriteTxn& write, const Args& args) {
+Result<Bytes> run_command(flotilla_command_fn run, void* context, std::uint32_t flags, WriteTxn& write,
+                          const Args& args) {
   std::vector<flotilla_bytes> views(args.size());
   std::transform(args.begin(), args.end(), views.begin(), bytes_of);
   flotilla_txn txn(&write);
@@ -20,6 +21,8 @@ Result<Bytes> run_command(flotilla_command_fn run, void* context, WriteTxn& writ
   const int code = run(context, &txn, views.data(), views.size());
   // Other members have enough memory, so a shortage must not decide the result, even if the command ignored it.
   if (code == FLOTILLA_NO_MEMORY || memory_shortages() != shortages_before) throw std::bad_alloc();
+  const bool is_explicit = code == FLOTILLA_OK ? txn.has_result : is_last_error(code);
+  if ((flags & FLOTILLA_EXPLICIT_OUTCOME) != 0 && !is_explicit) throw std::bad_alloc();
   if (code == FLOTILLA_STOP_MEMBER) throw StopMember(message_for(code));
   if (code == FLOTILLA_EXCEPTION) throw std::runtime_error(message_for(code));
   if (code != FLOTILLA_OK) return fail(static_cast<Errc>(code), message_for(code));
@@ -60,11 +63,12 @@ int flotilla_options_add_command(flotilla_options* options, const char* name, ui
                                  flotilla_command_fn run, void* context) {
   return guarded([&] {
     require(options, name, run);
-    if (flags > FLOTILLA_REMOVING) throw std::invalid_argument("this version of the library does not know these flags");
-    const CommandFn command = [run, context](WriteTxn& txn, const Args& args) {
-      return run_command(run, context, txn, args);
+    if (flags > (FLOTILLA_REMOVING | FLOTILLA_EXPLICIT_OUTCOME))
+      throw std::invalid_argument("this version of the library does not know these flags");
+    const CommandFn command = [run, context, flags](WriteTxn& txn, const Args& args) {
+      return run_command(run, context, flags, txn, args);
     };
-    if (flags == FLOTILLA_REMOVING) {
+    if ((flags & FLOTILLA_REMOVING) != 0) {
       options->commands.add_removing(name, version, command);
     } else {
       options->commands.add(name, version, command);

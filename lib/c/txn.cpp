@@ -134,6 +134,7 @@ int flotilla_txn_set_result(flotilla_txn* txn, flotilla_bytes result) {
   return guarded([&] {
     of_command(txn);
     txn->result = view_of(result);
+    txn->has_result = true;
   });
 }
 

@@ -180,8 +180,14 @@ int flotilla_options_set_log(flotilla_options* options, flotilla_log_fn log, voi
 /// - FLOTILLA_STOP_MEMBER says that this process cannot run the command; see StopMember in command.hpp.
 typedef int (*flotilla_command_fn)(void* context, flotilla_txn* txn, const flotilla_bytes* args, size_t count);
 
-/// The flag of a command that only removes data. Such a command is accepted even if the database is full.
-enum { FLOTILLA_REMOVING = 1 };
+/// The flags of a command.
+enum {
+  /// It only removes data. Such a command is accepted even if the database is full.
+  FLOTILLA_REMOVING = 1,
+  /// It always returns what flotilla_txn_set_result() or flotilla_fail() has returned. Any other end counts as
+  /// FLOTILLA_NO_MEMORY. This is for bindings whose callbacks return an arbitrary number if they lack the memory to start.
+  FLOTILLA_EXPLICIT_OUTCOME = 2
+};
 
 /// Registers one version of a command; the first is 1. `context` must be valid until the database is closed.
 int flotilla_options_add_command(flotilla_options* options, const char* name, uint32_t version, uint32_t flags,

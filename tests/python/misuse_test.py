@@ -10,6 +10,7 @@ import types
 import warnings
 from concurrent.futures import ThreadPoolExecutor
 from datetime import datetime
+from unittest import mock
 
 import flotilla
 from support import PATIENCE, Case
@@ -23,6 +24,16 @@ class MisuseTest(Case):
         subscription.close()
         for call in [db.read, db.wait_ready, db.submit("noop").result, lambda: db.command("noop"), lambda: db.subscribe(id)]:
             self.assertRaises(flotilla.Error, call)
+
+    def test_a_command_that_lacks_the_memory_to_start_runs_again(self):
+        garbage, run = [], flotilla._commands._run  # ctypes then returns an arbitrary number
+        unreliable = flotilla._c.CommandFn(lambda *args: garbage.pop() if garbage else run(*args))
+        self.commands.add(lambda txn: "ran", name="command")
+        with mock.patch.object(flotilla._commands, "_run", unreliable):
+            db = self.open()
+        for number in 0, 12345:
+            garbage.append(number)
+            self.assertEqual(db.command("command"), b"ran")
 
     def run_module(self, source, name):
         """Runs a module in which `call()` opens a database, and runs its function `command` as a command."""

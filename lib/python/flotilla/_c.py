@@ -186,7 +186,7 @@ def report(exception, context, not_defined_yet=lambda exception: None):
     except MemoryError:
         return NO_MEMORY
     except BaseException:
-        return EXCEPTION
+        return library.flotilla_fail(EXCEPTION, b"it raised an exception that cannot be described")
 
 
 def encode(value):

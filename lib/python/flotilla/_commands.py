@@ -9,6 +9,9 @@ from . import _c, _exit, _names
 from ._c import library
 from ._txn import Lease, WriteTxn
 
+_REMOVING, _EXPLICIT_OUTCOME = 1, 2
+_NOTHING = _c.view(b"")
+
 threads_in_commands = set()
 os.register_at_fork(after_in_child=threads_in_commands.clear)  # new threads of the child may get the same ids
 
@@ -34,7 +37,8 @@ class Commands:
         if any(db._commands is self for db in list(_exit.databases)):
             raise _c.Error("a database is already open with these commands, and would not know this one. It was not "
                            "added. Add all commands before you call DB()", "invalid_argument")
-        self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), bool(removing)))
+        flags = _EXPLICIT_OUTCOME | (_REMOVING if removing else 0)
+        self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), flags))
         return function
 
     def _register(self, options, contexts):
@@ -59,6 +63,6 @@ def _run(context, handle, args, count):
             lease.end()
         if not isinstance(result, (bytes, bytearray, memoryview, str, type(None))):
             raise TypeError(f"a command returns None, bytes or str, not {type(result).__name__}")
-        return _c.OK if result is None else library.flotilla_txn_set_result(handle, _c.view(result))
+        return library.flotilla_txn_set_result(handle, _NOTHING if result is None else _c.view(result))
     except BaseException as exception:
         return _c.report(exception, context, _names.not_defined_yet)

@@ -2,38 +2,35 @@
 import atexit
 import contextlib
 import os
-import threading
+import time
 
 from ._c import Error
 
 databases = set()  # the open ones
-_changed = threading.Condition()
-_delays = 0
+_delays = set()  # It has no lock, because a signal handler could then wait for a thread that waits for the lock.
 _exiting = False
 
 
 @contextlib.contextmanager
 def delayed():
     """Delays the end of the interpreter during a call that can lead to callbacks, even on a daemon thread."""
-    global _delays
-    with _changed:
+    delay = object()
+    try:
+        _delays.add(delay)
         if _exiting:
             raise Error("the interpreter is ending", "shutting_down")
-        _delays += 1
-    try:
         yield
     finally:
-        with _changed:
-            _delays -= 1
-            _changed.notify_all()
+        _delays.discard(delay)
 
 
 @atexit.register
 def _close_all():
     global _exiting
-    with _changed:
-        _exiting = True
-        _changed.wait_for(lambda: _delays == 0)
+    _exiting = True
+    for delay in list(_delays):
+        while delay in _delays:
+            time.sleep(0.001)
     with contextlib.ExitStack() as closing:  # closes the others, even if one is interrupted
         for db in list(databases):
             closing.callback(db.close)
@@ -41,8 +38,7 @@ def _close_all():
 
 def _forget_parent():
     """A forked child has none of its parent's threads, and must not close its databases."""
-    global _changed, _delays
-    _changed, _delays = threading.Condition(), 0
+    _delays.clear()
     databases.clear()
 
 
