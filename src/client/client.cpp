@@ -90,17 +90,17 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void command(std::string_view name, std::span<const std::string_view> args, Done done, CallOptions call) {
     const milliseconds timeout = call.timeout.value_or(options_.timeout);
     std::uint64_t memory = static_cast<std::uint64_t>(call.request_memory.value_or(milliseconds(0)).count());
-    const bool is_unnamed = call.request_id.empty();
-    if (is_unnamed) {
+    const auto lifetime =
+        static_cast<std::uint64_t>((std::clamp(timeout, milliseconds(0), longest) + request_memory_beyond).count());
+    if (call.request_id.empty()) {
       call.request_id = fmt::format("{}-{}", name_, ++last_name_);
-      memory =
-          static_cast<std::uint64_t>((std::clamp(timeout, milliseconds(0), longest) + request_memory_beyond).count());
+      memory = lifetime;
     }
     std::string body;
     Encoder out(body);
     out.bytes(call.request_id).u64(memory).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
     for (const std::string_view arg : args) out.bytes(arg);
-    ask(Ask::command, std::move(body), std::move(done), timeout, is_unnamed ? memory * 1000 : 0);
+    ask(Ask::command, std::move(body), std::move(done), timeout, lifetime * 1000);
   }
 
   /// `body`: what follows the head of the request. `lifetime`: see Call.
@@ -171,7 +171,6 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Clock::time_point deadline;
     /// A paused member may forward its copy of a command after the cluster has forgotten the request id. To prevent a
     /// second run, all copies expire at the log time `until`, which is `lifetime` microseconds after the first send.
-    /// Both are 0 if the application chose the request id.
     std::uint64_t lifetime = 0;
     std::uint64_t until = 0;
     std::optional<Clock::time_point> expired = {};  ///< see renew()

@@ -84,6 +84,7 @@ TEST_CASE("the log entry of a request says for how long its client wants it to b
     const raft::Entry entry = log->read(index, 1).value().at(0);
     if (entry.type != raft::EntryType::command) continue;
     microseconds = state::decode_command(entry.payload.view()).value().request.memory;
+    CHECK(state::decode_command(entry.payload.view()).value().request.until > entry.time);  // late copies expire
   }
   CHECK(microseconds == 77'000'000);
 }
