@@ -53,6 +53,7 @@ const std::shared_ptr<Lookups>& lookups() {
 Result<SocketAddress> unix_address(std::string_view path) {
   sockaddr_un address{};
   address.sun_family = AF_UNIX;
+  if (path.find('\0') != path.npos) return fail(Errc::invalid_argument, "the path of a Unix socket has no zero byte");
   if (path.empty() || path.size() >= sizeof address.sun_path) {
     return fail(Errc::invalid_argument, fmt::format("the path of a Unix socket has 1 to {} bytes, not {}",
                                                     sizeof address.sun_path - 1, path.size()));

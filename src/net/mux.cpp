@@ -339,15 +339,16 @@ Result<void> Mux::add_default(ServiceHandler handler) {
   return {};
 }
 
-void Mux::remove_default() {
-  const auto service = std::exchange(impl_->default_service, nullptr);  // its handler may be running
+std::shared_ptr<const void> Mux::remove_default() {
+  return std::exchange(impl_->default_service, nullptr);
 }
 
-void Mux::remove(Tag tag) {
-  const auto service = impl_->services[tag];  // keeps the handler alive, because it may be running
+std::shared_ptr<const void> Mux::remove(Tag tag) {
+  auto service = impl_->services[tag];
   for (auto& entry : impl_->services) {
     if (service && entry == service) entry.reset();
   }
+  return service;
 }
 
 StreamMuxStats Mux::stats() const {

@@ -57,8 +57,9 @@ class Mux {
   /// nothing before their deadline.
   Result<void> add_default(ServiceHandler handler);
   /// Thread: loop, or any after the loop has ended, because destructors call it.
-  void remove(Tag tag);
-  void remove_default();
+  /// The result owns the handler, so the caller can choose the thread that destroys it.
+  std::shared_ptr<const void> remove(Tag tag);
+  std::shared_ptr<const void> remove_default();
   StreamMuxStats stats() const;
   /// Stops listening, and drops all connections that have not sent their first byte.
   void close();

@@ -30,7 +30,8 @@ struct InTransit final : net::ConnectionHandler {
   std::string initial;
 };
 
-/// Gives each stream to a handler of the application. The loop copies only a pointer to that handler.
+/// Gives each stream to a handler of the application. The loop copies only a pointer to that handler. It must never
+/// destroy the last one, because the state of the handler may wait for the loop in its destructor.
 auto serve_with(StreamHandler handler) {
   return
       [shared = std::make_shared<const StreamHandler>(std::move(handler))](const std::shared_ptr<StreamImpl>& stream) {
@@ -106,13 +107,14 @@ Result<void> StreamMuxImpl::add(Tag tag, StreamHandler handler) {
 
 Result<void> StreamMuxImpl::add_peeked(std::string_view first_bytes, StreamHandler handler) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
-  return claim(first_bytes,
-               [&] { return port_->mux().add_peeked(first_bytes, handler_of(serve_with(std::move(handler)))); });
+  const Serve serve = serve_with(std::move(handler));
+  return claim(first_bytes, [&] { return port_->mux().add_peeked(first_bytes, handler_of(serve)); });
 }
 
 Result<void> StreamMuxImpl::add_default(StreamHandler handler) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
-  return claim({}, [&] { return port_->mux().add_default(handler_of(serve_with(std::move(handler)))); });
+  const Serve serve = serve_with(std::move(handler));
+  return claim({}, [&] { return port_->mux().add_default(handler_of(serve)); });
 }
 
 void StreamMuxImpl::serve_clients(StreamHandler handler) {
@@ -144,9 +146,10 @@ void StreamMuxImpl::remove(Tag tag) {
   for (const auto& weak : listeners) {
     if (const auto listener = weak.lock(); listener && listener->tag() == tag) listener->end();
   }
+  std::shared_ptr<const void> service;
   on_loop([&] {
     if (!std::erase(claimed_, tag)) return;
-    port_->mux().remove(tag);
+    service = port_->mux().remove(tag);
   });
 }
 
@@ -191,9 +194,10 @@ void StreamMuxImpl::close() {
     const std::lock_guard lock(mutex_);
     if (std::exchange(closed_, true)) return;
   }
+  std::vector<std::shared_ptr<const void>> services;
   on_loop([&] {
-    for (const Tag tag : std::exchange(claimed_, {})) port_->mux().remove(tag);
-    port_->mux().remove_default();
+    for (const Tag tag : std::exchange(claimed_, {})) services.push_back(port_->mux().remove(tag));
+    services.push_back(port_->mux().remove_default());
     if (owns_port_) port_->mux().close();
     for (auto& [id, dial] : std::exchange(dials_, {})) {
       dial.handle.reset();
@@ -215,6 +219,7 @@ void StreamMuxImpl::close() {
   for (const auto& weak : streams) {
     if (const auto stream = weak.lock()) stream->drop();
   }
+  services.clear();  // only now, because a handler may own threads that use its streams
   if (owns_port_) stop_port();
 }
 
@@ -224,7 +229,7 @@ Result<void> StreamMuxImpl::add(Tag tag, Serve serve) {
                 fmt::format("the database reserves tag 0x{:02x}; use 0x0e to 0x15, or 0x80 and above", tag));
   }
   const char byte = static_cast<char>(tag);
-  return claim(std::string_view(&byte, 1), [&] { return port_->mux().add(tag, handler_of(std::move(serve))); });
+  return claim(std::string_view(&byte, 1), [&] { return port_->mux().add(tag, handler_of(serve)); });
 }
 
 net::ServiceHandler StreamMuxImpl::handler_of(Serve serve) {

@@ -495,6 +495,26 @@ TEST_CASE("an unusable secret file is reported without a new connection") {
   eventually([&] { return db.status().bad_credentials.has_value(); });
 }
 
+TEST_CASE("the handler of a service is destroyed by the thread that ends the service") {
+  const TempDir dir;
+  Options options = test_options(dir / "data");
+  options.listen = "127.0.0.1:0";
+  options.bootstrap = true;
+  DB db = DB::open(options, test_commands()).value();
+  std::vector<std::thread::id> destroyers;
+  const auto handler = [&] {
+    std::shared_ptr<void> state(nullptr, [&](void*) { destroyers.push_back(std::this_thread::get_id()); });
+    return [state](Stream) {};
+  };
+  REQUIRE(db.service(0x80, handler()));
+  REQUIRE_FALSE(db.service(0x80, handler()));
+  REQUIRE(db.streams().peeked_service("G", handler()));
+  REQUIRE(db.streams().default_service(handler()));
+  db.streams().remove_service(0x80);
+  REQUIRE(db.close());
+  CHECK(destroyers == std::vector(4, std::this_thread::get_id()));
+}
+
 TEST_CASE("the next backup can begin as soon as the previous one is gone") {
   const TempDir dir;
   std::promise<bool> is_free;
