@@ -174,7 +174,11 @@ void Consensus::send(const raft::Message& message) {
   FLOTILLA_ASSERT_ON(context_.loop);
   if (!may_speak()) return;
   const auto at = receivers_.find(message.to);
-  if (at != receivers_.end() && at->second.link->up()) at->second.link->send(services::encode(message));
+  if (at == receivers_.end() || !at->second.link->up()) return;
+  // If the candidate was paused, the clocks that it knows have waited in its sockets, and seem to be behind.
+  if (std::holds_alternative<raft::VoteReply>(message.body))
+    at->second.link->send(number_to_frame(clock_frame, options_.wall_clock()));
+  at->second.link->send(services::encode(message));
 }
 
 void Consensus::tell_clock() {

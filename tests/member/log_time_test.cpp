@@ -44,6 +44,19 @@ TEST_CASE("the wrong clock of the member that forms the cluster does not enter t
   }
 }
 
+TEST_CASE("a member that leads right after a pause does not use the old clocks that waited for it") {
+  Members members;
+  for (int round = 0; round < 4; ++round) {
+    SimMember& paused = *members.follower();
+    paused.pause(members.scheduler.now() + 8s);
+    members.scheduler.run_for(8s);
+    members.leader()->change(services::Change::transfer(paused.id()), 30s);
+    REQUIRE(members.scheduler.run_until([&] { return members.leader() == &paused; }, 60s));
+    members.write(paused, 100ms);
+    CHECK(members.scheduler.now() - std::chrono::microseconds(paused.core().last_time()) < 1s);
+  }
+}
+
 TEST_CASE("if all clocks are set forward, no member says that its clock differs from the others") {
   std::size_t warnings = 0;
   Members members([&](MemberOptions& options) {
