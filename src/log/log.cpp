@@ -277,7 +277,8 @@ Result<void> Log::Impl::write_block(Entries block, Reset reset) {
   image.build(header, block);
   if (Result<void> done = segments.write(image.parts()); !done) return done;
   write_time.add(Clock::now() - begun);
-  const bool durably = options.sync_each_group || reset;
+  // A term must never be used twice, or the mark of a lost entry could be taken for that of a new one.
+  const bool durably = options.sync_each_group || reset || header.hard_state.term != end.hard_state.term;
   if (durably) {
     if (Result<void> done = sync_active(); !done) return done;
   }

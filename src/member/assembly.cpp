@@ -45,7 +45,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                [this](const Error& error) {
                  fail_stop(
                      Error(error.code(), fmt::format("the database cannot be made durable: {}. Nothing acknowledged is "
-                                                     "lost, because the log has all of it: fix the disk, then restart "
+                                                     "lost: fix the disk, then restart "
                                                      "this member",
                                                      error.message())));
                }}),
@@ -251,7 +251,7 @@ void Assembly::fail_stop(const Error& error) {
   const auto lost_database =
       gone ? std::nullopt
            : find_lost_database(storage_.files, *storage_.started.store, options_).value_or(std::nullopt);
-  const Error fault = gone.value_or(lost_database.value_or(error));
+  const Error fault = with_durability(gone.value_or(lost_database.value_or(error)), options_);
   announcer_.tell(LogLevel::error, {.kind = MemberEvent::Kind::fault, .text = "this member stops: " + fault.message()});
   board_.end(fault);
   const Error why(Errc::stopped, "this member stopped: " + fault.message());

@@ -140,6 +140,14 @@ void save_lost_files(files::FileSystem& files, Started& started, const Options& 
   if (started.lost_log || has_no_log) checkpoint_without_log(*started.store, options);
 }
 
+Error with_durability(const Error& fault, const Options& options) {
+  constexpr std::string_view promise = "Nothing acknowledged is lost";
+  std::string text = fault.message();
+  const std::size_t at = text.find(promise);
+  if (options.durability == Durability::every_commit || at == std::string::npos) return fault;
+  return {fault.code(), text.replace(at, promise.size(), "The commands since the last sync may be lost")};
+}
+
 void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started,
                           const Options& options) {
   // Takes the same way through the threads as a checkpoint, so one that was already running has ended by then.

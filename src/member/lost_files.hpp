@@ -16,6 +16,9 @@ namespace flotilla::member {
 
 /// Returns the fault of a member whose log has failed with `error`. not_found means that the log has lost a file.
 Error log_fault(const Error& error);
+/// With reduced durability, a disk that fails takes the newest commands with it. Corrects a fault that says otherwise.
+Error with_durability(const Error& fault, const Options& options);
+
 /// Returns the fault of a member whose database has lost a file, or its link; nullopt if nothing is lost.
 Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const state::Store& store,
                                                 const Options& options);

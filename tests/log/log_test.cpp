@@ -62,9 +62,11 @@ TEST_CASE("the log calls a block durable only after a sync") {
   REQUIRE(log->sync());
   CHECK(noted() == 1);  // the first block of a new log
   REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
-  CHECK(noted() == 1);
-  REQUIRE(log->sync());
+  CHECK(noted() == 2);  // a new term is always synced
+  REQUIRE(append(*log, entries(4, 5, 1)));
   CHECK(noted() == 2);
+  REQUIRE(log->sync());
+  CHECK(noted() == 3);
 }
 
 TEST_CASE("without a sync for each group, a power loss takes only what came after the last sync") {
