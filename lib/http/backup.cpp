@@ -7,11 +7,9 @@ namespace flotilla::http {
 
 asio::awaitable<void> answer_backup(Exchange& exchange) {
   if (!exchange.is(beast::verb::get)) co_return co_await exchange.refuse_method("GET");
-  if (const auto wrong = exchange.check_parameters("consistency")) co_return co_await exchange.send(*wrong);
-  // A member that was cut off long ago would make an old backup without a warning.
-  if (exchange.target.value("consistency") != "local") {
-    const Result<Index> reached = co_await async_barrier(exchange.db, use_awaitable);
-    if (!reached) co_return co_await exchange.send(reached.error());
+  {  // A member that was cut off long ago would make an old backup without a warning.
+    const Result<ReadTxn> current = co_await open_read(exchange, "consistency");
+    if (!current) co_return co_await exchange.send(current.error());
   }
   auto making = exchange.db.backup();
   Result<Backup> backup = co_await result_of(exchange, std::move(making));

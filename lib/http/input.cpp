@@ -51,6 +51,8 @@ std::optional<MemberInfo> member_of(const Json& object) {
   const auto parsed = id != nullptr ? parse_node_id(*id) : std::nullopt;
   const auto voter = object.find("voter");
   if (!parsed || address == nullptr || (voter != object.end() && !voter->is_boolean())) return std::nullopt;
+  // A misspelled "voter" would promote a learner.
+  if (object.size() != 2 + object.count("voter") + object.count("joining")) return std::nullopt;
   return MemberInfo{.id = *parsed, .address = *address, .voter = voter == object.end() || voter->get<bool>()};
 }
 

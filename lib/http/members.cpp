@@ -65,7 +65,9 @@ asio::awaitable<void> answer_members(Exchange& exchange) {
   if (transfers) {
     const auto to = target.value("to");
     const auto id = parse_node_id(to.value_or(""));
-    change = to && !id ? refused("`to` is the id of a member") : exchange.db.transfer_leadership(id);
+    const bool is_wrong = to ? !id : exchange.request.body().find("to") != std::string::npos;
+    change =
+        is_wrong ? refused("name the new leader by its id in the query: ?to=ID") : exchange.db.transfer_leadership(id);
   } else {
     change = start_change(exchange.db, exchange.request.method(), target.second, target.rest, exchange.request.body());
   }

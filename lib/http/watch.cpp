@@ -210,6 +210,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
     const FeedPosition heard = subscription->heard();
     std::string text = news->take_texts();
     if (text.empty()) {
+      if (exchange.db.status().fault) break;  // no more changes will come
       // The client can continue from here, even if it hears of no change until this member has forgotten the old ones.
       const auto position = news->move_to(heard);
       text = position ? fmt::format("id: {}\n\n", id_of(*position)) : ": still here\n\n";
