@@ -78,7 +78,8 @@ groups:
           summary: A timer of {{ $labels.job }} has been due for {{ $value | humanizeDuration }}.
           description: Timers wait until all voters have their command. The leader's log names the command.
       - alert: FlotillaMemberBehind
-        expr: max by (job) (flotilla_commit_index) - on (job) group_right () flotilla_applied_index > 10000
+        # The members are scraped at different times, so the commit index must be older than any scrape.
+        expr: max by (job) (flotilla_commit_index offset 1m) - on (job) group_right () flotilla_applied_index > 10000
         for: 1m
         labels: {severity: warning}
         annotations:
