@@ -303,6 +303,12 @@ Result<void> check_links(const Health& health, NodeId old, const MemberInfo& suc
   const Health then = with_successor(health, successor);
   const Quorum after = Quorum::of(then.members).without(old);
   const bool needs_election = health.leader && health.leader->id == old;
+  // A leader notices that it cannot reach the successor. The other voters cannot tell until the successor has the data.
+  if (needs_election && after.working < after.voters && after.may_fail() == 0) {
+    return fail(Errc::invalid_argument,
+                "That member leads, and another voter does not work. Nothing was changed. First repair that voter, or "
+                "run `flotilla transfer`");
+  }
   const auto is_cut_off = [&](const MemberHealth& one) {
     return is_link_broken(one, then.members.back()) || is_link_broken(then.members.back(), one);
   };
@@ -318,11 +324,13 @@ int run_replace(const MemberWords& words) {
   const auto old = find(*health, words.member);
   if (!old) return refuse(old.error());
   // While a member gets its data back, its lost self still has the vote.
-  const auto voter = std::ranges::find_if(health->members, [&](const MemberHealth& one) {
-    return old->info.joining && one.info.voter && one.info.address == old->info.address;
-  });
-  const NodeId replaced =
-      voter == health->members.end() || words.address == old->info.address ? old->info.id : voter->info.id;
+  NodeId replaced = old->info.id;
+  NodeId joiner;
+  for (const MemberHealth& one : health->members) {
+    if (one.info.address != old->info.address || one.info.id == old->info.id || one.info.address == words.address)
+      continue;
+    joiner = one.info.joining ? one.info.id : std::exchange(replaced, one.info.id);
+  }
   auto successor = new_member(words.connection, words.address, *health);
   if (!successor) return refuse(successor.error());
   successor->voter = old->info.voter || old->info.joining;
@@ -347,7 +355,10 @@ int run_replace(const MemberWords& words) {
   if (!confirmed("Replace it?", words.yes)) return not_confirmed();
   const auto replace = [&](Client& client, const CallOptions& call) {
     auto done = client.replace(replaced, *successor, call);
-    return done && replaced != old->info.id ? client.remove(old->info.id, call) : done;
+    if (!joiner) return done;
+    if (done) return client.remove(joiner, call);
+    // It may have got its vote back meanwhile.
+    return done.error() == Errc::invalid_argument ? client.replace(joiner, *successor, call) : done;
   };
   return finish(words.connection, *health, words.address, Direction::joins,
                 fmt::format("{} is replaced.", old->info.address), replace);

@@ -44,7 +44,7 @@ void ClusterSearch::tick(Address caller) {
   }
   // A leader may have guessed this member's address (see membership.cpp), or the entry that corrected it may be lost.
   const bool is_misplaced = core.configuration().contains(core.id()) && !belongs(core, context_.address);
-  if (core.leader_id() && core.role() != Role::leader && is_misplaced && !joiner_) search();
+  if (core.leader_id() && core.role() != Role::leader && is_misplaced && (!joiner_ || joins_empty_)) search();
 }
 
 void ClusterSearch::advance() {
@@ -153,7 +153,8 @@ void ClusterSearch::heard_from(const Address& address) {
 
 void ClusterSearch::ask_for_admission(std::vector<Address> addresses) {
   net::Hello introduction = context_.hello();
-  if (!driver_.core().holds_entries()) introduction.cluster_id = {};  // without entries it may enter any cluster
+  joins_empty_ = !driver_.core().holds_entries();
+  if (joins_empty_) introduction.cluster_id = {};  // without entries it may enter any cluster
   joiner_ = std::make_unique<services::Joiner>(
       context_.services(std::move(introduction)),
       services::Joiner::Options{.as_learner = context_.options.join_as_learner, .addresses = std::move(addresses)},

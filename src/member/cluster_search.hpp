@@ -77,6 +77,7 @@ class ClusterSearch {
   FormationGuard formation_guard_;
   Address caller_;
   std::unique_ptr<services::Joiner> joiner_;
+  bool joins_empty_ = false;             ///< joiner_ states no cluster id, so it cannot change a recorded address
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries
   unsigned ticks_without_leader_ = 0;
   std::string why_no_leader_;

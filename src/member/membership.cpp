@@ -321,6 +321,9 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   Preparation preparation = prepare(goal, view, *view.store.nodes());
   if (preparation.waits_for.empty()) return propose(view, std::move(goal));
   if (preparation.members == now.members) return later(std::move(preparation.waits_for));
+  if (auto clash = refuse_goal(preparation.members)) {
+    return refused(*clash + ". To replace a member at its address, just start it there with an empty directory");
+  }
   ChangeAnswer answer = propose(view, std::move(preparation.members));
   if (answer.verdict != Verdict::appended) return answer;
   return {Verdict::begun, {}, Error(Errc::overloaded, std::move(preparation.waits_for))};

@@ -493,6 +493,19 @@ TEST_CASE("a member that gets its data back does not replace the voter whose add
   CHECK(members[0].core().configuration().is_voter(voter));
 }
 
+TEST_CASE("a replacement with an invented id at the old address does not block the repair") {
+  Supervised members;
+  members.start_all();
+  members.await_whole();
+  const NodeId old = members[2].id();
+  members.lose_disk(2);
+  members[0].change(services::Change::replace(old, {NodeId{7}, members[2].address(), true}), 5s);
+  members.scheduler.run_for(10s);
+  CHECK(members[0].status().members.size() == 3);
+  members.start(2);
+  members.await_whole();
+}
+
 TEST_CASE("members never form two clusters, even if they crash or lose a disk while they form one (D20)") {
   for (std::uint64_t seed = 1; seed <= flotilla::test::rounds(60); ++seed) {
     CAPTURE(seed);
