@@ -128,6 +128,7 @@ bool Elements::put(std::string_view name, std::string_view value) {
     const std::string row = id_ + std::string(name);
     const bool added = space_->writable_elements().insert(row, value);
     if (!added) space_->writable_elements().put(row, value);
+    space_->count_new_elements(added ? 1 : 0);
     size_ += added ? 1 : 0;
     return added;
   }
@@ -160,6 +161,7 @@ void Elements::enlarge() {
   large_ = true;
   id_ = sortable(space_->new_id());
   size_ = small_.size();
+  space_->count_new_elements(size_);
   for (const auto& [name, value] : small_) space_->writable_elements().put(id_ + std::string(name), value);
   small_.clear();
 }

@@ -152,6 +152,7 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
     Call call{.space = space, .args = rest, .out = out, .txn = &txn, .context = &context};
     run(*command, call);
   }
+  space.help_sweep(caller.mark.empty());  // a caller with NOLOOP would not hear that these keys have expired
   if (exec) out.insert_array(begin, count);
   Bytes replies = out.take();
   if (replies.size() <= result_bytes_max) return replies;

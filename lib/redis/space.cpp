@@ -26,6 +26,9 @@ constexpr std::string_view gone_table = "redis:gone";  // collection id and data
 constexpr std::uint64_t step_bytes = 128;
 constexpr std::uint64_t spent_bytes_max = std::uint64_t{1} << 30;
 constexpr int sweep_rows_max = 1000;
+// With these, the help of one entry uses at most about half of what a command may write.
+constexpr std::uint64_t helped_keys_max = 10'000;
+constexpr std::uint64_t helped_elements_max = 500'000;
 constexpr std::int64_t sweep_interval = 100;
 constexpr std::int64_t sweep_late_max = 60'000;
 /// No timer is set for a later time, which is about the year 10,900.
@@ -265,6 +268,7 @@ void Space::reschedule(std::string_view name, std::int64_t before, std::int64_t 
   if (before != 0) due.remove(time_key(before), name);
   if (expires == 0) return;
   due.put(time_key(expires), name);
+  ++new_times_;
   expect_sweep(expires);
 }
 
@@ -303,6 +307,7 @@ void Space::copy(std::string_view from, std::string_view key, unsigned to) {
     WriteTable target = write_->table(elements_of(stored_as(to)));
     for (auto [name, value] : elements().prefix(row.payload.substr(0, 8))) {
       target.put(payload.substr(0, 8).append(name.substr(8)), value);
+      ++new_elements_;
     }
   }
   const unsigned back = selected_;
@@ -387,31 +392,52 @@ void Space::remove_expired(int& left) {
   }
 }
 
+/// Removes at most `left` expired keys. Returns whether there may be more.
+bool Space::sweep_keys(int left) {
+  // The database with the oldest time goes first, so a busy one cannot hold up the others.
+  for (const auto& [time, stored] : first_times(*write_)) {
+    if (time > now_) break;
+    select_stored(stored);
+    remove_expired(left);
+  }
+  return left <= 0;
+}
+
+/// Removes at most `left` elements of removed collections. Returns whether there may be more.
+bool Space::sweep_elements(int left) {
+  WriteTable gone = write_->table(gone_table);
+  for (auto [id, nothing] : gone.all()) {
+    WriteTable elements = write_->table(elements_of(static_cast<unsigned char>(id.at(8))));
+    for (auto [name, value] : elements.prefix(id.substr(0, 8))) {
+      if (left-- <= 0) return true;
+      elements.remove(name);
+    }
+    gone.remove(id);
+  }
+  return false;
+}
+
+void Space::help_sweep(bool with_keys) {
+  if (new_times_ == 0 && new_elements_ == 0) return;
+  const auto expected = meta("sweep");
+  if (!expected || static_cast<std::int64_t>(unsortable(*expected)) > now_) return;
+  const auto share = [](std::uint64_t added, std::uint64_t most) {
+    return static_cast<int>(std::min(2 * added, most));
+  };
+  if (with_keys && new_times_ > 0) sweep_keys(share(new_times_, helped_keys_max));
+  if (new_elements_ > 0) sweep_elements(share(new_elements_, helped_elements_max));
+}
+
 Result<Bytes> Space::sweep(WriteTxn& txn) {
   WriteTable meta = txn.table(meta_table);
   // If a client has called this command, the timer still exists.
   if (const auto expected = meta.get("sweep"); expected && expected->size() > 8) txn.cancel(expected->substr(8));
   meta.remove("sweep");
   Space space(txn, 0);
-  WriteTable gone = txn.table(gone_table);
-  int left = sweep_rows_max;
-  // The database with the oldest time goes first, so a busy one cannot hold up the others.
-  for (const auto& [time, stored] : first_times(txn)) {
-    if (time > space.now_) break;
-    space.select_stored(stored);
-    space.remove_expired(left);
-  }
-  for (auto [id, nothing] : gone.all()) {
-    WriteTable elements = txn.table(elements_of(static_cast<unsigned char>(id.at(8))));
-    for (auto [name, value] : elements.prefix(id.substr(0, 8))) {
-      if (left-- <= 0) break;
-      elements.remove(name);
-    }
-    if (left <= 0) break;
-    gone.remove(id);
-  }
+  const bool more_expired = space.sweep_keys(sweep_rows_max);
+  const bool more_gone = space.sweep_elements(sweep_rows_max);
   const auto next = first_times(txn);
-  if (!gone.empty() || (left <= 0 && !next.empty())) {
+  if (more_gone || (more_expired && !next.empty())) {
     space.expect_sweep(space.now_);
   } else if (!next.empty()) {
     space.expect_sweep(std::max(next.begin()->first, space.now_ + sweep_interval));

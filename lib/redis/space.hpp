@@ -109,8 +109,12 @@ class Space {
   static Row decode(std::string_view row);
   bool has_expired(const Row& row) const { return row.expires != 0 && row.expires <= now_; }
 
-  /// Removes what has expired, and the elements of removed collections; at most 1,000 rows at a time. A timer calls it.
+  /// Removes what has expired, and the elements of removed collections; at most 1,000 of each at a time. A timer calls it.
   static Result<Bytes> sweep(WriteTxn& txn);
+  /// Ends a log entry. While a sweep is due, this removes twice as many rows as the entry has added for later sweeps.
+  /// Otherwise, writers could outrun the timer until the database is full. It may select another database.
+  void help_sweep(bool with_keys);
+  void count_new_elements(std::uint64_t count) { new_elements_ += count; }
 
  private:
   std::optional<std::string_view> meta(std::string_view name) const;
@@ -119,6 +123,8 @@ class Space {
   void open_tables();
   std::optional<std::string_view> replaced_row(std::string_view name);
   void reschedule(std::string_view name, std::int64_t before, std::int64_t expires);
+  bool sweep_keys(int left);
+  bool sweep_elements(int left);
   void remove_expired(int& left);
   void expect_sweep(std::int64_t time);
   void forget_elements(const Row& row);
@@ -130,6 +136,8 @@ class Space {
   unsigned stored_ = 0;  ///< the number in the names of the tables; SWAPDB exchanges them
   std::int64_t now_ = 0;
   bool met_due_ = false;
+  std::uint64_t new_times_ = 0;
+  std::uint64_t new_elements_ = 0;
   std::uint64_t ids_ = 0;
   std::uint64_t spent_ = 0;
   std::uint64_t extra_ = 0;  ///< what a read may spend beyond 1 GiB; set when it gets there

@@ -119,7 +119,7 @@ void User::add_keys(std::string_view rule) {
     refuse_rule(rule, "Syntax error");
   KeyPattern added{rights != "w", rights != "r", std::string(rule.substr(tilde + 1))};
   const KeyPattern all{.pattern = "*"};
-  if (added != all && std::ranges::count(keys_, all) > 0)
+  if (added.pattern != all.pattern && std::ranges::count(keys_, all) > 0)
     refuse_rule(rule, "The user already has all keys. Use 'resetkeys' first");
   if (const auto same = std::ranges::find(keys_, added.pattern, &KeyPattern::pattern); same != keys_.end()) {
     added = {added.reads || same->reads, added.writes || same->writes, added.pattern};

@@ -82,3 +82,18 @@ TEST_CASE("a key that no longer expires at some time leaves no row for that time
   REQUIRE(db.pass_time(10s));
   CHECK(db.rows() == 0);
 }
+
+TEST_CASE("writers remove as much garbage as they make, even if the timer is late") {
+  Commands commands = redis::data_types().for_database();
+  commands.add("redis_sweep", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
+  Sweeping db(commands);
+  for (int i = 0; i < 200; ++i) db.run({"SADD", "source", "member " + std::to_string(i)});
+  for (int i = 0; i < 20; ++i) db.run({"SUNIONSTORE", "union", "source"});
+  for (int i = 0; i < 20; ++i) db.run({"COPY", "source", "copy", "REPLACE"});
+  CHECK(db.rows() < 1000);
+  for (int i = 0; i < 20; ++i) {
+    db.set(std::to_string(i), "1");
+    REQUIRE(db.pass_time(2s));
+  }
+  CHECK(db.keys() < 10);
+}
