@@ -186,6 +186,9 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (is_named(payload)) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
+    const int code = *before ? Requests::prolong(rows(), payload.request, time_of(entry)) : 0;
+    if (code == MDB_TXN_FULL) return BatchStep::full;
+    if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
     if (*before) return finish(entry, std::move(**before));
   }
   return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);

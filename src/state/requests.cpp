@@ -97,6 +97,18 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
   return code;
 }
 
+int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t time) {
+  if (name.until <= time) return 0;
+  std::string_view bytes;
+  int code = rows.get(request_key(name.id), bytes);
+  if (code != 0) return code;
+  Request request = decode_request(bytes).value();
+  if (name.until <= request.expires) return 0;
+  code = rows.remove(expiry_key(std::exchange(request.expires, name.until), request.index));
+  if (code == 0) code = rows.put(request_key(name.id), encode(request));
+  return code == 0 ? rows.put(expiry_key(name.until, request.index), name.id) : code;
+}
+
 int Requests::remove_expired(const Rows& rows, std::uint64_t time, std::size_t count) {
   if (time < next_expiry_) return 0;
   std::vector<std::pair<std::string, std::string>> expired;

@@ -46,6 +46,9 @@ class Requests {
   /// if the command must run.
   /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
   static Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
+  /// Remembers an earlier call for as long as other copies of this retry may arrive. Returns LMDB's code. Requires: find()
+  /// returned a result.
+  static int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);
   /// Remembers the result of the command. Returns LMDB's code. Requires: find() returned nullopt.
   int store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
             const Result<Bytes>& result, bool replicated_text);

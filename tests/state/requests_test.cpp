@@ -246,6 +246,17 @@ TEST_CASE("a request row can be decoded, and a damaged one is refused") {
   CHECK_FALSE(flotilla::state::decode_request(bytes + "x"));
 }
 
+TEST_CASE("a late copy of a retry does not run after the first call would have been forgotten") {
+  Named rig;
+  REQUIRE(rig.count("order"));
+  rig.until = rig.time + 3 * memory;
+  REQUIRE(rig.count("order"));
+  rig.time += 2 * memory;
+  REQUIRE(rig.count("order"));
+  CHECK(rig.counted() == "1");
+  CHECK(rig.rows("expiry/") == 1);
+}
+
 TEST_CASE("an expired request is removed, even if the store had no requests before it") {
   Named rig;
   REQUIRE(rig.command("put", {"t", "other", "1"}));
