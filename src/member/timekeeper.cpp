@@ -1,5 +1,6 @@
 #include "member/timekeeper.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <cmath>
 #include <utility>
@@ -11,8 +12,31 @@ namespace {
 
 /// A smaller difference between clocks is not worth a warning.
 constexpr Duration clock_tolerance = std::chrono::minutes(1);
+constexpr Duration pause_min = std::chrono::milliseconds(500);
+/// Within this time after a pause, a member has read what was waiting in its sockets.
+constexpr Duration backlog_time = std::chrono::seconds(2);
 
 }  // namespace
+
+void Timekeeper::notice_pause(Duration now) {
+  const Duration since = std::exchange(ran_at_, now);
+  if (now - since < pause_min) return;
+  pause_ = {now - since, now, clock_.deviation(core_.id(), now)};
+}
+
+/// A clock that has waited in a socket is behind by up to the length of the pause. Within that range, it counts as
+/// showing the time on which the members agreed before.
+void Timekeeper::heard(NodeId member, std::uint64_t time) {
+  constexpr std::chrono::microseconds unit{1};
+  const Duration now = loop_.now();
+  notice_pause(now);
+  time = LogClock::plausible(time);
+  if (now < pause_.end + backlog_time) {
+    const std::uint64_t expected = wall_clock_() - static_cast<std::uint64_t>(pause_.deviation / unit);
+    time = std::clamp(expected, time, time + static_cast<std::uint64_t>(pause_.length / unit));
+  }
+  clock_.heard(member, time, now);
+}
 
 std::uint64_t Timekeeper::log_time() {
   FLOTILLA_ASSERT_ON(loop_);
@@ -47,6 +71,7 @@ Duration Timekeeper::deviation() const {
 bool Timekeeper::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const Duration now = loop_.now();
+  notice_pause(now);
   notice_jump(now);
   if (now < due_) return false;
   due_ = now + LogClock::interval;

@@ -20,7 +20,7 @@ class Timekeeper {
       : loop_(loop), core_(core), wall_clock_(std::move(wall_clock)), log_sink_(std::move(log_sink)) {}
 
   /// Records that the clock of another member shows `time`.
-  void heard(NodeId member, std::uint64_t time) { clock_.heard(member, time, loop_.now()); }
+  void heard(NodeId member, std::uint64_t time);
   /// Returns the time of this machine, in microseconds since the epoch. Only log_time() may enter the log.
   std::uint64_t wall_clock() const { return wall_clock_(); }
   /// Returns the time for the next entry of a leader, in microseconds since the epoch.
@@ -34,6 +34,7 @@ class Timekeeper {
   void report(Status& status) const;
 
  private:
+  void notice_pause(Duration now);
   void notice_jump(Duration now);
   bool begins(bool& noticed, Duration span) const;
 
@@ -46,6 +47,13 @@ class Timekeeper {
   Duration due_{};
   std::optional<double> epoch_;  ///< what the wall clock would show when the loop's time was 0, in seconds
   Duration comparable_at_{};     ///< after this clock has jumped, the others must report theirs again
+  struct Pause {
+    Duration length{};
+    Duration end{};
+    Duration deviation{};  ///< of this member's clock, before the pause
+  };
+  Pause pause_;  ///< the last time that this process did not run
+  Duration ran_at_ = loop_.now();
   // Whether a warning was already logged:
   bool clock_deviates_ = false;
   bool time_is_ahead_ = false;

@@ -57,6 +57,19 @@ TEST_CASE("a member that leads right after a pause does not use the old clocks t
   }
 }
 
+TEST_CASE("the old clocks of learners that have stopped during a pause do not count as slow") {
+  Members members;
+  members.adjust = [](MemberOptions& options) { options.join_as_learner = true; };
+  for (int i = 0; i < 3; ++i) members.add({members.all[0]->address()});
+  members.scheduler.run_for(20s);
+  SimMember& paused = *members.follower();
+  paused.pause(members.scheduler.now() + 30s);
+  members.scheduler.run_for(11s);
+  for (const std::size_t learner : {3, 4, 5}) members.all[learner]->pause(members.scheduler.now() + 1h);
+  members.scheduler.run_for(21s);
+  CHECK(std::chrono::abs(paused.status().clock_ahead) < 1s);
+}
+
 TEST_CASE("if all clocks are set forward, no member says that its clock differs from the others") {
   std::size_t warnings = 0;
   Members members([&](MemberOptions& options) {
