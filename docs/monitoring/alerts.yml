@@ -30,11 +30,11 @@ groups:
           summary: A command does not end on {{ $labels.instance }}, and all later ones wait.
           description: The log of the member names it.
       - alert: FlotillaMemberCutOff
-        expr: flotilla_has_leader == 0 and on (job) sum by (job) (flotilla_is_leader) > 0
+        expr: (flotilla_has_leader == 0 or flotilla_cannot_forward == 1) and on (job) sum by (job) (flotilla_is_leader) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} runs, but does not hear from the leader."
+          summary: "{{ $labels.instance }} runs, but is cut off from the leader."
           description: "`flotilla status` says why."
       - alert: FlotillaMemberSilent
         expr: up{job="flotilla"} == 0
@@ -86,7 +86,7 @@ groups:
           summary: "{{ $labels.instance }} is {{ $value }} entries behind."
           description: It catches up by itself. Do not restart another member until then.
       - alert: FlotillaLeaderChanges
-        expr: max by (job) (increase(flotilla_leader_changes_total[10m])) > 3
+        expr: max by (job) (increase(flotilla_leader_changes_total[10m])) > 6
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.job }} often elects another leader."

@@ -66,7 +66,7 @@ void Announcer::leader(const raft::Core& core) {
     event.text = fmt::format("this member no longer knows a leader, in term {}", core.term().value);
     return tell(LogLevel::debug, std::move(event));
   }
-  ++leader_changes_;
+  if (std::exchange(counted_term_, term) != term) ++leader_changes_;
   const MemberInfo* const known = find_leader(core);
   const std::string address = known == nullptr || known->address.empty() ? "" : " at " + known->address;
   event.text = fmt::format("{}{:016x}{} leads in term {}", id == core.id() ? "this member " : "member ", id.value,

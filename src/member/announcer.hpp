@@ -41,6 +41,7 @@ class Announcer {
   NodeId leader_;  ///< the one that was announced last, and its term
   Term leader_term_;
   Duration leader_since_{};
+  Term counted_term_;
   std::uint64_t leader_changes_ = 0;
   bool diverged_ = false;
   std::atomic<unsigned> waiting_ = 0;  ///< events that the handler has not received yet

@@ -86,5 +86,5 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, job: flotilla, instance: b}
             exp_annotations:
-              summary: b runs, but does not hear from the leader.
+              summary: b runs, but is cut off from the leader.
               description: "`flotilla status` says why."
