@@ -171,6 +171,8 @@ def report(exception, context, not_defined_yet=lambda exception: None):
     if isinstance(exception, MemoryError):
         return NO_MEMORY
     try:
+        if isinstance(exception, ctypes.ArgumentError) and "MemoryError" in str(exception):
+            return NO_MEMORY
         if name := not_defined_yet(exception):
             code = STOP_MEMBER
             message = (f"it needs the name '{name}' ({place(exception, contexts.get(context))}), which the program has not "
