@@ -81,9 +81,8 @@ Survey::Result Survey::ask() {
     }
   }
   // A client stays with its first cluster, but the next survey must see whatever answers at the address.
-  for (const auto& [address, asked] : all) {
-    if (!asked.answer.status) clients_.erase(address);
-  }
+  std::erase_if(clients_,
+                [&](const auto& one) { return !all.contains(one.first) || !all.at(one.first).answer.status; });
   Result result;
   std::vector<MemberAnswer> answers;
   // The members that the caller named come first, because they say which cluster is meant.
