@@ -149,7 +149,8 @@ class Client : public TypedCalls<Client> {
     const std::vector<std::string_view> views(args.begin(), args.end());
     return command(name, std::span<const std::string_view>(views), std::move(call));
   }
-  /// `done` runs on one of the client's threads, and must not wait for other calls on this client.
+  /// `done` runs on one of the client's threads, or inside this call if it fails at once. It must not wait for other calls
+  /// on this client.
   void command(std::string_view name, std::initializer_list<std::string_view> args, Completion done,
                CallOptions call = CallOptions());
   void command(std::string_view name, std::span<const std::string_view> args, Completion done,

@@ -47,15 +47,17 @@ using Tag = std::uint8_t;
 
 /// One connected byte stream. Move-only. The destructor closes it.
 ///
-/// Any thread may use it, but at most one thread may read and one may write at a time. Inside handlers and completions,
-/// the functions that block fail with `would_deadlock`. Use async_read() and async_write() there.
+/// Any thread may use it, but at most one thread may read and one may write at a time. Inside service handlers and completions,
+/// the functions that block fail with `would_deadlock`. Use async_read() and async_write() there. Use them in the handler
+/// of a Subscription too: a blocking call there deadlocks if a service thread ends that subscription.
 ///
 /// All functions can fail with `closed`, after close() or the end of the mux, and with `io_error`, if the connection
 /// broke. The message has the reason. A connection also breaks if the peer takes none of the waiting bytes for a minute.
 class Stream {
  public:
   /// Completions run exactly once, on the thread that serves this stream (Options::service_threads). They may wait for
-  /// the database, but other streams of that thread then wait, too.
+  /// the database, but other streams of that thread then wait, too. Once the mux is closed, they run inside the call, so
+  /// the caller must not hold a lock that its completion takes.
   using ReadDone = CompletionOf<Bytes>;
   using WriteDone = CompletionOf<void>;
 

@@ -347,9 +347,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     {
       const std::lock_guard lock(mutex_);
       if (closed_) return false;
+      errands = errands_;  // so that no handler is destroyed under the lock
       std::erase_if(errands_, [](const auto& errand) { return errand->ended(); });
-      errands = errands_;
     }
+    std::erase_if(errands, [](const auto& errand) { return errand->ended(); });
     for (const auto& errand : errands) errand->tick();
     return true;
   }

@@ -76,7 +76,9 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     ended_ = true;
     link_->close();
     if (caller_ == std::this_thread::get_id()) return;
+    ClientFeedHandler last;  // destroyed after the lock is released, because it may own the subscription
     const std::lock_guard running(running_);
+    last.swap(handler_);
   }
 
  private:
@@ -118,7 +120,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   }
 
   Subscribe wanted_;
-  const ClientFeedHandler handler_;
+  ClientFeedHandler handler_;
   std::mutex running_;  ///< held while the handler runs
   std::atomic<std::thread::id> caller_;
   std::atomic<Clock::time_point> restart_at_ = never;

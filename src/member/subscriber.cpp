@@ -46,7 +46,7 @@ Subscription::Subscription(std::shared_ptr<detail::Subscriber> subscriber) : sub
 
 Subscription& Subscription::operator=(Subscription&& other) noexcept {
   if (this != &other) {
-    if (subscriber_) subscriber_->end();
+    const Subscription old(std::move(*this));  // it ends last, because its handler may own this object
     subscriber_ = std::move(other.subscriber_);
   }
   return *this;

@@ -49,6 +49,8 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   bool is_current() const override;
   Duration now() const override;
   TimerId after(Duration delay, Task task) override;
+  /// Wakes the loop, even while this thread holds wakes back.
+  void wake();
   void hold_wakes() override;
   void release_wakes() override;
   void take_turn() override;
@@ -80,7 +82,6 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   using TimerKey = std::pair<Duration, TimerId>;
 
   void run();
-  void wake();
   void wait();
   bool is_idle();
   void end_sleep();

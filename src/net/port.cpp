@@ -103,6 +103,7 @@ void Port::run_and_wait(Task task) {
     task();
     ran.set_value();
   });
+  impl_->loop->wake();
   ended.wait();
 }
 

@@ -160,3 +160,13 @@ TEST_CASE("a closed standard error is no fault, and no file of the database take
   ::dup2(saved, STDERR_FILENO);
   ::close(saved);
 }
+
+TEST_CASE("what the handler of a subscription owns may call the client when it is destroyed") {
+  test::Cluster cluster(1);
+  Client client = Client::open(cluster[0].client_options()).value();
+  {
+    const std::shared_ptr<void> state(nullptr, [&](void*) { client.command("put", {"k", "gone"}, Completion()); });
+    const auto subscription = client.subscribe({}, [state](const ClientNews&) {}).value();
+  }
+  test::eventually([&] { return test::get(cluster[0], "k") == "gone"; });
+}
