@@ -21,7 +21,7 @@ constexpr Duration backlog_time = std::chrono::seconds(2);
 void Timekeeper::notice_pause(Duration now) {
   const Duration since = std::exchange(ran_at_, now);
   if (now - since < pause_min) return;
-  pause_ = {now - since, now, clock_.deviation(core_.id(), now)};
+  pause_ = {now - since, now, clock_.median(now)};
 }
 
 /// A clock that has waited in a socket is behind by up to the length of the pause. Within that range, it counts as
@@ -32,7 +32,7 @@ void Timekeeper::heard(NodeId member, std::uint64_t time) {
   notice_pause(now);
   time = LogClock::plausible(time);
   if (now < pause_.end + backlog_time) {
-    const std::uint64_t expected = wall_clock_() - static_cast<std::uint64_t>(pause_.deviation / unit);
+    const std::uint64_t expected = pause_.median + static_cast<std::uint64_t>((now - pause_.end) / unit);
     time = std::clamp(expected, time, time + static_cast<std::uint64_t>(pause_.length / unit));
   }
   clock_.heard(member, time, now);

@@ -50,7 +50,7 @@ class Timekeeper {
   struct Pause {
     Duration length{};
     Duration end{};
-    Duration deviation{};  ///< of this member's clock, before the pause
+    std::uint64_t median = 0;  ///< at `end`, by the clocks that were heard before the pause
   };
   Pause pause_;  ///< the last time that this process did not run
   Duration ran_at_ = loop_.now();

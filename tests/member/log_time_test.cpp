@@ -70,6 +70,18 @@ TEST_CASE("the old clocks of learners that have stopped during a pause do not co
   CHECK(std::chrono::abs(paused.status().clock_ahead) < 1s);
 }
 
+TEST_CASE("a clock that jumps while its member is paused does not move the time of the log") {
+  Members members;
+  SimMember& paused = *members.follower();
+  paused.pause(members.scheduler.now() + 8s);
+  paused.options().clock_ahead = 3'600'000'000;
+  members.scheduler.run_for(8s);
+  members.leader()->change(services::Change::transfer(paused.id()), 30s);
+  REQUIRE(members.scheduler.run_until([&] { return members.leader() == &paused; }, 60s));
+  members.write(paused, 100ms);
+  CHECK(std::chrono::abs(members.scheduler.now() - std::chrono::microseconds(paused.core().last_time())) < 1s);
+}
+
 TEST_CASE("if all clocks are set forward, no member says that its clock differs from the others") {
   std::size_t warnings = 0;
   Members members([&](MemberOptions& options) {
