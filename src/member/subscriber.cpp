@@ -28,16 +28,17 @@ bool Subscriber::tell(const News& news, const LogSink& log_sink) {
   return !thrown;
 }
 
-void Subscriber::end() {
-  if (forked_since(fork_generation_)) return;  // a forked child has no thread that would release the mutex
+FeedHandler Subscriber::end() {
+  if (forked_since(fork_generation_)) return {};  // a forked child has no thread that would release the mutex
   if (caller_ == std::this_thread::get_id()) {
     ended_ = true;  // tell() destroys the handler when it has returned
-    return;
+    return {};
   }
   FeedHandler last;  // as in tell()
   const std::lock_guard lock(running_);
   ended_ = true;
   last.swap(handler_);
+  return last;
 }
 
 }  // namespace detail
@@ -46,7 +47,8 @@ Subscription::Subscription(std::shared_ptr<detail::Subscriber> subscriber) : sub
 
 Subscription& Subscription::operator=(Subscription&& other) noexcept {
   if (this != &other) {
-    const Subscription old(std::move(*this));  // it ends last, because its handler may own this object
+    // The old handler is destroyed last, because it may own this object.
+    const FeedHandler old = subscriber_ ? subscriber_->end() : FeedHandler();
     subscriber_ = std::move(other.subscriber_);
   }
   return *this;

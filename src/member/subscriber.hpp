@@ -40,7 +40,8 @@ class Subscriber {
   /// Calls the handler, unless the subscription has ended. Returns false if it threw.
   bool tell(const News& news, const LogSink& log_sink);
   /// Ends the subscription, and waits until the handler is not running. Thread: any.
-  void end();
+  /// Returns the handler, unless it is running, so that the caller decides when it is destroyed.
+  FeedHandler end();
   bool ended() const noexcept { return ended_; }
   /// See Subscription::heard(). Thread: any.
   FeedPosition heard() const {
