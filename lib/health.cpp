@@ -499,9 +499,8 @@ class Assessment {
                                 info.address, other.applied_index.value),
                     "Keep that directory. If you run `flotilla recover`, name it too.");
     }
-    const bool had_vote =
-        std::ranges::any_of(other.members, [&](const MemberInfo& one) { return one.id == other.node_id && one.voter; });
-    if (had_vote && successor == best_.members.end() && other.commit_index < best_.commit_index) {
+    const bool was_member = std::ranges::count(other.members, other.node_id, &MemberInfo::id) > 0;
+    if (was_member && successor == best_.members.end() && other.commit_index < best_.commit_index) {
       return report(fmt::format("{} runs with an earlier directory, which another one has replaced.", info.address),
                     "Keep both directories, and see \"A disk was not mounted\" in docs/troubleshooting.md.");
     }
@@ -509,7 +508,7 @@ class Assessment {
         fmt::format("{} runs with an empty directory, so its disk is lost or not mounted.", info.address);
     if (!available) return report(std::move(what));
     if (!other.no_leader)
-      return report(std::move(what), "It takes its old place and receives the data. Wait until it is a voter.");
+      return report(std::move(what), "It takes its old place and receives the data. Wait until it has caught up.");
     report(fmt::format("{} It has not joined yet: {}", what, sentence(*other.no_leader)),
            fmt::format("If this lasts for a minute, restart it with --join {} (Options::join), and without --cluster.",
                        health_.leader->address));

@@ -167,7 +167,7 @@ TEST_CASE("a member that was left behind by a recovery does not advise another o
 TEST_CASE("a member with an empty directory takes its old place, and no other may be restarted until then") {
   Cluster cluster;
   cluster.wipe(2);
-  says(assess(cluster.answers), "It takes its old place and receives the data. Wait until it is a voter.");
+  says(assess(cluster.answers), "It takes its old place and receives the data. Wait until it has caught up.");
 
   const MemberInfo successor{.id = NodeId{102}, .address = "c", .voter = false, .joining = true};
   cluster[0].members.push_back(successor);
@@ -502,4 +502,6 @@ TEST_CASE("a directory that was replaced is not called empty") {
   cluster[2].node_id = cluster[2].members[2].id = NodeId{9};
   cluster[2].commit_index = Index{50};
   says(assess(cluster.answers), "c runs with an earlier directory, which another one has replaced.");
+  cluster[2].members[2].voter = false;
+  says(assess(cluster.answers), "c runs with an earlier directory");
 }
