@@ -57,11 +57,12 @@ bool Waiters::take_turn(std::uint64_t id) {
 bool Waiters::is_first(std::uint64_t id, const RowName& row) {
   const std::lock_guard lock(mutex_);
   Client& client = clients_.at(id);
-  const std::uint64_t first = *queues_.at(row).by_rivalry.at(queue_name(id, client.rivalry, row)).begin();
-  if (first == id) return true;
+  const std::set<std::uint64_t>& queue = queues_.at(row).by_rivalry.at(queue_name(id, client.rivalry, row));
+  if (*queue.begin() == id) return true;
+  const std::uint64_t previous = *std::prev(queue.find(id));
   client.gives_way = true;
-  clients_.at(first).behind.insert(id);
-  wake(first, client.writers);
+  clients_.at(previous).behind.insert(id);
+  if (!clients_.at(previous).gives_way) wake(previous, client.writers);  // otherwise, its turn comes anyway
   return false;
 }
 

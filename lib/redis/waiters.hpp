@@ -36,7 +36,7 @@ class Waiters {
   /// Returns whether the client was woken since the last call. If it was not, its turn is over.
   bool take_turn(std::uint64_t id);
   /// Whether the client is at the front of its queue for one of its rows. If not, it is woken again after the turn of the
-  /// client that is.
+  /// client before it.
   bool is_first(std::uint64_t id, const RowName& row);
   /// The client no longer waits. `written`: the keys that it has changed.
   void remove(std::uint64_t id, std::span<const std::string_view> written = {});
