@@ -169,6 +169,7 @@ class Client : public TypedCalls<Client> {
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see
   /// ClientSubscription::connected(). Without Subscribe::from, the first content is a linearizable read, so it needs a majority.
+  /// On another member, it often continues with a reset. Messages of WriteTxn::notify() from the time in between are then lost.
   ///
   /// All subscriptions and backups of a client share one thread. A slow handler or `progress` function delays the others,
   /// and a backup that cannot begin in time fails with no_leader. So give a slow handler a Client of its own.
@@ -195,7 +196,7 @@ class Client : public TypedCalls<Client> {
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},
                                     Consistency consistency = Consistency::linearizable);
 
-  // ---- Members. See DB.
+  // ---- Members. See DB. If the client is closed, or its process ends, the member takes no further step of a change.
 
   [[nodiscard]] Result<void> add_learner(NodeId id, Address address, CallOptions call = CallOptions());
   [[nodiscard]] Result<void> promote(NodeId id, CallOptions call = CallOptions());

@@ -82,9 +82,7 @@ int finish(ConnectionWords words, const Health& before, const std::string& membe
   auto result = std::async(std::launch::async, [&] { return change(*client, {.timeout = change_timeout}); });
   Survey survey(client_options(words));
   if (result.wait_for(seconds(1)) != std::future_status::ready) {
-    print(stderr,
-          fmt::format("The change may continue if you interrupt this.{}\n",
-                      direction == Direction::joins ? fmt::format(" To cancel it: flotilla remove {}", member) : ""));
+    print(stderr, "If you interrupt this, the change stops. `flotilla members` then shows whether it took effect.\n");
   }
   for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
     const Health health = survey.ask().health;

@@ -342,7 +342,7 @@ void ClientSession::change(const Request& request, Decoder& in) {
   db_.change(
       std::move(*change),
       [self = shared_from_this(), request](const Result<void>& result) { self->answer_done(request, result); },
-      request.call);
+      request.call, [frames = frames_] { return !frames->is_open(); });
 }
 
 void ClientSession::subscribe(const Request& request, Decoder& in) {

@@ -204,9 +204,9 @@ Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
   return read_local();
 }
 
-void DbImpl::change(member::Change change, Done done, const CallOptions& call) {
+void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->change(std::move(change), std::move(done), call);
+  member_->change(std::move(change), std::move(done), call, std::move(cancelled));
 }
 
 void DbImpl::compact(Done done) {

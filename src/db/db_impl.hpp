@@ -35,7 +35,7 @@ class DbImpl {
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { member_->read_at(index, std::move(done)); }
   Result<ReadTxn> read_after(Index at_least, const CallOptions& call);
   using Done = std::function<void(Result<void>)>;
-  void change(member::Change change, Done done, const CallOptions& call);
+  void change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled = {});
   void compact(Done done);
   void backup(const std::filesystem::path& path, Done done);
   /// The same, but `path` is in the data directory. The caller removes it.

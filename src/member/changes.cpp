@@ -60,6 +60,9 @@ void Changes::advance(const raft::Core& core, Duration now) {
     if (change.kind == Change::Kind::transfer && !change.id) change.id = core.leader_id();
     if (!pending.asked_in) pending.asked_in = core.term();
     settle(pending, core);
+    if (!pending.ended && pending.request.cancelled && pending.request.cancelled()) {
+      pending.ended = fail(Errc::outcome_unknown, "the change was cancelled, and may be incomplete");
+    }
     if (!pending.ended && pending.stage == Stage::waiting && pending.ask_at <= now) ask(at->first, pending, leads, now);
     at = pending.ended ? end(at, *pending.ended) : std::next(at);
   }

@@ -13,6 +13,7 @@
 #include <optional>
 
 #include "base/executor.hpp"
+#include "files/cancellable_file.hpp"
 #include "member/membership.hpp"
 #include "net/link.hpp"
 
@@ -25,6 +26,7 @@ class Changes {
     Change change;
     Duration deadline{};
     std::function<void(Result<void>)> done;  ///< runs once, on the loop
+    files::Cancelled cancelled = {};         ///< if it returns true, no further step is requested
   };
   struct Options {
     NodeId local;

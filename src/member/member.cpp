@@ -201,8 +201,10 @@ void Member::barrier(IndexCompletion done, const CallOptions& call, Index at_lea
                      [end, done = std::move(done)](Result<Index> result) { end(done, std::move(result)); }, at_least});
 }
 
-void Member::change(Change change, std::function<void(Result<void>)> done, const CallOptions& call) {
-  assembly_->requests().submit(Changes::Request{std::move(change), deadline(call, loop_->now()), std::move(done)});
+void Member::change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
+                    files::Cancelled cancelled) {
+  assembly_->requests().submit(
+      Changes::Request{std::move(change), deadline(call, loop_->now()), std::move(done), std::move(cancelled)});
 }
 
 /// Calls `begin` with `done` on the loop, or ends the request if this member has stopped.

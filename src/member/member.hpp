@@ -64,7 +64,8 @@ class Member {
                std::uint64_t until = 0);
   /// Waits until this member has applied `at_least`, or, if that is 0, everything that was committed before the call.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
-  void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call);
+  void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
+              files::Cancelled cancelled = {});
   void compact(std::function<void(Result<void>)> done);
   /// `done` runs on the bulk executor, unless this member has stopped.
   void backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled = {});

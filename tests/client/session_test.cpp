@@ -4,6 +4,7 @@
 #include <future>
 #include <memory>
 #include <string>
+#include <thread>
 
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
@@ -12,6 +13,7 @@
 #include "log/log.hpp"
 #include "net/frame.hpp"
 #include "net/mux.hpp"
+#include "services/change.hpp"
 #include "state/payload.hpp"
 
 using namespace flotilla;
@@ -127,4 +129,27 @@ TEST_CASE("a long page lets other requests pass, and is still complete") {
   CHECK(Decoder(std::string_view(first).substr(frame_head_bytes)).u64() == 2);
   const Page page = Client::open(db.client_options()).value().read("t", rows, {.timeout = 60s}).value();
   CHECK(page.rows == decltype(page.rows){{"k", "1599998"}, {"k", "1599999"}});
+}
+
+TEST_CASE("a replacement stops when its client has gone") {
+  Cluster cluster(3);
+  const std::size_t leader = cluster.leader();
+  const NodeId old = cluster.id(cluster.follower());
+  const std::size_t fresh = cluster.add_learner();
+  const MemberInfo successor{cluster.id(fresh), cluster.options(fresh).listen, true};
+  cluster.stop(fresh);
+  REQUIRE(cluster[leader].command("put", {"a", "1"}).get());
+  std::this_thread::sleep_for(3 * cluster.options(leader).election_timeout);  // then it no longer counts as caught up
+  std::string body = client::encode(client::RequestHead{1, 600'000});
+  Encoder(body).bytes(services::encode(services::Change::replace(old, successor)));
+  StreamMux mux = StreamMux::open({}).value();
+  Stream stream = mux.dial(cluster.options(leader).listen, net::clients_tag).value();
+  for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(client::Ask::change), body)))
+    REQUIRE(stream.write(part.view()));
+  stream.finish_writing();
+  REQUIRE(stream.read(1, 60s).value().empty());
+  cluster.start(fresh);
+  REQUIRE(cluster[leader].promote(successor.id, {.timeout = 60s}).get());
+  std::this_thread::sleep_for(500ms);  // a pending change would be repeated several times
+  CHECK(cluster[leader].status().members.size() == 4);
 }
