@@ -311,7 +311,8 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
   if (self != nullptr && self->address.empty() && !view.own_address.empty()) {
     return later("the leader's own address is not recorded yet");  // see upkeep()
   }
-  if (is_done(change, now.members)) return {Verdict::done, {}, Error(Errc::overloaded)};
+  const bool replaces_stranger = change.kind == Kind::replace && !view.store.was_removed(change.id);
+  if (is_done(change, now.members) && !replaces_stranger) return {Verdict::done, {}, Error(Errc::overloaded)};
   if (auto reason = refuse(change, now.members, view.store)) return refused(std::move(*reason));
   std::vector<MemberInfo> goal = goal_of(change, now.members);
   const auto has_right_data = [&](const MemberInfo& one) {

@@ -399,6 +399,7 @@ TEST_CASE("an invalid change is refused with its reason and has no effect") {
   check_refused(db.add_learner(NodeId{}, "127.0.0.1:1").get(), "not the id of a member");
   check_refused(db.add_learner(first.id, first.address).get(), "is a voter");
   check_refused(db.replace(absent, {NodeId{78}, "127.0.0.1:1", true}).get(), "is not in the cluster");
+  check_refused(db.replace(absent, second).get(), "is not in the cluster");
   check_refused(db.replace(first.id, first).get(), "itself");
   check_refused(db.change_members({}).get(), "needs at least one voter");
   check_refused(db.change_members({first, first, second}).get(), "named twice");
