@@ -71,6 +71,12 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     return fail(Errc::no_leader,
                 fmt::format("the subscription gets no news now, and keeps trying ({})", link_->reasons()));
   }
+  /// Like end(), but keeps the handler and the connection.
+  void silence() {
+    ended_ = true;
+    if (caller_ == std::this_thread::get_id()) return;
+    const std::lock_guard running(running_);
+  }
   /// Waits until the handler is not running, unless the handler itself is the caller.
   void end() override {
     ended_ = true;

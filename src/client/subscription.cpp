@@ -10,6 +10,8 @@ namespace flotilla {
 ClientSubscription::ClientSubscription(std::shared_ptr<detail::RemoteFeed> feed) : feed_(std::move(feed)) {}
 ClientSubscription& ClientSubscription::operator=(ClientSubscription&& other) noexcept {
   if (this != &other) {
+    // The old handler may use this object, so it has to return first. It is destroyed last, because it may own this object.
+    if (feed_ && !feed_->forked()) feed_->silence();
     const ClientSubscription old(std::move(*this));
     feed_ = std::move(other.feed_);
   }
