@@ -113,6 +113,7 @@ class [[nodiscard]] Subscription {
   Subscription(Subscription&&) noexcept = default;
   Subscription& operator=(Subscription&& other) noexcept;
   /// Waits until the handler is not running, unless the handler itself is the caller. The handler is not called again.
+  /// If the handler waits for commands, do not destroy this in a completion, because each would wait for the other.
   ~Subscription();
 
   /// Returns a position up to which the handler has received every change that it subscribed to. It also advances
