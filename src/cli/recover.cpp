@@ -75,7 +75,8 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     }
     if (found.has_damaged_tables())
       lines.add("WARNING", "{}", state::check_checksums(found.content->damaged_tables).error().message());
-    if (found.diverged) lines.add("WARNING", "the data differed from that of a majority, and was not repaired");
+    if (found.diverged)
+      lines.add("WARNING", "the data was damaged or differed from that of a majority, and was not repaired");
     if (found.lacks_identity)
       lines.add("WARNING",
                 "the file `node` is lost or damaged, so make sure that this directory is of the right cluster");
@@ -127,7 +128,8 @@ Error offer_salvage(const member::Examination& found) {
   if (found.diverged) {
     const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
-            fmt::format("{0} has the newest log, but its data differed from that of a majority. Nothing was changed. "
+            fmt::format("{0} has the newest log, but its data was damaged or differed from that of a majority. Nothing "
+                        "was changed. "
                         "With the right program, `flotilla replay {0} NEW --include-uncertain "
                         "--accept-changed-replay{1}` rebuilds the data. Otherwise, recover another member and lose "
                         "the entries that only this one has, or repeat this with --salvage to keep the wrong data",

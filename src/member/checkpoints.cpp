@@ -76,9 +76,11 @@ bool Checkpoints::due() const {
   if (store_.fenced()) return false;
   if (running_ || loop_.now() < not_before_) return false;
   if (store_.applied_index() <= index()) return hastened_;
+  // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
+  const bool is_old = loop_.now() - last_at_ >= options_.checkpoint_interval && !store_.damage();
   // The log of a small database stays small, too.
   return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
-         loop_.now() - last_at_ >= options_.checkpoint_interval || store_.grown_bytes() >= growth_bytes_;
+         is_old || store_.grown_bytes() >= growth_bytes_;
 }
 
 void Checkpoints::tick() {
@@ -130,6 +132,8 @@ void Checkpoints::finish(const std::shared_ptr<Running>& running) {
     // since grown by half of what makes the next checkpoint due.
     const auto hurry = [&] { return *ending || store.grown_bytes() >= 3 * growth / 2; };
     const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
+    // A command may have copied a wrong value and cleared its table. Then no checksum shows the damage any more.
+    if (store.damage()) store.record_divergence();
     const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
     loop.post([this, running, ending, result, next = growth_allowed(store, options)] {

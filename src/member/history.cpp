@@ -218,10 +218,9 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   if (!outvoted) return fail(outvoted.error());
   if (*outvoted && from_the_first) return {};
   if (*outvoted) {
-    return fail(
-        Errc::diverged,
-        fmt::format("the database of {} differed from that of a majority. Begin with a backup, or use another member",
-                    options_.member_dir.string()));
+    return fail(Errc::diverged, fmt::format("the database of {} was damaged or differed from that of a majority. Begin "
+                                            "with a backup, or use another member",
+                                            options_.member_dir.string()));
   }
   const auto checkpoint = state::checkpoint_of(database, files_);
   const bool usable = checkpoint && *checkpoint && (*checkpoint)->index <= wanted_;

@@ -121,7 +121,8 @@ void Member::take_last_checkpoint(const std::optional<Error>& fault) {
   // A file that was written again is a copy, which no later commit reaches.
   if (started_.lost_log || started_.store->file_state() != state::FileState::in_place) return;
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
-  if (!started_.log->sync()) return;  // the checkpoint would be ahead of the log
+  if (!started_.log->sync()) return;     // the checkpoint would be ahead of the log
+  if (started_.store->damage()) return;  // the last checkpoint may still be sound
   const state::Checkpoint last = started_.store->last_checkpoint();
   if (last.index == started_.store->applied_index() && last.copy == 0) return;
   if (auto done = started_.store->checkpoint(); !done) {

@@ -40,7 +40,7 @@ struct Started {
 };
 
 inline constexpr std::string_view outvoted_before =
-    "the data of this member differed from that of a majority when it last ran";
+    "the data of this member was damaged or differed from that of a majority when it last ran";
 /// Why such a member does not start if it has become the only voter.
 Error outvoted_alone(const std::filesystem::path& data_dir);
 /// Says that the database of this member is damaged, and how.

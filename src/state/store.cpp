@@ -285,6 +285,7 @@ Result<DueTimers> Store::due_timers(
 Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_t reserve_bytes,
                                  const files::Cancelled& cancelled) {
   if (fenced() == Errc::diverged) return fail(Error(Errc::diverged));
+  if (auto known = damage()) return fail(Errc::diverged, known->message());  // the checksums may no longer show it
   const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false, cancelled);
   if (!copied) {
     static_cast<void>(parts_->options.files->remove(path));
@@ -300,7 +301,8 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
   const auto copy_to = [&](const std::filesystem::path& copy) {
     return copy_newest(parts_->databases, copy, reserve_bytes, false, cancelled);
   };
-  auto written = write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
+  const auto known = damage();
+  auto written = known ? fail(*known) : write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
   if (written || written.error() != Errc::damaged) return written;
   // A compaction may have replaced the database meanwhile, but its copy has the same damage.
   const auto database = parts_->databases.get();

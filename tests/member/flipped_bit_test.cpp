@@ -235,12 +235,51 @@ TEST_CASE("damage is remembered even if the database is closed at once") {
   {
     DB db = DB::open(options, test_commands()).value();
     put_balance(db);
+    REQUIRE(db.checkpoint().get());
     flip_balance(options.data_dir);
     REQUIRE_FALSE(db.backup(directory / "backup").get());
     CHECK(std::filesystem::exists(options.data_dir / "state" / "damaged"));
     CHECK_FALSE(db.compact().get());  // before the next tick
   }
   CHECK_FALSE(DB::open(options, test_commands()));
+}
+
+TEST_CASE("known damage is not forgotten when a command copies the value and clears its table") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  Commands commands = test_commands();
+  commands.add("archive", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.table("archive").put("alice", *txn.table("t").get("alice"));
+    txn.table("t").clear();
+    return Bytes();
+  });
+  {
+    DB db = DB::open(options, commands).value();
+    put_balance(db);
+    flip_balance(options.data_dir);
+    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE(db.command("archive", {}).get());
+    CHECK_FALSE(db.backup(directory / "backup").get());
+    REQUIRE(db.checkpoint().get());
+  }
+  CHECK_FALSE(DB::open(options, commands));
+  REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
+  CHECK(DB::open(options, commands));
+}
+
+TEST_CASE("closing a damaged database keeps its last sound checkpoint") {
+  const TempDir directory;
+  const Options options = test_options(directory / "data");
+  {
+    DB db = DB::open(options, test_commands()).value();
+    REQUIRE(db.barrier().get());
+    REQUIRE(db.checkpoint().get());  // the next one is not due for a while
+    put_balance(db);
+    flip_balance(options.data_dir);
+    REQUIRE_FALSE(db.backup(directory / "backup").get());
+  }
+  DB db = DB::open(options, test_commands()).value();
+  CHECK(get(db, "alice") == "balance 100");
 }
 
 TEST_CASE("damage that a start has found is remembered") {
