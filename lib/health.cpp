@@ -67,6 +67,8 @@ class Assessment {
     health_.needed = health_.voters / 2 + 1;
     health_.may_fail = failures_tolerated(health_.members);
     const bool available = judge_cluster();
+    if (auto change = unfinished_change(health_.members); change && (!available || health_.working < health_.voters))
+      health_.problems.insert(health_.problems.begin(), std::move(*change));
     const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
     if (available && leads(best_) && std::ranges::count_if(health_.members, could_lead) == 1 &&
         storing() > health_.needed) {
@@ -534,8 +536,9 @@ class Assessment {
                         : "If it runs, correct its secret or certificates, and do not replace it. If only "
                           "a proxy answers there, start the member again, or replace it.");
     }
-    const std::string if_gone =
-        info.voter ? fmt::format("replace {} NEW_ADDRESS", info.address) : fmt::format("remove {}", info.address);
+    const bool shares_address = std::ranges::count(best_.members, info.address, &MemberInfo::address) > 1;
+    const std::string name = shares_address ? fmt::format("{:016x}", info.id.value) : info.address;
+    const std::string if_gone = info.voter ? fmt::format("replace {} NEW_ADDRESS", name) : "remove " + name;
     // An even number of voters suggests that its successor has joined as an additional one.
     const bool is_spare = info.voter && health_.voters % 2 == 0;
     report(

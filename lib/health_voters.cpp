@@ -1,6 +1,7 @@
 // Which voters could elect a leader, how many of them may fail, and the short texts that say so.
 #include <algorithm>
 #include <chrono>
+#include <set>
 
 #include <fmt/format.h>
 
@@ -34,6 +35,30 @@ std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
     if (one.info.voter && one.works) failures = std::min(failures, std::ranges::count_if(members, is_reached) - needed);
   }
   return static_cast<std::size_t>(std::max<std::ptrdiff_t>(failures, 0));
+}
+
+std::optional<Problem> unfinished_change(const std::vector<MemberHealth>& members) {
+  std::set<NodeId> voters;
+  Index committed;
+  for (const MemberHealth& one : members) {
+    if (one.info.voter) voters.insert(one.info.id);
+    if (one.status) committed = std::max(committed, one.status->commit_index);
+  }
+  for (const MemberHealth& one : members) {
+    if (!one.status || one.status->last_index < committed) continue;
+    std::set<NodeId> next;
+    std::vector<std::string_view> addresses;
+    for (const MemberInfo& member : one.status->next_members) {
+      if (member.voter && next.insert(member.id).second) addresses.push_back(member.address);
+    }
+    if (next.empty() || next == voters) continue;
+    std::ranges::sort(addresses);
+    return Problem{fmt::format("A change of the members is unfinished. If it takes effect, the voters are {}.",
+                               fmt::join(addresses, ", ")),
+                   "The cluster may need a majority of these, too. So start both the old and the new voters, and keep "
+                   "their directories."};
+  }
+  return std::nullopt;
 }
 
 std::string summary(const Health& health) {

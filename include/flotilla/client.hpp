@@ -196,7 +196,7 @@ class Client : public TypedCalls<Client> {
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},
                                     Consistency consistency = Consistency::linearizable);
 
-  // ---- Members. See DB. If the client is closed, or its process ends, the member takes no further step of a change.
+  // ---- Members. See DB. A member takes no further step of a change once it notices that the client has gone.
 
   [[nodiscard]] Result<void> add_learner(NodeId id, Address address, CallOptions call = CallOptions());
   [[nodiscard]] Result<void> promote(NodeId id, CallOptions call = CallOptions());

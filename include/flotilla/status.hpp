@@ -110,6 +110,9 @@ struct Status {
   std::chrono::milliseconds uptime{0};  ///< time since DB::open()
   /// The members of the cluster, according to the newest committed change that this member knows.
   std::vector<MemberInfo> members;
+  /// The members after a change that is in this member's log, but not complete. Otherwise empty. Until it is complete or
+  /// discarded, the cluster may need a majority of these voters, too.
+  std::vector<MemberInfo> next_members;
   /// * On the leader, the progress of the other members. Empty on all other members.
   std::vector<MemberProgress> progress;
   /// * On the leader, a message about voters that have not answered for a minute or longer. It names them, says how

@@ -78,6 +78,8 @@ Health assess(const std::vector<MemberAnswer>& answers);
 bool is_link_broken(const MemberHealth& from, const MemberHealth& to);
 /// How many voters may fail, whichever they are, so that each one left reaches a majority, and one has room for commands.
 std::size_t failures_tolerated(const std::vector<MemberHealth>& members);
+/// Describes a change of the voters that some member has in its log, and that may still take effect.
+std::optional<Problem> unfinished_change(const std::vector<MemberHealth>& members);
 
 /// One sentence, such as "healthy, 3 of 3 voters work, 1 may fail".
 std::string summary(const Health& health);

@@ -82,7 +82,14 @@ int finish(ConnectionWords words, const Health& before, const std::string& membe
   auto result = std::async(std::launch::async, [&] { return change(*client, {.timeout = change_timeout}); });
   Survey survey(client_options(words));
   if (result.wait_for(seconds(1)) != std::future_status::ready) {
-    print(stderr, "If you interrupt this, the change stops. `flotilla members` then shows whether it took effect.\n");
+    print(stderr,
+          "The change may take effect even if you interrupt this. So check `flotilla members` before you retire a "
+          "member.\n");
+    const auto stays_learner = [&](const MemberHealth& one) { return one.info.address == member && !one.info.joining; };
+    if (direction == Direction::joins && std::ranges::none_of(before.members, stays_learner))
+      print(stderr,
+            fmt::format("Without --learner, {0} becomes a voter by itself. To prevent that: flotilla remove {0}\n",
+                        member));
   }
   for (seconds unavailable{0}; result.wait_for(report_interval) != std::future_status::ready;) {
     const Health health = survey.ask().health;
@@ -142,6 +149,8 @@ int not_confirmed() {
 int run_members(const MemberWords& words) {
   const Health health = Survey(client_options(words.connection)).ask().health;
   if (health.members.empty()) return refuse(Error(Errc::no_leader, health.problems.front().what));
+  if (const auto change = unfinished_change(health.members))
+    print(stderr, wrapped(change->what + " " + change->next, ""));
   if (words.json) {
     print(stdout, list(health.members, [](const MemberHealth& one) { return client::to_json(one.info); }) + "\n");
     return Exit::done;

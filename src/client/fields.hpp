@@ -69,6 +69,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("leader_changes", status.leader_changes);
   visit("uptime", status.uptime);
   visit("members", status.members);
+  visit("next_members", status.next_members);
   visit("progress", status.progress);
   visit("silent_voters", status.silent_voters);
   visit("unreachable", status.unreachable);

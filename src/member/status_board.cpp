@@ -41,6 +41,8 @@ bool StatusBoard::publish(const raft::Core& core, const std::string& why_no_lead
   status_.first_index = core.facts().first_index;
   const bool has_changed = is_committed && status_.members != newest.members;
   if (has_changed) status_.members = newest.members;
+  status_.next_members.clear();
+  if (!is_committed) status_.next_members = newest.members;
   if (leader != nullptr) {
     status_.no_leader.reset();
     if (!status_.leader || *status_.leader != *leader) status_.leader = *leader;

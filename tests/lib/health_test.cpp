@@ -505,3 +505,21 @@ TEST_CASE("a directory that was replaced is not called empty") {
   cluster[2].members[2].voter = false;
   says(assess(cluster.answers), "c runs with an earlier directory");
 }
+
+TEST_CASE("an unfinished change is named, because the cluster may need its new voters") {
+  Cluster cluster;
+  cluster.stop(1);
+  cluster.lose_leader();
+  cluster[0].next_members = {cluster.members[0], cluster.members[1], {NodeId{4}, "d", true}};
+  cluster[0].last_index = Index{101};
+  says(assess(cluster.answers), "If it takes effect, the voters are a, b, d.");
+  cluster[2].commit_index = Index{200};  // the first member is out of date
+  CHECK_FALSE(unfinished_change(assess(cluster.answers).members));
+}
+
+TEST_CASE("advice names a member by its id if another one has the same address") {
+  Cluster cluster;
+  cluster[0].members.push_back({NodeId{4}, "c", false, true});
+  cluster.stop(2);
+  says(assess(cluster.answers), "flotilla replace 0000000000000003 NEW_ADDRESS");
+}

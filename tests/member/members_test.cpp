@@ -328,6 +328,18 @@ TEST_CASE("a change succeeds even if the leader stops while it is in progress") 
   }
 }
 
+TEST_CASE("the status shows a change that is in the log, but not committed") {
+  Cluster cluster(2, slow_elections);
+  const std::size_t leader = cluster.leader();
+  eventually([&] { return voters_of(cluster[leader]).size() == 2; });
+  REQUIRE(cluster[leader].command("put", {"a", "1"}).get());
+  CHECK(cluster[leader].status().next_members.empty());
+  cluster.stop(1 - leader);
+  CHECK_FALSE(cluster[leader].add_learner(absent, "127.0.0.1:1", {.timeout = 1s}).get());
+  CHECK(cluster[leader].status().members.size() == 2);
+  CHECK(cluster[leader].status().next_members.size() == 3);
+}
+
 TEST_CASE("without a majority a change fails by its deadline") {
   Cluster cluster(3);
   const std::size_t left = cluster.follower();
