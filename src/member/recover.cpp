@@ -59,6 +59,15 @@ std::pair<Term, Index> end_of(const Examination& found) {
   return {found.log->last_term, found.log->last_index};
 }
 
+std::string advice_for_backup(Index needed, const std::vector<Examination>& survivors) {
+  std::string text = fmt::format(", with a backup that reaches entry {}", needed.value);
+  const auto source = std::ranges::find_if(
+      survivors, [&](const Examination& one) { return one.sound() && one.last && one.last->index >= needed; });
+  if (source == survivors.end()) return text;
+  return fmt::format("{}. If you have none, start the member of {}, and make one with `flotilla backup --local`", text,
+                     source->directory.string());
+}
+
 /// Says what to do with a member that has only its log. A replay of it must not replace newer data of another one.
 std::string advice_without_database(const Examination& found, const std::vector<Examination>& survivors) {
   const auto newest = std::ranges::max_element(
@@ -71,7 +80,7 @@ std::string advice_without_database(const Examination& found, const std::vector<
       "Its log is intact{}. `flotilla replay {} NEW --include-uncertain{}` rebuilds the data from it{}. {}",
       survivors.size() > 1 ? ", and is the newest usable one" : "", found.directory.string(),
       is_complete ? "" : " --backup FILE",
-      is_complete ? "" : fmt::format(", with a backup that reaches entry {}", found.log->first_index.previous().value),
+      is_complete ? "" : advice_for_backup(found.log->first_index.previous(), survivors),
       survivors.size() > 1 ? "If that is impossible, leave it out. That loses the commands that only it has"
                            : "If another member is left, name it too, because it may have newer data");
 }
@@ -101,8 +110,14 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
       text += ". Use another member, or a backup with `flotilla restore FILE DIR`";
     }
     if (error == Errc::removed) {
-      text += fmt::format(". If no other copy of the data is left, do not empty it: `flotilla replay {} NEW` saves it",
-                          directory);
+      const auto is_as_new = [&](const Examination& one) {
+        return found.log && end_of(one) >= std::pair(found.log->last_term, found.log->last_index) && &one != &found;
+      };
+      if (std::ranges::none_of(survivors, is_as_new)) {
+        text += fmt::format(". {}, do not empty it: `flotilla replay {} NEW --include-uncertain` saves its data",
+                            has_others ? "Because it is newer than the usable directories" : "If no newer copy is left",
+                            directory);
+      }
     }
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);

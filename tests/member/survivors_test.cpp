@@ -115,7 +115,11 @@ TEST_CASE("a refused recovery gives advice that can be followed") {
   CHECK_FALSE(says({odd}, "leave it out"));
   CHECK(says({odd}, "remove 4/rolled_back"));
   odd.problems.front().error = Error(Errc::removed);
-  CHECK(says({odd}, "`flotilla replay 4 NEW`"));
+  CHECK(says({odd}, "`flotilla replay 4 NEW --include-uncertain`"));
+  odd.log.emplace().last_term = Term{4};
+  odd.log->last_index = Index{9};
+  CHECK(says({survivor(1, 4, 8), odd}, "Because it is newer"));
+  CHECK_FALSE(says({survivor(1, 4, 9), odd}, "replay"));
 }
 
 TEST_CASE("a recovery takes a damaged log only if more of it is left than the others have") {
