@@ -482,6 +482,11 @@ class TableOf {
 
   /// For functions that take the name of any table, and bytes.
   static Bytes key(const K& key) { return encode_key(key); }
+  /// The bytes with which the keys of RowsOf::prefix() begin, for example for Subscribe::prefix.
+  template <class... Parts>
+  static Bytes key_prefix(const Parts&... parts) {
+    return detail::key_prefix<K>(parts...);
+  }
   [[nodiscard]] static Result<std::optional<V>> value(const Result<std::optional<Bytes>>& found) {
     if (!found) return fail(found.error());
     if (!*found) return std::optional<V>();

@@ -274,6 +274,8 @@ TEST_CASE("a typed table is read in order, by key, and by the first part of a ke
   order.clear();
   for (const auto& [key, point] : table.prefix("b")) order += point.label + " ";
   CHECK(order == "two three ");
+  CHECK(points.key({"b", 20}).starts_with(points.key_prefix("b")));
+  CHECK_FALSE(points.key({"bb", 1}).starts_with(points.key_prefix("b")));
   const auto bins = TableOf<std::pair<std::uint16_t, std::string>, int>("bins")(txn);
   CHECK_NOTHROW(bins.prefix(65'535));
   CHECK_THROWS_AS(bins.prefix(70'000), std::out_of_range);
