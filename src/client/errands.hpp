@@ -66,7 +66,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Errand::tick();
   }
   Result<void> connected() const {
-    if (ended_) return fail(Errc::shutting_down, "the client was closed");
+    if (ended_) return fail(Errc::shutting_down, "the subscription has ended, or its client was closed");
     if (link_->has_leader() && restart_at_.load() == never) return {};
     return fail(Errc::no_leader,
                 fmt::format("the subscription gets no news now, and keeps trying ({})", link_->reasons()));

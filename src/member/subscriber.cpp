@@ -48,7 +48,9 @@ Subscription::Subscription(std::shared_ptr<detail::Subscriber> subscriber) : sub
 Subscription& Subscription::operator=(Subscription&& other) noexcept {
   if (this != &other) {
     // The old handler is destroyed last, because it may own this object.
-    const FeedHandler old = subscriber_ ? subscriber_->end() : FeedHandler();
+    const auto ending = subscriber_;
+    const FeedHandler old = ending ? ending->end() : FeedHandler();
+    const Subscription renewed(std::move(*this));  // the handler may have subscribed again
     subscriber_ = std::move(other.subscriber_);
   }
   return *this;
