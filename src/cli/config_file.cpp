@@ -1,5 +1,6 @@
 #include "cli/config_file.hpp"
 
+#include <algorithm>
 #include <optional>
 #include <vector>
 
@@ -54,6 +55,9 @@ std::string_view expected_by(const CLI::Option& option) {
 void read_config(CLI::App& verb, const std::string& path) {
   const auto text = read_small_file(path);
   if (!text) throw CLI::FileError(text.error().message());
+  constexpr std::ptrdiff_t dots_max = 5000;  // the parser recurses for each dot in a name
+  if (std::ranges::count(*text, '.') > dots_max)
+    throw CLI::ConfigError(fmt::format("{} has more than {} dots, so it was not read", path, dots_max));
   const auto mistake = [&](const toml::source_region& place, std::string_view what) {
     return CLI::ConfigError(fmt::format("{}, line {}: {}", path, place.begin.line, printable(what)));
   };
