@@ -63,7 +63,7 @@ enum class Errc {
   proposal_dropped = 5,
   /// The command is not registered on this member, or not yet on every voter.
   unknown_command = 6,
-  /// The name and the arguments of the command exceed Options::entry_bytes_max.
+  /// The name, the arguments and the request id of the call exceed Options::entry_bytes_max.
   entry_too_large = 7,
   /// The database is closed, or is being closed.
   shutting_down = 8,
@@ -91,8 +91,8 @@ enum class Errc {
   io_error = 31,
   /// The disk is full, or the system is short of memory or file descriptors. Nothing that was acknowledged is lost.
   disk_full = 32,
-  /// Files of this member fail their checksums or contradict each other. The member does not start. In a cluster, move
-  /// its directory away and start it with an empty one. Restore a one-member database from a backup, or save what is left
+  /// Files of this member fail their checksums or contradict each other. The member does not start. If a majority of the voters
+  /// works, move its directory away and start it with an empty one. Restore a one-member database from a backup, or save what is left
   /// with `flotilla recover --salvage`. If only a table's checksum is wrong and there are other voters, the member starts
   /// and repairs itself.
   damaged = 33,
@@ -130,8 +130,8 @@ enum class Errc {
   /// code if its result is not of the declared type.
   already_applied = 47,
   /// This member's directory is an older copy of itself, or a copy of it runs elsewhere. It lacks entries that the
-  /// member acknowledged, so the member does not take part in the cluster. Move the directory away and start the member
-  /// with an empty one.
+  /// member acknowledged, so the member does not take part in the cluster. If a majority of the voters works, move the
+  /// directory away and start the member with an empty one.
   rolled_back = 48,
   /// The data of this member is wrong, because one of its commands behaved differently than it did on the other members
   /// or before a restart. In a cluster, the member gets a copy of the data from the leader and then continues, so try

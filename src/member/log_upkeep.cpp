@@ -33,10 +33,10 @@ void LogUpkeep::tick() {
   const std::uint64_t sequence = driver_.durable_sequence();
   const bool hangs = driver_.write_waiting() >= hanging_write;
   if (hangs && !hangs_) {
-    hanging_.write(
-        loop_.now(), log_sink_, LogLevel::warning,
-        "a write to the log has not finished for {} s. The disk hangs, unless an earlier line names a shortage",
-        hanging_write.count());
+    hanging_.write(loop_.now(), log_sink_, LogLevel::warning,
+                   "a write to the log has not finished for {} s. The disk hangs, unless this process was paused or an "
+                   "earlier line names a shortage",
+                   hanging_write.count());
   }
   hangs_ = hangs;
   if (owes_sync() && loop_.now() - synced_at_ >= *sync_interval_) {

@@ -33,7 +33,7 @@ Result<Cents> pay(DB& db, const std::string& invoice) {
   std::optional<Error> unknown;  // a refused retry says nothing about an earlier attempt
   for (int attempt = 1;; ++attempt) {
     Result<Cents> left = db.call(transfer("alice", "bob", 25), {.timeout = 5s, .request_id = invoice});
-    if (left || left.error() == Errc::command_failed) return left;
+    if (left || left.error() == Errc::command_failed || left.error() == Errc::already_applied) return left;
     const Errc why = left.error().errc();
     if (why == Errc::outcome_unknown) unknown = left.error();
     const bool transient = why == Errc::outcome_unknown || why == Errc::no_leader || why == Errc::timeout ||
