@@ -132,8 +132,6 @@ void Checkpoints::finish(const std::shared_ptr<Running>& running) {
     // since grown by half of what makes the next checkpoint due.
     const auto hurry = [&] { return *ending || store.grown_bytes() >= 3 * growth / 2; };
     const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
-    // A command may have copied a wrong value and cleared its table. Then no checksum shows the damage any more.
-    if (store.damage()) store.record_divergence();
     const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
     loop.post([this, running, ending, result, next = growth_allowed(store, options)] {

@@ -51,6 +51,7 @@ void Timers::advance() {
     parts_.loop.post([this, found = std::move(found)]() mutable {
       searching_ = false;
       if (!found) {
+        next_round_ = parts_.loop.now() + pause;
         failures_.write(parts_.loop.now(), log_sink_, LogLevel::warning, "the timers cannot be read: {}",
                         found.error().message());
       }

@@ -251,6 +251,7 @@ int Batch::end_timer(std::string_view id) {
   const std::string key = timer_key(id);
   const int code = rows().get(key, row);
   if (code != 0) return code;
+  if (row != parts_.command.content) return MDB_NOTFOUND;  // wrong data of the leader must not spread
   timer_ended_ = true;
   return rows().remove(key);
 }

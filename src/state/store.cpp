@@ -164,7 +164,14 @@ Result<void> Store::accept_damage(const std::filesystem::path& directory, const 
     const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
     if (code != 0) return fail(lmdb::error_of(code, "record a checksum"));
   }
-  return txn->commit().and_then([&] { return (*store)->checkpoint(); });
+  auto begun = txn->commit().and_then([&] { return (*store)->begin_checkpoint(); });
+  if (!begun) return fail(begun.error());
+  // finish_checkpoint() would mark the database as wrong.
+  return (*store)
+      ->parts_->last_checkpoint
+      .finish(
+          **begun, [] { return true; }, CheckpointKind::in_place)
+      .map([](Index) {});
 }
 
 void Store::close() {
@@ -240,6 +247,8 @@ Result<std::shared_ptr<NewCheckpoint>> Store::begin_checkpoint() {
 
 Result<Index> Store::finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
                                        CheckpointKind kind) {
+  // A command may have copied a wrong value and cleared its table. Then no checksum shows the damage any more.
+  if (damage()) record_divergence();
   return parts_->last_checkpoint.finish(checkpoint, hurry, kind);
 }
 
@@ -277,7 +286,9 @@ Result<DueTimers> Store::due_timers(
   const Environment& env = parts_->databases.current()->environment();
   const auto txn = lmdb::Txn::begin_read(env.handle());
   if (!txn) return fail(txn.error());
-  return state::due_timers(Rows(txn->get(), env.reserved()), time, from, skips);
+  auto due = state::due_timers(Rows(txn->get(), env.reserved()), time, from, skips);
+  if (!due && due.error() == Errc::damaged) env.record_damage(due.error());
+  return due;
 }
 
 // --- Copies
@@ -511,6 +522,7 @@ Result<void> Store::write_files_again() {
   files::FileSystem& files = env.files();
   const std::filesystem::path path = env.directory() / "data.mdb";
   if (auto made = files.make_directory(env.directory()); !made) return made;
+  if (const auto known = env.damage()) env.record_damage(*known);
   if (const auto opened = open_file_of(env); opened && inode_of(path) != opened->st_ino) {
     const std::string temporary = path.string() + ".tmp";
     auto done = copy_open_file(env, temporary);

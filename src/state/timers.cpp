@@ -40,6 +40,8 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
   DueTimers due;
   std::size_t bytes = 0;
   std::size_t skipped = 0;
+  CommandPayload decoded;
+  bool is_sound = true;
   const auto visit = [&](std::string_view key, std::string_view call) {
     const std::string_view id = key.substr(timer_prefix.size());
     if (due_time(id) > time) return false;
@@ -50,10 +52,12 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
     if (skips(id, Decoder(call).bytes())) return ++skipped > 0;
     due.commands.push_back(encode_timer(id, call));
     bytes += due.commands.back().size();
-    return true;
+    is_sound = decode_command(due.commands.back().view(), decoded);
+    return is_sound;
   };
   const int code = rows.each(timer_prefix, from.empty() ? timer_prefix : from, visit);
   if (code != 0) return fail(lmdb::error_of(code, "read the timers"));
+  if (!is_sound) return fail(Errc::damaged, "a timer is malformed");
   return due;
 }
 

@@ -45,6 +45,9 @@ inline Commands test_commands() {
     static_cast<void>(txn.table("t").put(args[0], "thrown"));
     throw std::runtime_error("on purpose");
   });
+  commands.add("put_later", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    return txn.schedule(txn.time() + std::chrono::seconds(3), "put", {args[0], args[1]});
+  });
   commands.add("time", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     return std::to_string(txn.time().time_since_epoch().count());
   });

@@ -282,6 +282,25 @@ TEST_CASE("closing a damaged database keeps its last sound checkpoint") {
   CHECK(get(db, "alice") == "balance 100");
 }
 
+TEST_CASE("a timer that has changed on the leader's disk does not run on the others") {
+  std::string changed;
+  SUBCASE("an argument") {
+    changed = std::string("\13\0\0\0balance 900", 15);
+  }
+  SUBCASE("its length") {
+    changed = std::string("\113\0\0\0balance 100", 15);
+  }
+  Cluster cluster(3, [](Options& options) { options.election_timeout = std::chrono::seconds(1); });
+  const std::size_t leader = cluster.leader();
+  const std::size_t follower = cluster.follower();
+  REQUIRE(cluster[leader].command("put_later", {"alice", "balance 100"}).get());
+  const std::filesystem::path file = cluster.options(leader).data_dir / "state" / "data.mdb";
+  REQUIRE(change_bytes(file, std::string("\13\0\0\0balance 100", 15), changed) > 0);
+  eventually([&] { return get(cluster[follower], "alice") != "(none)"; });
+  REQUIRE(get(cluster[follower], "alice") == "balance 100");
+  eventually([&] { return is_repaired(cluster[leader]); });
+}
+
 TEST_CASE("damage that a start has found is remembered") {
   Cluster cluster(3);
   put_balance(cluster[0]);
