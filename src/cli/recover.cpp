@@ -139,7 +139,8 @@ Error offer_salvage(const member::Examination& found) {
     const std::string_view rebuilds =
         found.log && found.log->first_index == Index{1}
             ? "` rebuilds the correct data with all commands, unless they have been changed since."
-            : " --backup FILE` rebuilds the correct data with all commands, if the log reaches back to the backup.";
+            : " --backup FILE` rebuilds the correct data with all commands, if the log reaches back to the backup. If "
+              "you have none, start a sound member, and make one with `flotilla backup --local`.";
     return {
         Errc::damaged,
         fmt::format(

@@ -55,14 +55,21 @@ bool is_usable(const Examination& found) {
 std::pair<Term, Index> end_of(const Examination& found) {
   if (found.log_after_gap) return {found.log_after_gap->last_term, found.log_after_gap->last_index};
   if (is_usable(found) && found.last) return {found.last->term, found.last->index};
-  if (!lacks_database(found)) return {};
+  const bool was_removed = found.log && !found.sound() && found.problems.front().error == Errc::removed;
+  if (!lacks_database(found) && !was_removed) return {};
   return {found.log->last_term, found.log->last_index};
+}
+
+const Examination& newest_of(const std::vector<Examination>& survivors) {
+  return *std::ranges::max_element(survivors, {},
+                                   [](const Examination& one) { return std::pair(end_of(one), is_usable(one)); });
 }
 
 std::string advice_for_backup(Index needed, const std::vector<Examination>& survivors) {
   std::string text = fmt::format(", with a backup that reaches entry {}", needed.value);
-  const auto source = std::ranges::find_if(
-      survivors, [&](const Examination& one) { return one.sound() && one.last && one.last->index >= needed; });
+  const auto source = std::ranges::find_if(survivors, [&](const Examination& one) {
+    return can_start(one) && !one.diverged && !one.has_damaged_tables() && one.last && one.last->index >= needed;
+  });
   if (source == survivors.end()) return text;
   return fmt::format("{}. If you have none, start the member of {}, and make one with `flotilla backup --local`", text,
                      source->directory.string());
@@ -70,9 +77,7 @@ std::string advice_for_backup(Index needed, const std::vector<Examination>& surv
 
 /// Says what to do with a member that has only its log. A replay of it must not replace newer data of another one.
 std::string advice_without_database(const Examination& found, const std::vector<Examination>& survivors) {
-  const auto newest = std::ranges::max_element(
-      survivors, {}, [](const Examination& one) { return std::pair(end_of(one), is_usable(one)); });
-  if (&*newest != &found) {
+  if (const Examination* const newest = &newest_of(survivors); newest != &found) {
     return fmt::format("The log of {} is at least as new, so leave this directory out", newest->directory.string());
   }
   const bool is_complete = found.log->first_index == Index{1};
@@ -109,15 +114,10 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
     } else if (error == Errc::damaged && found.problems.front().part != "mixed") {
       text += ". Use another member, or a backup with `flotilla restore FILE DIR`";
     }
-    if (error == Errc::removed) {
-      const auto is_as_new = [&](const Examination& one) {
-        return found.log && end_of(one) >= std::pair(found.log->last_term, found.log->last_index) && &one != &found;
-      };
-      if (std::ranges::none_of(survivors, is_as_new)) {
-        text += fmt::format(". {}, do not empty it: `flotilla replay {} NEW --include-uncertain` saves its data",
-                            has_others ? "Because it is newer than the usable directories" : "If no newer copy is left",
-                            directory);
-      }
+    if (error == Errc::removed && &newest_of(survivors) == &found) {
+      text +=
+          fmt::format(". {}, do not empty it: `flotilla replay {} NEW --include-uncertain` saves its data",
+                      has_others ? "Because it has the newest readable log" : "If no newer copy is left", directory);
     }
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);

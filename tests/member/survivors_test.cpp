@@ -118,7 +118,10 @@ TEST_CASE("a refused recovery gives advice that can be followed") {
   CHECK(says({odd}, "`flotilla replay 4 NEW --include-uncertain`"));
   odd.log.emplace().last_term = Term{4};
   odd.log->last_index = Index{9};
-  CHECK(says({survivor(1, 4, 8), odd}, "Because it is newer"));
+  CHECK(says({survivor(1, 4, 8), odd}, "Because it has the newest"));
+  Examination later = odd;
+  later.log->last_index = Index{20};
+  CHECK_FALSE(says({odd, later}, "replay"));
   CHECK_FALSE(says({survivor(1, 4, 9), odd}, "replay"));
 }
 
