@@ -34,8 +34,8 @@ class Category final : public std::error_category {
       case Errc::invalid_argument: return "an argument is not allowed. Nothing was changed";
       case Errc::command_failed: return "the command failed. Its writes were rolled back on every member";
       case Errc::outcome_unknown:
-        return "the command was sent, but its result did not arrive in time, so it may still take effect. Repeat the "
-               "call under the same CallOptions::request_id to learn its outcome";
+        return "the command was sent, but its result did not arrive in time, so it may still take effect. "
+               "Repeat the call only if you had set CallOptions::request_id";
       case Errc::in_use:
         return "the data directory is in use. Nothing was changed. Close the other DB, or end the process that has it "
                "open";

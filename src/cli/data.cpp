@@ -45,7 +45,7 @@ struct DataWords {
 Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
                           const std::vector<std::string>& arguments) {
   auto result = client.command(name, arguments, {.request_id = words.request_id}).get();
-  constexpr std::string_view advice = "Repeat the call under the same CallOptions::request_id";
+  constexpr std::string_view advice = "Repeat the call only if you had set CallOptions::request_id";
   if (result || result.error().message().find(advice) == std::string::npos) return result;
   const std::string& message = result.error().message();
   return fail(Errc::outcome_unknown,

@@ -281,9 +281,9 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
         why.replace(at, unsent.size(), "that copy was not passed on");
       result = fail(Errc::outcome_unknown,
                     fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
-                                "Repeat the call {}to learn its outcome",
+                                "Repeat the call {}",
                                 is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "",
-                                why, is_command ? "under the same CallOptions::request_id " : ""));
+                                why, is_command ? "only if you had set CallOptions::request_id" : "to complete it"));
     }
     // An exception would end the timer that watches the deadlines of all calls.
     if (const auto thrown = net::thrown_by([&] { call.done(std::move(result)); }))
