@@ -106,7 +106,8 @@ struct Arguments {
 /// Only Redis clients can call the commands that you add with read().
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
-/// write. A transaction (MULTI) can have any commands of Redis, but only one kind of those that you add with write().
+/// write. A transaction (MULTI) can have any commands of Redis, but only one kind of those that you add with write(),
+/// and then no scripts.
 class Commands {
  public:
   using WriteFn = std::function<Reply(WriteTxn&, const Args&)>;

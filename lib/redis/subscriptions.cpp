@@ -111,8 +111,9 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
 void Session::watch_leader() {
   if (!channels_[Channels::plain].contains(std::string(failover_channel))) return;
   const auto leader = db_.leader();
-  if (!known_leader_) known_leader_ = leader ? leader->address : Address();
-  if (leader && leader->address != known_leader_) return mailbox_->expel();
+  const Address address = leader ? leader->address : Address();  // a member that is cut off hears of no successor
+  if (!known_leader_) known_leader_ = address;
+  if (address != known_leader_) return mailbox_->expel();
   leader_check_.expires_after(std::chrono::milliseconds(250));
   leader_check_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
     if (const auto self = weak.lock(); self && !error) self->watch_leader();

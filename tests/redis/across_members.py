@@ -116,6 +116,19 @@ class AcrossMembers(unittest.TestCase):
         leader.start()
         self.cluster.wait_for(leader)
 
+    def test_a_client_of_sentinel_leaves_a_leader_that_is_cut_off(self):
+        leader = self.cluster.leader()
+        others = [member for member in self.cluster.members if member is not leader]
+        client = self.connect(self.cluster.members.index(leader))
+        client.ask('SUBSCRIBE', '+switch-master')
+        for member in others:
+            member.kill()
+        self.assertEqual(client.file.read(), b'')
+        for member in others:
+            member.start()
+        for member in self.cluster.members:
+            self.cluster.wait_for(member)
+
     def test_watch_notices_a_swap_that_was_undone(self):
         self.there.ask('SET', 'balance', 100)
         for swaps, outcome in (2, None), (0, []):
