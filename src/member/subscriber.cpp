@@ -57,7 +57,10 @@ Subscription& Subscription::operator=(Subscription&& other) noexcept {
 }
 
 Subscription::~Subscription() {
-  if (subscriber_) subscriber_->end();
+  while (const auto ending = subscriber_) {  // the handler may subscribe again before it returns
+    ending->end();
+    if (subscriber_ == ending) break;
+  }
 }
 
 FeedPosition Subscription::heard() const {
