@@ -123,12 +123,15 @@ Result<Content> content_of(const ReadTxn& txn, const client::FrameStream& client
       neighbors.load(key);
       neighbors.load(value);
       hash.pair(key, value);
-      checksum += state::checksum_of({key, value});
+      // A damaged branch page hides a pair from a search, but not from this scan.
+      const bool is_found = table.kind() == TableKind::plain ? table.contains(key) : table.contains(key, value);
+      if (is_found) checksum += state::checksum_of({key, value});
     }
     if (auto sound = state::Store::check_table(txn, name, checksum); !sound) return fail(sound.error());
     content.tables.push_back({name, table.size(), hash.digest()});
   }
   if (txn.error()) return fail(*txn.error());
+  if (auto sound = state::Store::check_rows(txn); !sound) return fail(sound.error());
   return content;
 }
 

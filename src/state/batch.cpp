@@ -247,11 +247,16 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
 /// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;
 /// MDB_NOTFOUND if there is no such timer.
 int Batch::end_timer(std::string_view id) {
-  std::string_view row;
+  StoredRow row;
   const std::string key = timer_key(id);
-  const int code = rows().get(key, row);
+  const int code = rows().get_stored(key, row);
   if (code != 0) return code;
-  if (row != parts_.command.content) return MDB_NOTFOUND;  // wrong data of the leader must not spread
+  // If the leader has diverged, its arguments must not spread.
+  if (row.value() != parts_.command.content && row.is_intact()) {
+    own_timer_ = encode_timer(id, row.value());
+    auto own = decode_command(own_timer_.view());
+    if (own && own->name == parts_.command.name) parts_.command.args = std::move(own->args);
+  }
   timer_ended_ = true;
   return rows().remove(key);
 }
@@ -376,7 +381,7 @@ Result<void> Batch::write_rows() {
   }
   if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
   if (code == 0 && configuration_changed_) {
-    code = rows.put(configuration_key, encode_configuration_row(applied_.configuration));
+    code = rows.put(configuration_key, raft::encode(applied_.configuration));
   }
   if (code == 0 && versions_changed_) code = rows.put(versions_key, encode(*applied_.versions));
   if (code != 0) return fail(lmdb::error_of(code, "record what was applied"));

@@ -124,6 +124,7 @@ class Batch {
   Effect effect_;  ///< of the entry that runs
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
+  SharedBytes own_timer_;  ///< see end_timer()
   bool timer_ended_ = false;
   std::size_t sweeps_ = 0;  ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;

@@ -100,6 +100,7 @@ class Walk {
   Result<void> take(std::uint64_t number, std::string_view key, std::string_view value, Place& in);
   Result<void> take_table(std::uint64_t number, std::string_view name, std::string_view record, Place& in);
   Result<void> take_free(std::uint64_t number, std::string_view value, Place& in);
+  void take_row(std::uint64_t number, const StoredRow& row, const Place& in);
   Result<void> read_rows();
 
   /// Takes the next pair of one of the application's tables.
@@ -166,7 +167,8 @@ class Walk {
   std::uint64_t free_ = 0;
   Content content_;
   ContentHash hash_;
-  bool reserved_ = false;  ///< the walk is in the reserved table
+  bool reserved_ = false;         ///< the walk is in the reserved table
+  std::optional<Error> bad_row_;  ///< counts only if the database has the format of this build
   /// Rows of the reserved table, without sessions and requests.
   std::map<std::string, std::string, std::less<>> rows_;
 };
@@ -302,16 +304,26 @@ Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_
   if (in.kind == Kind::sorted_duplicates && value.size() > key_bytes_max) {
     return damage(number, in, "a value is too long for its table");
   }
-  if (!reserved_) {
+  if (reserved_) {
+    take_row(number, {key, value}, in);
+  } else {
     take_pair(key, value);
-  } else if (!is_sound_row(key, value)) {
-    return damage(number, in, "a row of the reserved table is malformed");
-  } else if (!key.starts_with(session_prefix) && !key.starts_with(request_prefix) && !key.starts_with(expiry_prefix) &&
-             !key.starts_with(timer_prefix)) {
-    // There may be many of the other rows, and nothing here needs them.
-    rows_.emplace(key, value);
   }
   return {};
+}
+
+void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in) {
+  const std::string_view key = row.key;
+  if (!row.is_usable() || !is_sound_row(key, row.value())) {
+    if (!bad_row_) bad_row_ = damage(number, in, "a row of the reserved table is malformed").value();
+    return;
+  }
+  if (!row.is_intact()) content_.damaged_tables = {reserved_table};
+  // There may be many of these rows, and nothing here needs them.
+  if (key.starts_with(session_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
+      key.starts_with(timer_prefix))
+    return;
+  rows_.emplace(key, row.value());
 }
 
 Result<void> Walk::take_table(std::uint64_t number, std::string_view name, std::string_view record, Place& in) {
@@ -357,6 +369,7 @@ Result<void> Walk::read_rows() {
     value = row->second;
     return 0;
   });
+  if (bad_row_ && (applied || applied.error() != Errc::version_unsupported)) return fail(*bad_row_);
   if (!applied) return fail(applied.error());
   content_.applied = std::move(*applied);
   std::map<std::string, TableRow, std::less<>> recorded;

@@ -38,6 +38,8 @@ Result<MDB_txn*> begin(MDB_env* env, unsigned flags) {
 
 Error error_of(int code, std::string_view doing) {
   FLOTILLA_ASSERT(code != 0);
+  if (code == wrong_row)
+    return {Errc::damaged, fmt::format("{}: a row of the reserved table has a wrong checksum", doing)};
   const char* const what_to_do = code == MDB_MAP_FULL ? " (Options::map_size)" : "";
   return {errc_of(code), fmt::format("{}: {}{}", doing, mdb_strerror(code), what_to_do)};
 }

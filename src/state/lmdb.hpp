@@ -13,6 +13,9 @@
 
 namespace flotilla::state::lmdb {
 
+/// A code of our own, beside those of LMDB: the checksum of a row is wrong (rows.hpp).
+inline constexpr int wrong_row = -1000;
+
 /// Converts an error number of LMDB or of the system. The message is "<doing>: <reason>". Requires: code != 0.
 Error error_of(int code, std::string_view doing);
 

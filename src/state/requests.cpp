@@ -99,13 +99,14 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
 
 int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t time) {
   if (name.until <= time) return 0;
-  std::string_view bytes;
-  int code = rows.get(request_key(name.id), bytes);
-  if (code != 0) return code;
-  Request request = decode_request(bytes).value();
+  const std::string key = request_key(name.id);
+  StoredRow row;
+  int code = rows.get_stored(key, row);
+  if (code != 0 || !row.is_intact()) return code;  // a new checksum would hide the damage
+  Request request = decode_request(row.value()).value();
   if (name.until <= request.expires) return 0;
   code = rows.remove(expiry_key(std::exchange(request.expires, name.until), request.index));
-  if (code == 0) code = rows.put(request_key(name.id), encode(request));
+  if (code == 0) code = rows.put(key, encode(request));
   return code == 0 ? rows.put(expiry_key(name.until, request.index), name.id) : code;
 }
 

@@ -1,5 +1,7 @@
 #include "state/rows.hpp"
 
+#include <algorithm>
+
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
@@ -21,22 +23,31 @@ std::string id_key(std::string_view prefix, std::uint64_t id) {
   return key;
 }
 
-/// Appends a checksum to a row.
-std::string sealed(std::string row) {
-  const std::uint32_t crc = crc32c(row);
-  Encoder(row).u32(crc);
-  return row;
+/// Every build must be able to read the row `format`, so it has none.
+std::size_t checksum_bytes(std::string_view key) {
+  return key == format_key ? 0 : sizeof(std::uint32_t);
 }
 
-/// Returns the row without its checksum; nullopt if that is wrong.
-std::optional<std::string_view> unsealed(std::string_view bytes) {
-  if (bytes.size() < sizeof(std::uint32_t)) return std::nullopt;
-  const std::string_view row = bytes.substr(0, bytes.size() - sizeof(std::uint32_t));
-  if (crc32c(row) != get_fixed<std::uint32_t>(row.data() + row.size())) return std::nullopt;
-  return row;
+std::uint32_t row_checksum(std::string_view key, std::string_view value) {
+  return crc32c(value, crc32c(key));
 }
 
 }  // namespace
+
+std::string_view StoredRow::value() const {
+  return bytes.substr(0, bytes.size() - std::min(bytes.size(), checksum_bytes(key)));
+}
+
+bool StoredRow::is_intact() const {
+  if (checksum_bytes(key) == 0) return true;
+  if (bytes.size() < checksum_bytes(key)) return false;
+  return row_checksum(key, value()) == get_fixed<std::uint32_t>(bytes.data() + value().size());
+}
+
+bool StoredRow::is_usable() const {
+  return key.starts_with(table_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
+         key.starts_with(timer_prefix) || is_intact();
+}
 
 std::string table_key(std::string_view name) {
   return std::string(table_prefix).append(name);
@@ -103,22 +114,18 @@ std::optional<TableRow> decode_table(std::string_view bytes) {
 
 std::string encode(const AppliedRow& row) {
   std::string out;
-  out.reserve(5 * sizeof(std::uint64_t) + sizeof(std::uint32_t));
+  out.reserve(5 * sizeof(std::uint64_t));
   Encoder(out)
       .u64(row.index.value)
       .u64(row.term.value)
       .u64(row.time)
       .u64(row.configuration_index.value)
       .u64(row.digest);
-  return sealed(std::move(out));
-}
-
-std::string encode_configuration_row(const raft::Configuration& configuration) {
-  return sealed(raft::encode(configuration));
+  return out;
 }
 
 bool decode_applied(std::string_view bytes, AppliedRow& row) {
-  Decoder in(unsealed(bytes).value_or(""));
+  Decoder in(bytes);
   row.index.value = in.u64();
   row.term.value = in.u64();
   row.time = in.u64();
@@ -170,15 +177,36 @@ std::optional<MemberRow> decode_node(std::string_view bytes) {
 
 int Rows::put(std::string_view key, std::string_view value) const {
   MDB_val key_val = lmdb::to_val(key);
-  MDB_val value_val = lmdb::to_val(value);
-  return mdb_put(txn_, dbi_, &key_val, &value_val, 0);
+  MDB_val room{value.size() + checksum_bytes(key), nullptr};
+  if (const int code = mdb_put(txn_, dbi_, &key_val, &room, MDB_RESERVE); code != 0) return code;
+  char* const end = std::copy(value.begin(), value.end(), static_cast<char*>(room.mv_data));
+  if (checksum_bytes(key) > 0) put_fixed(end, row_checksum(key, value));
+  return 0;
 }
 
-int Rows::get(std::string_view key, std::string_view& value) const {
+int Rows::get_stored(std::string_view key, StoredRow& row) const {
   MDB_val key_val = lmdb::to_val(key);
   MDB_val value_val{};
   const int code = mdb_get(txn_, dbi_, &key_val, &value_val);
-  if (code == 0) value = lmdb::to_view(value_val);
+  if (code == 0) row = {key, lmdb::to_view(value_val)};
+  return code;
+}
+
+int Rows::get(std::string_view key, std::string_view& value) const {
+  StoredRow row;
+  if (const int code = get_stored(key, row); code != 0) return code;
+  if (!row.is_usable()) return lmdb::wrong_row;
+  value = row.value();
+  return 0;
+}
+
+int Rows::accept_damage() const {
+  std::vector<std::pair<std::string, std::string>> damaged;
+  int code = each_stored({}, applied_key, [&](const StoredRow& row) {
+    if (!row.is_intact()) damaged.emplace_back(row.key, row.value());
+    return true;
+  });
+  for (const auto& [key, value] : damaged) code = code == 0 ? put(key, value) : code;
   return code;
 }
 
@@ -208,7 +236,7 @@ Result<Applied> read_applied(const GetRow& get) {
   Applied applied{row.index, row.term, row.time, {}, row.configuration_index, row.digest};
   int code = get(configuration_key, bytes);
   if (code == 0) {
-    auto configuration = raft::decode_configuration(unsealed(bytes).value_or(""));
+    auto configuration = raft::decode_configuration(bytes);
     if (!configuration) return fail(Errc::damaged, "the configuration row is malformed");
     applied.configuration = std::move(*configuration);
   } else if (code != MDB_NOTFOUND) {

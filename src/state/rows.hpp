@@ -18,10 +18,10 @@
 
 namespace flotilla::state {
 
-inline constexpr std::uint32_t format_version = 4;
+inline constexpr std::uint32_t format_version = 5;
 
 inline constexpr std::string_view format_key = "format";
-inline constexpr std::string_view applied_key = "applied";
+inline constexpr std::string_view applied_key = "applied";  ///< the first of all keys
 inline constexpr std::string_view configuration_key = "configuration";
 inline constexpr std::string_view versions_key = "versions";
 inline constexpr std::string_view table_prefix = "table/";
@@ -64,8 +64,6 @@ struct AppliedRow {
 std::string encode(const AppliedRow& row);
 bool decode_applied(std::string_view bytes, AppliedRow& row);
 
-std::string encode_configuration_row(const raft::Configuration& configuration);
-
 std::string encode(const VersionsInUse& versions);
 std::optional<VersionsInUse> decode_versions(std::string_view bytes);
 
@@ -84,31 +82,53 @@ struct MemberRow {
 std::string encode(const MemberRow& row);
 std::optional<MemberRow> decode_node(std::string_view bytes);
 
+/// A row as LMDB stores it: its value, and then a checksum of its key and its value.
+struct StoredRow {
+  std::string_view key;
+  std::string_view bytes;
+
+  std::string_view value() const;
+  bool is_intact() const;
+  /// Whether a member can run with this row. Rows about the cluster must be intact, because it would mislead other members
+  /// with them. The others are checked, repaired and salvaged like the application's tables.
+  bool is_usable() const;
+};
+
 /// The reserved table in one transaction. All functions return LMDB's code.
 class Rows {
  public:
   Rows(MDB_txn* txn, MDB_dbi dbi) : txn_(txn), dbi_(dbi) {}
 
+  /// Requires: neither view points into the database.
   int put(std::string_view key, std::string_view value) const;
   /// MDB_NOTFOUND if the row does not exist.
   int get(std::string_view key, std::string_view& value) const;
+  int get_stored(std::string_view key, StoredRow& row) const;
+  /// Gives each damaged row the checksum of what it now contains.
+  int accept_damage() const;
   /// Succeeds if the row does not exist.
   int remove(std::string_view key) const;
   /// Calls visit(key, value) for all rows whose keys begin with `prefix`, in order, until it returns false.
   template <class Visit>
   int each(std::string_view prefix, Visit visit) const {
-    return each(prefix, prefix, std::move(visit));
+    bool is_usable = true;
+    const int code = each_stored(prefix, prefix, [&](const StoredRow& row) {
+      is_usable = row.is_usable();
+      return is_usable && visit(row.key, row.value());
+    });
+    return is_usable ? code : lmdb::wrong_row;
   }
-  /// Like the function above, but begins with the key `from`.
+  /// Like each(), but begins with the key `from`, checks nothing, and calls visit(StoredRow).
   template <class Visit>
-  int each(std::string_view prefix, std::string_view from, Visit visit) const {
+  int each_stored(std::string_view prefix, std::string_view from, Visit visit) const {
     MDB_cursor* raw = nullptr;
     if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
     const lmdb::CursorOwner cursor(raw);
     MDB_val key = lmdb::to_val(from);
     MDB_val value{};
     int code = mdb_cursor_get(raw, &key, &value, MDB_SET_RANGE);
-    while (code == 0 && lmdb::to_view(key).starts_with(prefix) && visit(lmdb::to_view(key), lmdb::to_view(value))) {
+    while (code == 0 && lmdb::to_view(key).starts_with(prefix) &&
+           visit(StoredRow{lmdb::to_view(key), lmdb::to_view(value)})) {
       code = mdb_cursor_get(raw, &key, &value, MDB_NEXT);
     }
     return code == MDB_NOTFOUND ? 0 : code;

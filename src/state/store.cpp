@@ -164,6 +164,7 @@ Result<void> Store::accept_damage(const std::filesystem::path& directory, const 
     const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
     if (code != 0) return fail(lmdb::error_of(code, "record a checksum"));
   }
+  if (const int code = rows.accept_damage(); code != 0) return fail(lmdb::error_of(code, "record a checksum"));
   auto begun = txn->commit().and_then([&] { return (*store)->begin_checkpoint(); });
   if (!begun) return fail(begun.error());
   // finish_checkpoint() would mark the database as wrong.
@@ -412,12 +413,25 @@ Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {
 Result<void> Store::check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum) {
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
   const Environment& env = state.database().environment();
-  const auto row = decode_table(state.get(env.reserved(), table_key(table)).value_or(""));
+  const std::string key = table_key(table);
+  const auto row = decode_table(StoredRow{key, state.get(env.reserved(), key).value_or("")}.value());
   if (txn.error()) return fail(*txn.error());
   if (row && row->checksum == checksum) return {};
   auto damage = check_checksums({table});
   env.record_damage(damage.error());
   return damage;
+}
+
+Result<void> Store::check_rows(const ReadTxn& txn) {
+  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
+  const Environment& env = state.database().environment();
+  bool is_intact = true;
+  const int code = Rows(state.txn(), env.reserved()).each_stored({}, applied_key, [&](const StoredRow& row) {
+    return is_intact = row.is_intact();
+  });
+  if (code != 0) return fail(lmdb::error_of(code, "read the reserved table"));
+  if (is_intact) return {};
+  return check_checksums({reserved_table}).or_else([&](const Error& damage) { env.record_damage(damage); });
 }
 
 // --- What this store knows

@@ -29,8 +29,9 @@ bool is_sound_timer(std::string_view key, std::string_view value) {
 
 int first_due(const Rows& rows, std::uint64_t& time) {
   time = no_timer;
-  return rows.each(timer_prefix, [&](std::string_view key, std::string_view) {
-    time = due_time(key.substr(timer_prefix.size()));
+  return rows.each_stored(timer_prefix, timer_prefix, [&](const StoredRow& row) {
+    // A wrong time would hold up all later timers, so due_timers() must find it now.
+    time = row.is_intact() ? due_time(row.key.substr(timer_prefix.size())) : 0;
     return false;
   });
 }
@@ -40,9 +41,11 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
   DueTimers due;
   std::size_t bytes = 0;
   std::size_t skipped = 0;
-  CommandPayload decoded;
   bool is_sound = true;
-  const auto visit = [&](std::string_view key, std::string_view call) {
+  const auto visit = [&](const StoredRow& row) {
+    is_sound = row.is_intact();
+    if (!is_sound) return false;
+    const std::string_view key = row.key, call = row.value();
     const std::string_view id = key.substr(timer_prefix.size());
     if (due_time(id) > time) return false;
     if (due.commands.size() == due_max || bytes >= due_bytes_max || skipped == skipped_max) {
@@ -52,12 +55,11 @@ Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_v
     if (skips(id, Decoder(call).bytes())) return ++skipped > 0;
     due.commands.push_back(encode_timer(id, call));
     bytes += due.commands.back().size();
-    is_sound = decode_command(due.commands.back().view(), decoded);
-    return is_sound;
+    return true;
   };
-  const int code = rows.each(timer_prefix, from.empty() ? timer_prefix : from, visit);
+  const int code = rows.each_stored(timer_prefix, from.empty() ? timer_prefix : from, visit);
   if (code != 0) return fail(lmdb::error_of(code, "read the timers"));
-  if (!is_sound) return fail(Errc::damaged, "a timer is malformed");
+  if (!is_sound) return fail(Errc::damaged, "a timer has changed on the disk, so this member starts no more timers");
   return due;
 }
 

@@ -125,8 +125,8 @@ void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi rese
 DigestAt ReadTxnState::applied() {
   if (!applied_) {
     state::AppliedRow row;
-    const auto bytes = get(reserved_, state::applied_key);
-    if (bytes && state::decode_applied(*bytes, row)) applied_ = DigestAt{row.index, row.digest};
+    const state::StoredRow stored{state::applied_key, get(reserved_, state::applied_key).value_or("")};
+    if (stored.is_intact() && state::decode_applied(stored.value(), row)) applied_ = DigestAt{row.index, row.digest};
   }
   return applied_.value_or(DigestAt());
 }

@@ -293,12 +293,44 @@ TEST_CASE("a timer that has changed on the leader's disk does not run on the oth
   Cluster cluster(3, [](Options& options) { options.election_timeout = std::chrono::seconds(1); });
   const std::size_t leader = cluster.leader();
   const std::size_t follower = cluster.follower();
+  for (std::size_t i = 0; i < 3; ++i) REQUIRE(cluster[i].command("time", {}).get());  // no session is registered later
   REQUIRE(cluster[leader].command("put_later", {"alice", "balance 100"}).get());
   const std::filesystem::path file = cluster.options(leader).data_dir / "state" / "data.mdb";
   REQUIRE(change_bytes(file, std::string("\13\0\0\0balance 100", 15), changed) > 0);
   eventually([&] { return get(cluster[follower], "alice") != "(none)"; });
   REQUIRE(get(cluster[follower], "alice") == "balance 100");
   eventually([&] { return is_repaired(cluster[leader]); });
+}
+
+TEST_CASE("a request id that has changed on the disk is found, and can be salvaged") {
+  Cluster cluster(1);
+  const Options& options = cluster.options(0);
+  // A later entry would copy the page while it is being changed.
+  eventually([&] { return !cluster[0].status().members.front().address.empty(); });
+  REQUIRE(cluster[0].command("put", {"a", "1"}, {.request_id = "balance 100"}).get());
+  REQUIRE(cluster[0].checkpoint().get());
+  flip_balance(options.data_dir);
+  SUBCASE("by a backup") {
+    CHECK_FALSE(cluster[0].backup(cluster.path() / "backup").get());
+  }
+  SUBCASE("by a comparison") {
+    CHECK(has(flotilla_program("compare -c " + options.listen).output, "__flotilla"));
+  }
+  cluster.stop(0);
+  CHECK_FALSE(DB::open(options, test_commands()));
+  REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
+  CHECK(DB::open(options, test_commands()));
+}
+
+TEST_CASE("a member does not start if the commands of another member have changed on its disk") {
+  Cluster cluster(2);
+  put_balance(cluster[0]);
+  cluster.stop(0);
+  REQUIRE(change_bytes(cluster.options(0).data_dir / "state" / "data.mdb", "put_later", "put_laser") > 0);
+  cluster.options(0).verify_bytes_max = 0;
+  const auto refused = DB::open(cluster.options(0), test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::damaged);
 }
 
 TEST_CASE("damage that a start has found is remembered") {

@@ -1,6 +1,8 @@
 // The rows that a store keeps for itself, as src/state/FORMAT.md describes them, and databases of other formats.
 #include <doctest/doctest.h>
 
+#include "base/codec.hpp"
+#include "base/crc32c.hpp"
 #include "state/store.hpp"
 #include "state/support.hpp"
 
@@ -21,19 +23,23 @@ TEST_CASE("the reserved table has the documented rows") {
   rig.close();
   std::map<std::string, std::string> rows;
   const auto all = dump(rig.options().directory);
-  for (const auto& [key, value] : all.at("__flotilla")) rows[to_hex(key)] = to_hex(value);
+  for (const auto& [key, value] : all.at("__flotilla")) {
+    const std::string bare = key == "format" ? value : value.substr(0, value.size() - 4);
+    if (key != "format")
+      CHECK(flotilla::get_fixed<std::uint32_t>(value.data() + bare.size()) == flotilla::crc32c(key + bare));
+    rows[to_hex(key)] = to_hex(bare);
+  }
   const auto key = [](std::string_view text, std::string_view id = {}) {
     return to_hex(std::string(text)) + std::string(id);
   };
-  CHECK(rows.at(key("format")) == "04000000");
+  CHECK(rows.at(key("format")) == "05000000");
   CHECK(rows.at(key("applied")) ==
         "0700000000000000"
         "0100000000000000"
         "47420f0000000000"
         "0100000000000000"
-        "3c2ad6f38eecc837"
-        "3a9b405f");
-  CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)) + "a44ed928");
+        "3c2ad6f38eecc837");
+  CHECK(rows.at(key("configuration")) == to_hex(flotilla::raft::encode(configuration)));
   CHECK(rows.at(key("table/t")) == "008f6a2c7ea106eb29");
   CHECK(rows.at(key("table/d")) == "018f6a2c7ea106eb29");
   CHECK(rows.at(key("node/", "0000000000000102")) ==
@@ -87,13 +93,15 @@ TEST_CASE("a database with another format, or made by another program, is refuse
     Rig rig;
     REQUIRE(rig.command("put", {"t", "k", "v"}));
     rig.close();
-    change(rig.options().directory, table, key, value);
+    std::string row = value;
+    flotilla::Encoder(row).u32(flotilla::crc32c(key + value));
+    change(rig.options().directory, table, key, row);
     accept_changes(rig.options().directory);
     auto opened = Store::open(rig.options(), test_commands());
     REQUIRE_FALSE(opened);
     return opened.error();
   };
-  CHECK(refused("__flotilla", "format", std::string("\5\0\0\0", 4)) == Errc::version_unsupported);
+  CHECK(refused("__flotilla", "format", std::string("\6\0\0\0", 4)) == Errc::version_unsupported);
   CHECK(refused("__flotilla", "applied", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "configuration", "short") == Errc::damaged);
   CHECK(refused("__flotilla", "session/12345678", "short") == Errc::damaged);

@@ -179,3 +179,12 @@ TEST_CASE("a timer for a time before 1970 is due at once") {
 }
 
 TEST_SUITE_END();
+
+TEST_CASE("a timer runs with the arguments of this member, even if the leader has others") {
+  Rig rig, leader;
+  start(rig, 100, "right");
+  start(leader, 100, "wrong");
+  CHECK(fire(rig, due(leader, 100).at(0)));
+  CHECK(runs(rig, "right") == "1");
+  CHECK(runs(rig, "wrong") == "0");
+}
