@@ -137,8 +137,12 @@ std::optional<bool> Matcher::try_match(std::string_view pattern, std::string_vie
       std::string_view rest = pattern.substr(1);
       bool same = pattern[0] == '?';
       if (pattern[0] == '[') {
-        same = in_set(rest, text[0], any_case);
+        std::string_view affordable = rest.substr(0, allowed_ - steps_);
+        const std::size_t before = affordable.size();
+        same = in_set(affordable, text[0], any_case);
+        rest.remove_prefix(before - affordable.size());
         steps_ += pattern.size() - rest.size();
+        if (steps_ > allowed_) return std::nullopt;
       } else if (!same) {
         const bool quoted = pattern[0] == '\\' && !rest.empty();
         const char wanted = quoted ? rest[0] : pattern[0];

@@ -124,6 +124,9 @@ def no_pattern_takes_long(ours):
                     ['COMMAND', 'LIST', 'FILTERBY', 'PATTERN', wide]):
         assert b'too long to match' in ours.ask(*command), command[0]
     assert b'too long to match' in [ours.ask(*words) for words in (['MULTI'], ['KEYS', pattern], ['EXEC'])][-1]
+    for number in range(30):
+        plain.ask('SUBSCRIBE', number)
+    assert b'too long to match' in ours.ask('PUBSUB', 'CHANNELS', wide[1:])
     ann = another(ours, ['~' + pattern, '&' + pattern])
     assert b'NOPERM' in ann.ask('SCARD', text) and b'NOPERM' in ann.ask('PUBLISH', text, 1)
 
