@@ -189,7 +189,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     if (frame.type == client::answer_frame) {
       in.u64();
       const auto code = static_cast<Errc>(in.u32());
-      if (code != Errc{}) return finish(fail(code, std::string(in.rest())));
+      if (code != Errc{}) return finish(fail(code, fmt::format("{} answered: {}", link_->address(), in.rest())));
       size_ = in.u64();
     } else if (frame.type == client::data_frame) {
       if (auto written = file_->write_at(written_, in.rest()); !written) return finish(written);

@@ -130,6 +130,11 @@ Link::Options Link::known() const {
   return {addresses_, options_.only_these, true, cluster_id_};
 }
 
+Address Link::address() const {
+  const std::lock_guard lock(mutex_);
+  return addresses_[next_];
+}
+
 std::string Link::reasons() const {
   const std::lock_guard lock(mutex_);
   std::string text;

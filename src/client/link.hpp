@@ -65,6 +65,8 @@ class Link : public std::enable_shared_from_this<Link> {
   std::chrono::steady_clock::time_point greeted_at() const;
   /// While this is set, the link does not leave a member only because that knows no leader, or is busy for some seconds.
   void stay(bool stays) { stays_ = stays; }
+  /// The address that is in use, or is being tried.
+  Address address() const;
   /// What became of each address: "A: connection refused; B: knows no leader".
   std::string reasons() const;
 
