@@ -31,26 +31,6 @@ constexpr std::uint64_t free_disk_min = std::uint64_t{512} << 20;
 /// The operator should have time to react. With a later end, the measured rate says too little.
 constexpr std::chrono::hours disk_full_soon{12};
 
-/// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
-/// A leader that was cut off may still believe that it leads, but its term is older.
-const Status* best_informed(const std::vector<MemberAnswer>& answers) {
-  const auto rank = [](const Status& status) {
-    return std::tuple(leads(status), leads(status) ? status.term : Term(), status.commit_index);
-  };
-  const Status* best = nullptr;
-  for (const MemberAnswer& answer : answers) {
-    if (!answer.status || answer.status->members.empty()) continue;
-    if (best != nullptr && answer.status->cluster_id != best->cluster_id) continue;
-    if (best == nullptr || rank(*answer.status) > rank(*best)) best = &*answer.status;
-  }
-  return best;
-}
-
-/// Such an error has no code of its own, but it always names the option.
-bool refuses_the_secret(const MemberAnswer& answer) {
-  return !answer.status && answer.status.error().message().find("Options::secret_file") != std::string::npos;
-}
-
 /// Collects what is wrong with the members of one cluster.
 class Assessment {
  public:
@@ -69,6 +49,12 @@ class Assessment {
     const bool available = judge_cluster();
     if (auto change = unfinished_change(health_.members); change && (!available || health_.working < health_.voters))
       health_.problems.insert(health_.problems.begin(), std::move(*change));
+    if (available && std::ranges::any_of(health_.members, reports_dispute)) {
+      report("The members have different data, and no majority can decide which is right.",
+             "Before you start, restart or empty any member, make the right one the leader with `flotilla transfer`. A "
+             "member that "
+             "needs a snapshot gets the leader's data, and then helps to outvote the others.");
+    }
     const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
     if (available && leads(best_) && std::ranges::count_if(health_.members, could_lead) == 1 &&
         storing() > health_.needed) {
@@ -221,14 +207,16 @@ class Assessment {
           "No voter that answers has usable data, so no commands complete.",
           "Start a voter whose data is right, or a program that has the commands which the members below lack. If they "
           "report damage and there is no such voter, keep all directories and see \"After a value has changed on the "
-          "disk\" in docs/recovery.md.");
+          "disk\" in docs/recovery.md. If a command is not deterministic, see \"Members have different data\" in "
+          "docs/troubleshooting.md.");
       return false;
     }
     if (!leads(best_) || !best_.fenced) return true;
-    report("The leader completes no commands, because its data is wrong or old.",
-           "Another voter usually takes over within seconds. If none does, start all voters that do not answer. Only "
-           "if that is impossible, keep all directories and see "
-           "\"After a value has changed on the disk\" in docs/recovery.md.");
+    report(
+        "The leader completes no commands, because its data is wrong or old.",
+        "Another voter usually takes over within seconds. If none does, start all voters that do not answer. If that "
+        "is impossible or does not help, keep all directories and see "
+        "\"After a value has changed on the disk\" in docs/recovery.md.");
     return false;
   }
 

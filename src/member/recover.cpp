@@ -119,6 +119,11 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
           fmt::format(". {}, do not empty it: `flotilla replay {} NEW --include-uncertain` saves its data",
                       has_others ? "Because it has the newest readable log" : "If no newer copy is left", directory);
     }
+    const auto is_right = [](const Examination& one) {
+      return is_usable(one) && !one.diverged && !one.has_damaged_tables();
+    };
+    if (error == Errc::removed && has_others && std::ranges::none_of(survivors, is_right))
+      text += ". Keep it until the cluster works, because none of the others is sound";
     if (error == Errc::rolled_back) {
       text += fmt::format(". If no better copy of the data is left, remove {}/rolled_back and repeat this", directory);
     }

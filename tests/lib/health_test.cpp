@@ -523,3 +523,10 @@ TEST_CASE("advice names a member by its id if another one has the same address")
   cluster.stop(2);
   says(assess(cluster.answers), "flotilla replace 0000000000000003 NEW_ADDRESS");
 }
+
+TEST_CASE("a dispute about the data comes before the advice to start a member") {
+  Cluster cluster;
+  cluster.stop(2);
+  cluster[1].diverged = Error(Errc::diverged, "no majority of the voters agrees");
+  CHECK(assess(cluster.answers).problems.front().next.starts_with("Before you start, restart or empty any member"));
+}
