@@ -251,11 +251,12 @@ int Batch::end_timer(std::string_view id) {
   const std::string key = timer_key(id);
   const int code = rows().get_stored(key, row);
   if (code != 0) return code;
-  // If the leader has diverged, its arguments must not spread.
+  // If the leader has diverged, its command and arguments must not spread.
   if (row.value() != parts_.command.content && row.is_intact()) {
     own_timer_ = encode_timer(id, row.value());
     auto own = decode_command(own_timer_.view());
-    if (own && own->name == parts_.command.name) parts_.command.args = std::move(own->args);
+    if (!own || own->name != parts_.command.name) return MDB_NOTFOUND;
+    parts_.command.args = std::move(own->args);
   }
   timer_ended_ = true;
   return rows().remove(key);

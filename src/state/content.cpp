@@ -314,7 +314,8 @@ Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_
 
 void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in) {
   const std::string_view key = row.key;
-  if (!row.is_usable() || !is_sound_row(key, row.value())) {
+  const bool can_be_loaded = key.starts_with(session_prefix) || row.is_usable();
+  if (!can_be_loaded || !is_sound_row(key, row.value())) {
     if (!bad_row_) bad_row_ = damage(number, in, "a row of the reserved table is malformed").value();
     return;
   }

@@ -99,7 +99,9 @@ Result<Loaded> load_rows(std::shared_ptr<Environment> env, unsigned readers_max)
   if (!applied) return fail(applied.error());
   Loaded loaded{nullptr, std::move(*applied), {}, {}};
 
-  if (!loaded.sessions.load(rows, code)) return fail(Errc::damaged, "a session row is malformed");
+  bool is_intact = true;
+  if (!loaded.sessions.load(rows, code, is_intact)) return fail(Errc::damaged, "a session row is malformed");
+  if (!is_intact) env->record_damage(check_checksums({reserved_table}).error());
   if (code == 0) code = first_due(rows, loaded.applied.next_timer);
   if (code != 0) return fail(lmdb::error_of(code, "read the sessions and timers"));
   auto catalog = load_tables(txn->get(), rows);

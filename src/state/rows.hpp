@@ -89,8 +89,8 @@ struct StoredRow {
 
   std::string_view value() const;
   bool is_intact() const;
-  /// Whether a member can run with this row. Rows about the cluster must be intact, because it would mislead other members
-  /// with them. The others are checked, repaired and salvaged like the application's tables.
+  /// Whether Rows::get() and Rows::each() return this row. They do not check the rows of tables, requests and timers, which
+  /// are verified together with the application's tables. All other rows must be intact.
   bool is_usable() const;
 };
 

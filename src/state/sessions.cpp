@@ -108,11 +108,12 @@ std::optional<Session> decode_session_row(std::string_view bytes) {
   return session;
 }
 
-bool Sessions::load(const Rows& rows, int& code) {
+bool Sessions::load(const Rows& rows, int& code, bool& is_intact) {
   bool whole = true;
-  code = rows.each(session_prefix, [&](std::string_view key, std::string_view value) {
-    const auto id = id_of_key(key, session_prefix);
-    auto session = decode_session_row(value);
+  code = rows.each_stored(session_prefix, session_prefix, [&](const StoredRow& row) {
+    if (!row.is_intact()) is_intact = false;
+    const auto id = id_of_key(row.key, session_prefix);
+    auto session = decode_session_row(row.value());
     whole = id && session;
     if (whole) sessions_.insert_or_assign(*id, std::move(*session));
     return whole;

@@ -79,8 +79,9 @@ class Sessions {
   /// Largest number of results and session_full refusals together. A session that exceeds it ends.
   static constexpr std::size_t answers_max = 65'536;
 
-  /// Reads all rows. Returns false if they are damaged. `code` becomes LMDB's code.
-  bool load(const Rows& rows, int& code);
+  /// Reads all rows. Returns false if one is malformed. `code` becomes LMDB's code. A session with a wrong checksum only
+  /// clears `is_intact`, so that the database can still be repaired or salvaged.
+  bool load(const Rows& rows, int& code, bool& is_intact);
 
   /// Registers a session. Returns an empty result, or proposal_dropped.
   Result<Bytes> open(const SessionPayload& payload);

@@ -322,6 +322,19 @@ TEST_CASE("a request id that has changed on the disk is found, and can be salvag
   CHECK(DB::open(options, test_commands()));
 }
 
+TEST_CASE("an only voter with a damaged result in its session does not start, but can be salvaged") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  options.verify_bytes_max = 0;
+  Commands commands;
+  commands.add("answer", [](WriteTxn&, const Args&) -> Result<Bytes> { return "balance 100"; });
+  REQUIRE(DB::open(options, commands).value().command("answer", {}).get());
+  flip_balance(options.data_dir);
+  CHECK_FALSE(DB::open(options, commands));
+  REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
+  CHECK(DB::open(options, commands));
+}
+
 TEST_CASE("a member does not start if the commands of another member have changed on its disk") {
   Cluster cluster(2);
   put_balance(cluster[0]);

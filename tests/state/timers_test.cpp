@@ -178,8 +178,6 @@ TEST_CASE("a timer for a time before 1970 is due at once") {
   CHECK(due(rig, 0).size() == 1);
 }
 
-TEST_SUITE_END();
-
 TEST_CASE("a timer runs with the arguments of this member, even if the leader has others") {
   Rig rig, leader;
   start(rig, 100, "right");
@@ -188,3 +186,16 @@ TEST_CASE("a timer runs with the arguments of this member, even if the leader ha
   CHECK(runs(rig, "right") == "1");
   CHECK(runs(rig, "wrong") == "0");
 }
+
+TEST_CASE("a timer stays if the leader appends another command for it") {
+  Rig rig, leader;
+  start(rig, 100, "right");
+  REQUIRE(leader.run([](WriteTxn& txn) -> Result<Bytes> {
+    return txn.schedule(at(100), "put", {"runs", "wrong", "1"});
+  }));
+  CHECK_FALSE(fire(rig, due(leader, 100).at(0)));
+  CHECK(runs(rig, "wrong") == "0");
+  CHECK(due(rig, 100).size() == 1);
+}
+
+TEST_SUITE_END();
