@@ -31,6 +31,21 @@ constexpr std::uint64_t free_disk_min = std::uint64_t{512} << 20;
 /// The operator should have time to react. With a later end, the measured rate says too little.
 constexpr std::chrono::hours disk_full_soon{12};
 
+/// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
+/// A leader that was cut off may still believe that it leads, but its term is older.
+const Status* best_informed(const std::vector<MemberAnswer>& answers) {
+  const auto rank = [](const Status& status) {
+    return std::tuple(leads(status), leads(status) ? status.term : Term(), status.commit_index);
+  };
+  const Status* best = nullptr;
+  for (const MemberAnswer& answer : answers) {
+    if (!answer.status || answer.status->members.empty()) continue;
+    if (best != nullptr && answer.status->cluster_id != best->cluster_id) continue;
+    if (best == nullptr || rank(*answer.status) > rank(*best)) best = &*answer.status;
+  }
+  return best;
+}
+
 /// Collects what is wrong with the members of one cluster.
 class Assessment {
  public:
@@ -52,8 +67,7 @@ class Assessment {
     if (available && std::ranges::any_of(health_.members, reports_dispute)) {
       report("The members have different data, and no majority can decide which is right.",
              "Before you start, restart or empty any member, make the right one the leader with `flotilla transfer`. A "
-             "member that "
-             "needs a snapshot gets the leader's data, and then helps to outvote the others.");
+             "member that needs a snapshot gets the leader's data, and then helps to outvote the others.");
     }
     const auto could_lead = [](const MemberHealth& one) { return one.info.voter && one.has_room; };
     if (available && leads(best_) && std::ranges::count_if(health_.members, could_lead) == 1 &&

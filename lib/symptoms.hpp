@@ -7,8 +7,6 @@
 #include <cstring>
 #include <string>
 #include <string_view>
-#include <tuple>
-#include <vector>
 
 #include <fmt/format.h>
 
@@ -92,21 +90,6 @@ inline bool are_copies(const Status& a, const Status& b) {
   };
   if (a.node_id != b.node_id) return false;
   return a.listen != b.listen || (is_listed(a) && is_listed(b) && own_address(a) != own_address(b));
-}
-
-/// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
-/// A leader that was cut off may still believe that it leads, but its term is older.
-inline const Status* best_informed(const std::vector<MemberAnswer>& answers) {
-  const auto rank = [](const Status& status) {
-    return std::tuple(leads(status), leads(status) ? status.term : Term(), status.commit_index);
-  };
-  const Status* best = nullptr;
-  for (const MemberAnswer& answer : answers) {
-    if (!answer.status || answer.status->members.empty()) continue;
-    if (best != nullptr && answer.status->cluster_id != best->cluster_id) continue;
-    if (best == nullptr || rank(*answer.status) > rank(*best)) best = &*answer.status;
-  }
-  return best;
 }
 
 /// Such an error has no code of its own, but it always names the option.

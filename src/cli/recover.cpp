@@ -129,8 +129,7 @@ Error offer_salvage(const member::Examination& found) {
     const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
             fmt::format("{0} has the newest log, but its data was damaged or differed from that of a majority. Nothing "
-                        "was changed. "
-                        "With the right program, `flotilla replay {0} NEW --include-uncertain "
+                        "was changed. With the right program, `flotilla replay {0} NEW --include-uncertain "
                         "--accept-changed-replay{1}` rebuilds the data. Otherwise, recover another member and lose "
                         "the entries that only this one has, or repeat this with --salvage to keep the wrong data",
                         found.directory.string(), is_complete ? "" : " --backup FILE")};

@@ -47,6 +47,10 @@ bool may_rejoin(const Examination& one, const std::vector<Examination>& survivor
   return can_start(one) && !leads_alone && std::ranges::none_of(survivors, knows_more);
 }
 
+bool needs_repair(const Examination& found) {
+  return found.has_damaged_tables() || found.diverged;
+}
+
 bool is_usable(const Examination& found) {
   return found.sound() || is_interrupted(found);
 }
@@ -68,7 +72,7 @@ const Examination& newest_of(const std::vector<Examination>& survivors) {
 std::string advice_for_backup(Index needed, const std::vector<Examination>& survivors) {
   std::string text = fmt::format(", with a backup that reaches entry {}", needed.value);
   const auto source = std::ranges::find_if(survivors, [&](const Examination& one) {
-    return can_start(one) && !one.diverged && !one.has_damaged_tables() && one.last && one.last->index >= needed;
+    return can_start(one) && !needs_repair(one) && one.last && one.last->index >= needed;
   });
   if (source == survivors.end()) return text;
   return fmt::format("{}. If you have none, start the member of {}, and make one with `flotilla backup --local`", text,
@@ -119,9 +123,7 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
           fmt::format(". {}, do not empty it: `flotilla replay {} NEW --include-uncertain` saves its data",
                       has_others ? "Because it has the newest readable log" : "If no newer copy is left", directory);
     }
-    const auto is_right = [](const Examination& one) {
-      return is_usable(one) && !one.diverged && !one.has_damaged_tables();
-    };
+    const auto is_right = [](const Examination& one) { return is_usable(one) && !needs_repair(one); };
     if (error == Errc::removed && has_others && std::ranges::none_of(survivors, is_right))
       text += ". Keep it until the cluster works, because none of the others is sound";
     if (error == Errc::rolled_back) {
@@ -188,10 +190,6 @@ Result<void> check_one_history(const std::vector<Examination>& survivors, const 
       return refuse(newest, other, fmt::format("only the second one has {}", *missing));
   }
   return {};
-}
-
-bool needs_repair(const Examination& found) {
-  return found.has_damaged_tables() || found.diverged;
 }
 
 /// Whether wrong data would be repaired after a start. That needs a sound voter that can catch up from the log alone.

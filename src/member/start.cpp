@@ -413,15 +413,14 @@ std::string damaged_database(const Error& damage) {
 }
 
 Error outvoted_alone(const std::filesystem::path& data_dir) {
-  return {
-      Errc::diverged,
-      fmt::format(
-          "{0}, and no other voter can repair it. Nothing was changed. If other members, even removed "
-          "ones, still have their directories, run `flotilla recover` with those and this one, which compares them. "
-          "Otherwise, rebuild the data with the right program: "
-          "`flotilla replay {1} NEW --accept-changed-replay`, adding `--backup FILE` if the log was "
-          "trimmed. If that is impossible, `flotilla recover --salvage {1}` keeps the wrong data",
-          outvoted_before, data_dir.string())};
+  return {Errc::diverged,
+          fmt::format(
+              "{0}, and no other voter can repair it. Nothing was changed. If other members, even removed "
+              "ones, still have their directories, run `flotilla recover` with all directories, including this one. "
+              "Otherwise, rebuild the data with the right program: "
+              "`flotilla replay {1} NEW --accept-changed-replay`, adding `--backup FILE` if the log was "
+              "trimmed. If that is impossible, `flotilla recover --salvage {1}` keeps the wrong data",
+              outvoted_before, data_dir.string())};
 }
 
 Error start_old_program(const Error& unknown) {

@@ -23,7 +23,7 @@ std::string id_key(std::string_view prefix, std::uint64_t id) {
   return key;
 }
 
-/// Every build must be able to read the row `format`, so it has none.
+/// Every build must be able to read the row `format`, so that row has no checksum.
 std::size_t checksum_bytes(std::string_view key) {
   return key == format_key ? 0 : sizeof(std::uint32_t);
 }
@@ -202,7 +202,7 @@ int Rows::get(std::string_view key, std::string_view& value) const {
 
 int Rows::accept_damage() const {
   std::vector<std::pair<std::string, std::string>> damaged;
-  int code = each_stored({}, applied_key, [&](const StoredRow& row) {
+  int code = each_stored({}, {}, [&](const StoredRow& row) {
     if (!row.is_intact()) damaged.emplace_back(row.key, row.value());
     return true;
   });

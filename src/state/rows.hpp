@@ -21,7 +21,7 @@ namespace flotilla::state {
 inline constexpr std::uint32_t format_version = 5;
 
 inline constexpr std::string_view format_key = "format";
-inline constexpr std::string_view applied_key = "applied";  ///< the first of all keys
+inline constexpr std::string_view applied_key = "applied";
 inline constexpr std::string_view configuration_key = "configuration";
 inline constexpr std::string_view versions_key = "versions";
 inline constexpr std::string_view table_prefix = "table/";
@@ -126,7 +126,7 @@ class Rows {
     const lmdb::CursorOwner cursor(raw);
     MDB_val key = lmdb::to_val(from);
     MDB_val value{};
-    int code = mdb_cursor_get(raw, &key, &value, MDB_SET_RANGE);
+    int code = mdb_cursor_get(raw, &key, &value, from.empty() ? MDB_FIRST : MDB_SET_RANGE);
     while (code == 0 && lmdb::to_view(key).starts_with(prefix) &&
            visit(StoredRow{lmdb::to_view(key), lmdb::to_view(value)})) {
       code = mdb_cursor_get(raw, &key, &value, MDB_NEXT);

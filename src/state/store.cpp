@@ -168,11 +168,8 @@ Result<void> Store::accept_damage(const std::filesystem::path& directory, const 
   auto begun = txn->commit().and_then([&] { return (*store)->begin_checkpoint(); });
   if (!begun) return fail(begun.error());
   // finish_checkpoint() would mark the database as wrong.
-  return (*store)
-      ->parts_->last_checkpoint
-      .finish(
-          **begun, [] { return true; }, CheckpointKind::in_place)
-      .map([](Index) {});
+  const auto hurry = [] { return true; };
+  return (*store)->parts_->last_checkpoint.finish(**begun, hurry, CheckpointKind::in_place).map([](Index) {});
 }
 
 void Store::close() {
@@ -426,7 +423,7 @@ Result<void> Store::check_rows(const ReadTxn& txn) {
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
   const Environment& env = state.database().environment();
   bool is_intact = true;
-  const int code = Rows(state.txn(), env.reserved()).each_stored({}, applied_key, [&](const StoredRow& row) {
+  const int code = Rows(state.txn(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
     return is_intact = row.is_intact();
   });
   if (code != 0) return fail(lmdb::error_of(code, "read the reserved table"));
@@ -536,7 +533,7 @@ Result<void> Store::write_files_again() {
   files::FileSystem& files = env.files();
   const std::filesystem::path path = env.directory() / "data.mdb";
   if (auto made = files.make_directory(env.directory()); !made) return made;
-  if (const auto known = env.damage()) env.record_damage(*known);
+  if (const auto known = env.damage()) env.record_damage(*known);  // its marker may be gone too
   if (const auto opened = open_file_of(env); opened && inode_of(path) != opened->st_ino) {
     const std::string temporary = path.string() + ".tmp";
     auto done = copy_open_file(env, temporary);

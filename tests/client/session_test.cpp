@@ -1,4 +1,5 @@
 // How a member receives the requests of a client, including some that flotilla::Client would not send.
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <future>
@@ -139,7 +140,10 @@ TEST_CASE("a replacement stops when its client has gone") {
   const MemberInfo successor{cluster.id(fresh), cluster.options(fresh).listen, true};
   cluster.stop(fresh);
   REQUIRE(cluster[leader].command("put", {"a", "1"}).get());
-  std::this_thread::sleep_for(3 * cluster.options(leader).election_timeout);  // then it no longer counts as caught up
+  const auto is_silent = [&](const MemberProgress& one) {
+    return one.id == successor.id && !one.caught_up && one.silent >= cluster.options(leader).election_timeout;
+  };
+  test::eventually([&] { return std::ranges::any_of(cluster[cluster.leader()].status().progress, is_silent); });
   std::string body = client::encode(client::RequestHead{1, 600'000});
   Encoder(body).bytes(services::encode(services::Change::replace(old, successor)));
   StreamMux mux = StreamMux::open({}).value();
