@@ -242,7 +242,12 @@ class Session : public std::enable_shared_from_this<Session> {
   bool in_exec_ = false;
   bool spoilt_ = false;  ///< a command of the transaction was refused
   std::vector<std::vector<std::string>> transaction_;
-  std::size_t queued_bytes_ = 0;                                       ///< of its commands
+  /// A summary of `transaction_`.
+  struct Queued {
+    std::size_t bytes = 0;
+    std::size_t own_commands = 0;
+    std::string_view entry = common_entry;  ///< the command of the database that can run it
+  } queued_;
   std::map<std::pair<unsigned, std::string>, std::uint64_t> watched_;  ///< the fields of Watched
 
   std::shared_ptr<Mailbox> mailbox_;  ///< set by run()

@@ -153,7 +153,7 @@ void Session::unsubscribe_all() {
 void Session::pubsub(const Words& words, Writer& out) {
   std::string what = lower(words[1]);
   const Channels::Kind kind = what.starts_with("shard") ? Channels::shard : Channels::plain;
-  if (what == "numpat") return out.integer(std::ssize(server_->channels.names(Channels::pattern, "*")));
+  if (what == "numpat") return out.integer(static_cast<std::int64_t>(server_->channels.patterns()));
   if (what.ends_with("channels")) {
     if (words.size() > 3) throw Refusal{std::string(syntax_error)};
     return write_all(out, server_->channels.names(kind, words.size() == 3 ? words[2] : "*"));

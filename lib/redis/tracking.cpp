@@ -182,7 +182,8 @@ void Tracking::hear_entry(std::span<const Event> events) {
   for (const std::uint64_t id : broadcast_ids_) {
     Client& client = clients_.at(id);
     if (writer == mark_of(id)) continue;
-    for (const std::string& prefix : client.options.prefixes) broadcast(client, prefix, changed);
+    Matcher matcher;
+    for (const std::string& prefix : client.options.prefixes) broadcast(client, prefix, changed, matcher);
   }
 }
 
@@ -208,12 +209,11 @@ void Tracking::invalidate_all() {
   keys_.clear();
 }
 
-bool Tracking::keep_readable(const UserId& user, std::vector<std::string_view>& keys) const {
+bool Tracking::keep_readable(const UserId& user, std::vector<std::string_view>& keys, Matcher& matcher) const {
   if (keys.empty() || user.name.empty()) return true;
   const ReadResult txn = db_.read();
   if (!txn) return false;
   const User rights = user.rights(txn->table(users_table).get(user.name));
-  Matcher matcher;
   bool decided = true;
   std::erase_if(keys, [&](std::string_view key) {
     const std::optional<bool> allowed = rights.may_read(key, matcher);
@@ -223,7 +223,7 @@ bool Tracking::keep_readable(const UserId& user, std::vector<std::string_view>& 
   return decided;
 }
 
-void Tracking::broadcast(Client& client, const std::string& prefix, const Changed& changed) {
+void Tracking::broadcast(Client& client, const std::string& prefix, const Changed& changed, Matcher& matcher) {
   const std::string_view begin =
       std::string_view(prefix).substr(0, 256);  // the row of a long key has only its beginning
   std::vector<std::string_view> keys;
@@ -231,7 +231,7 @@ void Tracking::broadcast(Client& client, const std::string& prefix, const Change
     if (!at->second) return tell(client, {});
     if (at->second->starts_with(prefix)) keys.push_back(*at->second);
   }
-  if (!keep_readable(client.user, keys)) return tell(client, {});
+  if (!keep_readable(client.user, keys, matcher)) return tell(client, {});
   if (!keys.empty()) tell(client, keys);
 }
 

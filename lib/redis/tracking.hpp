@@ -77,8 +77,8 @@ class Tracking {
   void invalidate_all();
   void shrink();
   /// Removes the keys that the user may not read. Returns false if that cannot be decided.
-  bool keep_readable(const UserId& user, std::vector<std::string_view>& keys) const;
-  void broadcast(Client& client, const std::string& prefix, const Changed& changed);
+  bool keep_readable(const UserId& user, std::vector<std::string_view>& keys, Matcher& matcher) const;
+  void broadcast(Client& client, const std::string& prefix, const Changed& changed, Matcher& matcher);
   /// No keys: all keys.
   static void tell(Client& client, const std::vector<std::string_view>& keys);
 

@@ -12,6 +12,10 @@ namespace {
 
 /// A log entry is smaller by default (Options::entry_bytes_max).
 constexpr std::size_t transaction_bytes_max = std::size_t{64} << 20;
+/// The limits of a log entry do not cover the commands for the connection or the member.
+constexpr std::size_t own_commands_max = 1024;
+/// Every member repeats the checks of the user's patterns when it applies the transaction.
+constexpr std::uint64_t rights_steps_max = 128'000'000;
 
 /// Returns the keys of WATCH that have expired by this member's clock, which may be ahead.
 std::vector<Watched> due_keys(DB& db, unsigned database, const Words& words) {
@@ -40,12 +44,8 @@ void Session::queue(const Words& words) {
     return refuse(fmt::format(
         "ERR '{}' runs only on this member, but a transaction runs on all. Call it outside of MULTI", command->name));
   }
-  const auto is_another = [&](const std::vector<std::string>& other) {
-    const Command* const queued = server_->table->find(other[0]);
-    return queued != nullptr && queued->entry != common_entry && queued->entry != command->entry;
-  };
-  if (command != nullptr && command->entry != common_entry &&
-      std::any_of(transaction_.begin(), transaction_.end(), is_another)) {
+  const bool is_special = command != nullptr && command->entry != common_entry;
+  if (is_special && queued_.entry != common_entry && queued_.entry != command->entry) {
     spoilt_ = true;
     return refuse(
         "ERR a transaction can have only one kind of the application's own commands, or else scripts; add a command "
@@ -53,10 +53,17 @@ void Session::queue(const Words& words) {
   }
   if (command == nullptr && (find_own(words[0])->when & Own::at_exec) == 0)
     return reject(words, "ERR Command not allowed inside a transaction");
+  if (command == nullptr && ++queued_.own_commands > own_commands_max) {
+    return reject(
+        words,
+        fmt::format("ERR a transaction has at most {} server commands, such as INFO or ACL. Send them outside of MULTI",
+                    own_commands_max));
+  }
+  if (is_special) queued_.entry = command->entry;
   std::size_t bytes = 0;
   for (const std::string_view word : words) bytes += word.size();
-  queued_bytes_ += bytes;
-  if (queued_bytes_ > transaction_bytes_max) {
+  queued_.bytes += bytes;
+  if (queued_.bytes > transaction_bytes_max) {
     spoilt_ = true;
     forget_queued();
     return refuse(fmt::format("ERR a transaction has at most {} MiB", transaction_bytes_max >> 20));
@@ -76,7 +83,7 @@ void Session::end_transaction() {
 void Session::forget_queued() {
   transaction_.clear();
   transaction_.shrink_to_fit();
-  queued_bytes_ = 0;
+  queued_ = {};
   mailbox_->hold(Held::transaction, 0);
 }
 
@@ -112,10 +119,15 @@ asio::awaitable<void> Session::exec(const Words&) {
   end_transaction();
   if (spoilt) throw Refusal{"EXECABORT Transaction discarded because of previous errors."};
   std::vector<Words> commands;
+  Matcher matcher(rights_steps_max);
   for (const auto& command : queued) {
     commands.emplace_back(command.begin(), command.end());
-    if (user_ && user_->rights.objection(commands.back(), *server_->table))
-      throw Refusal{std::string(rights_lost_since_multi)};
+    const bool denied = user_ && user_->rights.objection(commands.back(), *server_->table, matcher);
+    if (matcher.steps() > rights_steps_max)
+      throw Refusal{
+          "ERR the patterns of this user take too long to match. The transaction took no effect; do it in smaller "
+          "parts"};
+    if (denied) throw Refusal{std::string(rights_lost_since_multi)};
   }
   in_exec_ = true;
   co_await run_transaction(commands, watched);

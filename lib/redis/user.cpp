@@ -14,7 +14,6 @@
 namespace flotilla::redis {
 namespace {
 
-constexpr std::size_t rules_bytes_max = std::size_t{16} << 10;
 constexpr std::uint64_t steps_per_name = 256;
 
 std::string password_hash(std::string_view password) {

@@ -30,6 +30,7 @@ class User {
   /// The commands of the database that run change() and remove().
   static constexpr std::string_view change_command = "redis_set_user";
   static constexpr std::string_view remove_command = "redis_remove_users";
+  static constexpr std::size_t rules_bytes_max = std::size_t{16} << 10;
 
   /// `rules`: what rules() has returned, or a row of users_table. Without rules, the user may do nothing.
   explicit User(std::string_view rules);

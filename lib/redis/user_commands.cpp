@@ -13,10 +13,13 @@
 namespace flotilla::redis {
 namespace {
 
-std::set<std::string_view> all_categories() {
-  std::set<std::string_view> all;
-  for (const auto& [name, command] : catalogue()) all.insert(command.categories.begin(), command.categories.end());
-  return all;
+const std::set<std::string_view>& all_categories() {
+  static const auto categories = [] {
+    std::set<std::string_view> all;
+    for (const auto& [name, command] : catalogue()) all.insert(command.categories.begin(), command.categories.end());
+    return all;
+  }();
+  return categories;
 }
 
 void list_category(const Words& words, Writer& out) {
@@ -175,10 +178,15 @@ asio::awaitable<void> Session::acl(const Words& words) {
   } else {
     const bool sets = what == "setuser";
     std::vector<std::string> arguments = {caller()};
+    std::size_t rules_bytes = 0;
     for (std::size_t i = 2; i < words.size(); ++i) {
       if (words[i] == default_user)
         throw Refusal{"ERR The 'default' user cannot be changed or removed. Its password is an option of the member"};
       arguments.push_back(sets && i > 2 ? checked_rule(*server_, words[i]) : std::string(words[i]));
+      if (sets && i > 2) rules_bytes += arguments.back().size() + 1;
+      if (rules_bytes > 2 * User::rules_bytes_max)  // one call may remove all rules and add as many
+        throw Refusal{
+            "ERR the rules of a user have at most 16 KiB, and those of one call 32 KiB. The user is unchanged"};
     }
     const Words views(arguments.begin(), arguments.end());
     const std::string_view name = sets ? User::change_command : User::remove_command;

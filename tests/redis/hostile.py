@@ -131,6 +131,59 @@ def no_pattern_takes_long(ours):
     assert b'NOPERM' in ann.ask('SCARD', text) and b'NOPERM' in ann.ask('PUBLISH', text, 1)
 
 
+def transaction(client, commands, end='EXEC'):
+    for words in ['MULTI'], *commands, [end]:
+        client.send(words)
+    return [client.read() for _ in range(len(commands) + 2)][-1]
+
+
+def subscriber(ours, patterns):
+    client = another(ours)
+    client.send(['PSUBSCRIBE', *patterns])
+    for _ in patterns:
+        client.read()
+    return client
+
+
+def only_subscribers_whose_patterns_keep_the_member_busy_are_disconnected(ours):
+    patterns = [b'*:1', b'?hannel:1', b'c[gh]*', b'ch\\annel:*', b'channel:1', b'channel:1*']
+    plain = subscriber(ours, patterns + [f'channel:{n}:*' for n in range(20_000)])
+    for slow in ['*[' + '~' * 1_000_000 + ']'], [f'?{n}' for n in range(50_000)]:
+        hostile = subscriber(ours, slow)
+        assert transaction(ours, [['PUBLISH', 'channel:1', 'x']] * 500) == [b':6'] * 500
+        assert [plain.read()[1] for _ in range(3000)] == patterns * 500
+        hostile.socket.settimeout(10)
+        assert hostile.file.read(1) == b''
+    plain.ask('PUNSUBSCRIBE', 'channel:1')
+    assert ours.ask('PUBLISH', 'channel:1', 'x') == b':5'
+
+
+def the_permission_checks_of_an_entry_share_a_limit(ours):
+    ann, listener = another(ours, ['~*[' + '~' * 10_000 + ']', '~k*']), another(ours)
+    keys = [letter.join('kk') * 300 for letter in 'ab']  # each takes 9 million steps
+    assert b'too long to match' in transaction(ann, [['INCR', keys[0]]] * 20)
+    assert transaction(ann, [['INCR', keys[0]]] * 2) == [b':1', b':2']
+    ann.ask('CLIENT', 'TRACKING', 'ON', 'BCAST', 'PREFIX', 'ka', 'PREFIX', 'kb', 'REDIRECT', listener.ask('CLIENT', 'ID')[1:])
+    listener.ask('SUBSCRIBE', '__redis__:invalidate')
+    ours.ask('MSET', keys[0], 1, keys[1], 1)
+    assert [listener.read()[-1] for _ in keys] == [[keys[0].encode()], None]
+
+
+def many_scripts_can_be_queued(ours):
+    assert transaction(ours, [['EVAL', 'return 1', 0]] * 200_000, 'DISCARD') == b'+OK'  # in quadratic time, the test times out
+
+
+def a_transaction_has_a_limited_number_of_server_commands(ours):
+    assert b'EXECABORT' in transaction(ours, [['INCR', 'runs']] + [['PUBSUB', 'NUMPAT']] * 1025)
+    assert transaction(ours, [['INCR', 'runs']] + [['PUBSUB', 'NUMPAT']] * 1024)[0] == b':1'
+
+
+def too_many_rules_are_refused_before_the_rest_is_read(ours):
+    assert b'16 KiB' in ours.ask('ACL', 'SETUSER', 'bob', *['+@read'] * 5000, '+unknown')
+    assert b'16 KiB' in ours.ask('ACL', 'SETUSER', 'bob', '~' + 'x' * 17_000)
+    assert ours.ask('ACL', 'SETUSER', 'bob', '~' + 'x' * 16_000, '>' + 'p' * 40_000) == b'+OK'
+
+
 def reads_have_a_limit_that_ordinary_ones_do_not_reach(ours):
     ours.ask('SADD', 'numbers', *range(1000))
     assert b'more than 1 GiB' in ours.ask('SORT_RO', 'numbers', *['GET', 'x'] * 10_000)
@@ -240,6 +293,11 @@ def main():
         a_damaged_payload_changes_nothing_or_gives_a_sound_value(ours, redis, contents, int((sys.argv + [2000])[2]))
         an_entry_that_needs_too_much_takes_no_effect(ours)
         no_pattern_takes_long(ours)
+        only_subscribers_whose_patterns_keep_the_member_busy_are_disconnected(ours)
+        the_permission_checks_of_an_entry_share_a_limit(ours)
+        many_scripts_can_be_queued(ours)
+        a_transaction_has_a_limited_number_of_server_commands(ours)
+        too_many_rules_are_refused_before_the_rest_is_read(ours)
         reads_have_a_limit_that_ordinary_ones_do_not_reach(ours)
         the_client_with_most_unread_replies_is_disconnected(ours)
         many_keys_can_be_watched(ours)
