@@ -218,6 +218,8 @@ int make_voter(const MemberWords& words, const Health& health, const MemberInfo&
     return Exit::done;
   }
   if (auto able = check_fitness(health, member); !able) return refuse(able.error());
+  const MemberInfo voter{.id = member.id, .address = member.address, .voter = true};
+  if (auto linked = check_links(health, NodeId{}, voter); !linked) return refuse(linked.error());
   const Quorum before = Quorum::of(health.members);
   const Quorum after = before.with_another();
   say(fmt::format("{} votes as soon as it has all data. Then the cluster has {}.{}", name_of(member), after.text(),
@@ -289,40 +291,6 @@ int run_remove(const MemberWords& words) {
   return finish(words.connection, *health, info.address, Direction::leaves,
                 "It is removed. If it runs, it stops. To join again, it needs an empty directory.",
                 [&](Client& client, const CallOptions& call) { return client.remove(info.id, call); });
-}
-
-/// Returns the cluster as it would be with `successor` as a voter. A learner that still lacks the list of members connects to
-/// nobody, so its links count as working.
-Health with_successor(Health health, const MemberInfo& successor) {
-  MemberHealth voter{.info = successor, .works = true, .has_room = true};
-  for (const MemberHealth& one : health.members) {
-    if (one.info.id == successor.id && one.status &&
-        std::ranges::count(one.status->members, successor.id, &MemberInfo::id) > 0)
-      voter.status = one.status;
-  }
-  std::erase_if(health.members, [&](const MemberHealth& one) { return one.info.id == successor.id; });
-  health.members.push_back(std::move(voter));
-  return health;
-}
-
-/// Fails if the replacement would make the cluster less available.
-Result<void> check_links(const Health& health, NodeId old, const MemberInfo& successor) {
-  const Health then = with_successor(health, successor);
-  const Quorum after = Quorum::of(then.members).without(old);
-  const bool needs_election = health.leader && health.leader->id == old;
-  // A leader notices that it cannot reach the successor. The other voters cannot tell until the successor has the data.
-  if (needs_election && after.working < after.voters && after.may_fail() == 0) {
-    return fail(Errc::invalid_argument,
-                "That member leads, and another voter does not work. Nothing was changed. First repair that voter, or "
-                "run `flotilla transfer`");
-  }
-  const auto is_cut_off = [&](const MemberHealth& one) {
-    return is_link_broken(one, then.members.back()) || is_link_broken(then.members.back(), one);
-  };
-  if (std::ranges::none_of(after.members, is_cut_off) && (!needs_election || after.can_elect(then, old))) return {};
-  return fail(Errc::invalid_argument, fmt::format("{} and the voters that stay cannot all reach each other, so nothing "
-                                                  "was changed. Check the network between them",
-                                                  successor.address));
 }
 
 int run_replace(const MemberWords& words) {

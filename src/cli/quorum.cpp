@@ -22,6 +22,20 @@ Result<std::optional<NodeId>> avoid_silent(const Health& health, std::optional<N
               "No other voter answers and can lead now. Nothing was changed. `flotilla status` says more.");
 }
 
+/// Returns the cluster as it would be with `successor` as a voter. A learner that still lacks the list of members connects to
+/// nobody, so its links count as working.
+Health with_successor(Health health, const MemberInfo& successor) {
+  MemberHealth voter{.info = successor, .works = true, .has_room = true};
+  for (const MemberHealth& one : health.members) {
+    if (one.info.id == successor.id && one.status &&
+        std::ranges::count(one.status->members, successor.id, &MemberInfo::id) > 0)
+      voter.status = one.status;
+  }
+  std::erase_if(health.members, [&](const MemberHealth& one) { return one.info.id == successor.id; });
+  health.members.push_back(std::move(voter));
+  return health;
+}
+
 }  // namespace
 
 Quorum Quorum::of(const std::vector<MemberHealth>& members) {
@@ -79,6 +93,30 @@ Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<
               fmt::format("{} reach a majority of the voters, so a transfer would stop the cluster. Nothing was "
                           "changed. `flotilla status` says more.",
                           wanted ? "That member is not a voter that can" : "No other voter can"));
+}
+
+Result<void> check_links(const Health& health, NodeId old, const MemberInfo& successor) {
+  const Health then = with_successor(health, successor);
+  const Quorum after = Quorum::of(then.members).without(old);
+  const bool needs_election = health.leader && health.leader->id == old;
+  // A leader notices that it cannot reach the successor. The other voters cannot tell until the successor has the data.
+  if (needs_election && after.working < after.voters && after.may_fail() == 0) {
+    return fail(Errc::invalid_argument,
+                "That member leads, and another voter does not work. Nothing was changed. First repair that voter, or "
+                "run `flotilla transfer`");
+  }
+  const auto is_cut_off = [&](const MemberHealth& one) {
+    return is_link_broken(one, then.members.back()) || is_link_broken(then.members.back(), one);
+  };
+  if (const auto other = std::ranges::find_if(after.members, is_cut_off); other != after.members.end()) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{} and {} cannot reach each other, so nothing was changed. Check the network between them",
+                            successor.address, other->info.address));
+  }
+  if (!needs_election || after.can_elect(then, old)) return {};
+  return fail(Errc::invalid_argument, fmt::format("{} and the voters that stay cannot all reach each other, so nothing "
+                                                  "was changed. Check the network between them",
+                                                  successor.address));
 }
 
 }  // namespace flotilla::cli

@@ -36,4 +36,7 @@ struct Quorum {
 /// Requires: the cluster has a leader.
 Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<NodeId> wanted);
 
+/// Fails if the new voter would make the cluster less available. It replaces `old`, if that is set.
+Result<void> check_links(const Health& health, NodeId old, const MemberInfo& successor);
+
 }  // namespace flotilla::cli

@@ -36,6 +36,26 @@ TEST_CASE("leadership goes only to a voter that reaches a majority") {
   CHECK_FALSE(cli::choose_leader(health, std::nullopt));
 }
 
+TEST_CASE("a learner that cannot reach a voter neither gets a vote nor replaces another voter") {
+  Health health{.voters = 3, .working = 3};
+  const MemberInfo voter{NodeId{4}, "m4", true};
+  for (std::uint64_t id = 1; id <= 4; ++id) {
+    Status status{.role = id == 1 ? Role::leader : Role::follower, .uptime = std::chrono::minutes(1)};
+    status.members = {voter};
+    health.members.push_back(
+        {.info = {NodeId{id}, std::string("m").append(std::to_string(id)), id < 4}, .status = status, .works = true});
+  }
+  health.leader = health.members[0].info;
+  CHECK(cli::check_links(health, NodeId{}, voter));
+  health.members[3].status->unreachable = {NodeId{2}};
+  CHECK(cli::check_links(health, NodeId{2}, voter));
+  for (const NodeId old : {NodeId{}, NodeId{3}}) {
+    const auto refused = cli::check_links(health, old, voter);
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error().message().starts_with("m4 and m2"));
+  }
+}
+
 TEST_CASE("no voter may fail if only one has room for new commands") {
   Health health{.voters = 5, .working = 5};
   for (std::uint64_t id = 1; id <= 5; ++id)
