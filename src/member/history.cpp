@@ -337,6 +337,13 @@ Result<void> History::confirm(state::Store& store) {
   const auto next = std::find_if(marks.begin(), marks.end(),
                                  [&](const DigestAt& mark) { return mark.index >= store.applied().index; });
   if (next == marks.end() || next->index > committed_) return {};
+  // No entry is left that could show this.
+  if (!options_.backup.empty() && next->index == store.applied().index && next->digest != store.applied().digest) {
+    return fail(Errc::diverged,
+                fmt::format("the backup {} is of another history: at entry {}, it has other data than {} had. "
+                            "Use another backup, or another member",
+                            options_.backup.string(), next->index.value, options_.member_dir.string()));
+  }
   auto confirmed = apply(store, next->index);
   // A command that is missing here has not changed the data before it.
   if (confirmed || confirmed.error() != Errc::unknown_command) return confirmed;

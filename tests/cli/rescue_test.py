@@ -194,6 +194,16 @@ class Rescue(ProgramCase):
         original.close()
         self.assertIn('another history', self.refusal('replay', '--backup', self.files / 'backup', original.directory, self.files / 'new'))
 
+    def test_a_replay_checks_a_backup_that_ends_at_the_last_entry(self):
+        self.member('original').close()
+        shutil.copytree(self.files / 'original', self.files / 'copy', symlinks=True)
+        original, copy = self.member('original'), self.member('copy')
+        self.write(original, 'a')
+        self.write(copy, 'x')
+        copy.run('backup', self.files / 'backup')
+        original.close()
+        self.assertIn('another history', self.refusal('replay', '--backup', self.files / 'backup', original.directory, self.files / 'new'))
+
     def test_a_dump_of_a_replay_has_no_later_commands(self):
         member = self.member('busy')
         with ThreadPoolExecutor(30) as pool:  # commands are applied in batches
