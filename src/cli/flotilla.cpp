@@ -139,6 +139,7 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (!text) return text;
   std::string secret = text->substr(0, text->find('\n'));
   if (secret.ends_with('\r')) secret.pop_back();
+  if (secret.starts_with("\xEF\xBB\xBF")) secret.erase(0, 3);  // some editors add a byte order mark
   if (secret.find_first_not_of(" \t") == std::string::npos)
     return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
   return secret;
