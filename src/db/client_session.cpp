@@ -19,11 +19,9 @@
 #include "db/client_feed.hpp"
 #include "db/db_impl.hpp"
 #include "services/change.hpp"
-#include "state/checksums.hpp"
-#include "state/content_hash.hpp"
 #include "state/read_ahead.hpp"
 #include "state/read_value.hpp"
-#include "state/store.hpp"
+#include "state/verification.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -111,27 +109,10 @@ std::uint64_t request_bytes_max(const detail::DbImpl& db) {
 }
 
 Result<Content> content_of(const ReadTxn& txn, const client::FrameStream& client) {
-  state::Neighbors neighbors;
+  const auto tables = state::verify_tables(txn, [&] { return !client.is_open(); });
+  if (!tables) return fail(tables.error());
   Content content{.index = txn.index(), .tables = {}};
-  for (const std::string& name : txn.tables()) {
-    const Table table = txn.table(name);
-    state::ContentHash hash;
-    hash.table(name, table.kind(), table.size());
-    std::uint64_t checksum = 0;
-    for (const auto& [key, value] : table.all()) {
-      if (!client.is_open()) return fail(Error(Errc::closed));
-      neighbors.load(key);
-      neighbors.load(value);
-      hash.pair(key, value);
-      // A damaged branch page hides a pair from a search, but not from this scan.
-      const bool is_found = table.kind() == TableKind::plain ? table.contains(key) : table.contains(key, value);
-      if (is_found) checksum += state::checksum_of({key, value});
-    }
-    if (auto sound = state::Store::check_table(txn, name, checksum); !sound) return fail(sound.error());
-    content.tables.push_back({name, table.size(), hash.digest()});
-  }
-  if (txn.error()) return fail(*txn.error());
-  if (auto sound = state::Store::check_rows(txn); !sound) return fail(sound.error());
+  for (const state::VerifiedTable& table : *tables) content.tables.push_back({table.name, table.pairs, table.hash});
   return content;
 }
 

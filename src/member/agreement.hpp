@@ -39,6 +39,8 @@ class Agreement {
   /// Describes for the operator which members differ, and since which entry. Returns nullopt if this member knows of no
   /// difference.
   std::optional<Error> differences() const;
+  /// Whether members differ, and no majority has decided yet which data is right.
+  bool is_contested() const { return static_cast<bool>(contested_.differs); }
   /// Whether the data of this member differs from that of a majority.
   bool differs(NodeId member) const;
   /// Records whether a member says that it waits for a copy of the database. Others may not know that from its digests.

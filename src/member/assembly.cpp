@@ -109,6 +109,7 @@ Assembly::Assembly(const Options& options, const Platform& platform, Storage sto
                   .damaged = [this](const Error& error) { storage_.started.store->record_damage(error); },
                   .address_of = [this](NodeId id) { return consensus_ ? consensus_->address_of(id) : Address(); }}),
       healing_({.loop = platform_.loop,
+                .bulk = platform_.bulk,
                 .driver = driver_,
                 .agreement = agreement_,
                 .applier = applier_,
@@ -228,6 +229,7 @@ void Assembly::stop(const Error& why) {
   apply_queue_.stop();
   checkpoints_.stop(why);
   timers_.stop();
+  healing_.stop();
   compaction_.abort(Error(why.code(), "this member ended before the compaction was complete"));
   storage_.calls.refuse_new(why);
   requests_.end_all(why);

@@ -8,6 +8,7 @@
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "member/start.hpp"
+#include "state/verification.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -58,9 +59,21 @@ void Healing::replace_damaged(const Error& damage) {
   parts_.compaction.abort(*damage_);  // the next start would not verify the copy
 }
 
+void Healing::verify_if_contested() {
+  if (reason_ || !parts_.agreement.is_contested()) return verification_.reset();
+  if (verification_) return;
+  verification_ = std::make_shared<const bool>();
+  parts_.bulk.post([&store = parts_.store, wanted = std::weak_ptr(verification_)] {
+    if (wanted.expired()) return;
+    // tick() notices the damage that this finds.
+    if (const auto txn = store.read()) static_cast<void>(state::verify_tables(*txn, [&] { return wanted.expired(); }));
+  });
+}
+
 void Healing::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
+  verify_if_contested();
   if (!reason_) {
     const auto difference = parts_.agreement.own_difference();
     // While a snapshot is installed, the database in use may no longer be the one that differs.

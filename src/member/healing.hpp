@@ -3,6 +3,7 @@
 #pragma once
 
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 
@@ -23,13 +24,14 @@ class Healing {
  public:
   struct Parts {
     Loop& loop;
+    Executor& bulk;
     Driver& driver;
     Agreement& agreement;
     Applier& applier;
     Compaction& compaction;
     Leadership& leadership;
     Snapshots& snapshots;
-    const state::Store& store;
+    state::Store& store;
   };
   /// `ask` sends a request for a copy to the leader. The copy has to include the entry `at_least`.
   Healing(Parts parts, const Options& options, std::function<void(NodeId leader, Index at_least)> ask)
@@ -48,11 +50,15 @@ class Healing {
   std::optional<Error> trouble() const;
   /// Whether the log must not be trimmed. If no voter can repair this member, its log is what rebuilds the data.
   bool needs_log() const;
+  /// Cancels the work on the bulk executor.
+  void stop() { verification_.reset(); }
 
  private:
   /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
   /// any more, because a command that reads a wrong value would spread it.
   void replace_damaged(const Error& damage);
+  /// Verifies the checksums once for each difference that no majority decides. They may show that this member is wrong.
+  void verify_if_contested();
   void transfer_leadership();
 
   const Parts parts_;
@@ -65,6 +71,7 @@ class Healing {
   std::optional<Duration> healed_at_;
   Duration pause_{};  ///< before the first request of this healing
   std::optional<Error> damage_;
+  std::shared_ptr<const bool> verification_;  ///< releasing it cancels the verification
 };
 
 }  // namespace flotilla::member

@@ -175,7 +175,7 @@ Result<Content> verify_backup(files::FileSystem& files, const std::filesystem::p
   const auto meta = read_meta_page(**file);
   if (!meta) return fail(damaged_backup(path, meta.error().message()));
   auto content = read_snapshot(**file, *meta);
-  if (!content) return fail(damaged_backup(path, content.error().message()));
+  if (!content && content.error() == Errc::damaged) return fail(damaged_backup(path, content.error().message()));
   return content;
 }
 

@@ -17,6 +17,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "raft/configuration.hpp"
+#include "state/content.hpp"
 #include "state/rows.hpp"
 #include "state/space.hpp"
 #include "state/timers.hpp"
@@ -276,7 +277,7 @@ void Batch::note_version(std::string_view command, const VersionInUse& newest) {
 
 /// The result of an earlier call of the same request; nullopt if there was none. Requires: the request has a name.
 Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) const {
-  auto known = Requests::find(rows(), parts_.command, time_of(entry));
+  auto known = parts_.requests.find(rows(), parts_.command, time_of(entry));
   if (!known) return fail(known.error());
   if (!*known) return std::optional<Ending>();
   Ending ending{std::move(**known)};
@@ -391,6 +392,9 @@ Result<void> Batch::write_rows() {
 
 Result<void> Batch::commit() {
   if (auto written = write_rows(); !written) return written;
+  if (parts_.requests.take_damage()) {
+    parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
+  }
   const bool made_tables = state_.made_tables();
   if (made_tables) parts_.database.announce(txn_.id());
   if (auto committed = txn_.commit(); !committed) {

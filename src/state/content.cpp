@@ -316,7 +316,9 @@ void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in)
   const std::string_view key = row.key;
   const bool can_be_loaded = key.starts_with(session_prefix) || row.is_usable();
   if (!can_be_loaded || !is_sound_row(key, row.value())) {
-    if (!bad_row_) bad_row_ = damage(number, in, "a row of the reserved table is malformed").value();
+    const char* const what = row.is_intact() ? "a row of the reserved table is malformed"
+                                             : "a row of the reserved table has a wrong checksum";
+    if (!bad_row_) bad_row_ = damage(number, in, what).value();
     return;
   }
   if (!row.is_intact()) content_.damaged_tables = {reserved_table};

@@ -3,7 +3,7 @@ state_lib = static_library('state', 'backup.cpp', 'batch.cpp', 'checkpoint.cpp',
   'last_checkpoint.cpp', 'lmdb.cpp', 'loaded.cpp', 'lock_file.cpp', 'new_checkpoint.cpp',
   'observed_commands.cpp', 'page.cpp', 'pages_in_use.cpp', 'payload.cpp', 'requests.cpp',
   'rows.cpp', 'sessions.cpp', 'shape.cpp', 'snapshot.cpp', 'space.cpp', 'state_machine.cpp', 'store.cpp',
-  'timers.cpp', 'tree_search.cpp', 'txn.cpp', 'txn_state.cpp', 'voter_shapes.cpp', 'write_txn_state.cpp',
+  'timers.cpp', 'tree_search.cpp', 'txn.cpp', 'txn_state.cpp', 'verification.cpp', 'voter_shapes.cpp', 'write_txn_state.cpp',
   override_options: ['unity_size=9'],  # Meson 1.0 fails if the number of sources is a multiple of this
   dependencies: [files_dep, raft_dep, lmdb_dep, msgpack_dep, xxhash_dep])
 state_dep = declare_dependency(link_with: state_lib, dependencies: [files_dep, raft_dep, lmdb_dep, xxhash_dep])

@@ -19,17 +19,6 @@ std::uint64_t hash_of(const CommandPayload& command) {
   return XXH3_64bits(command.content.data(), command.content.size());
 }
 
-/// Returns nullopt if there is no row.
-Result<std::optional<Request>> read(const Rows& rows, std::string_view id) {
-  std::string_view bytes;
-  const int code = rows.get(request_key(id), bytes);
-  if (code == MDB_NOTFOUND) return std::optional<Request>();
-  if (code != 0) return fail(lmdb::error_of(code, "read a request"));
-  auto request = decode_request(bytes);
-  if (!request) return fail(Errc::damaged, "the row of a request is malformed");
-  return request;
-}
-
 }  // namespace
 
 std::string encode(const Request& request) {
@@ -58,13 +47,24 @@ std::optional<Request> decode_request(std::string_view bytes) {
 Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const CommandPayload& command,
                                                     std::uint64_t time) {
   FLOTILLA_ASSERT(!command.request.id.empty());
-  auto before = read(rows, command.request.id);
-  if (!before) return fail(before.error());
-  if (!*before || (*before)->expires <= time) {
+  const std::string key = request_key(command.request.id);
+  StoredRow row;
+  const int code = rows.get_stored(key, row);
+  if (code != 0 && code != MDB_NOTFOUND) return fail(lmdb::error_of(code, "read a request"));
+  if (code == 0 && !row.is_intact()) {
+    found_damage_ = true;
+    return std::optional<Result<Bytes>>(fail(
+        Errc::outcome_unknown,
+        "this request id was used before, but this member's record of it is damaged. Repeat the call with the same "
+        "id on another member, or after the repair"));
+  }
+  const auto before = code == 0 ? decode_request(row.value()) : std::nullopt;
+  if (code == 0 && !before) return fail(Errc::damaged, "the row of a request is malformed");
+  if (!before || before->expires <= time) {
     if (command.request.until == 0 || time < command.request.until) return std::optional<Result<Bytes>>();
     return std::optional<Result<Bytes>>(fail(Errc::timeout, "the command reached the log too late, and did not run"));
   }
-  if ((*before)->content != hash_of(command)) {
+  if (before->content != hash_of(command)) {
     return std::optional<Result<Bytes>>(
         fail(Errc::invalid_argument,
              "this request id was already used for another command or other arguments; "
@@ -72,7 +72,7 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
              "result, send exactly the same bytes, through the same interface. A different or corrected request needs "
              "a new id"));
   }
-  return std::optional((*before)->result.result());
+  return std::optional(before->result.result());
 }
 
 int Requests::store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
@@ -114,7 +114,9 @@ int Requests::remove_expired(const Rows& rows, std::uint64_t time, std::size_t c
   if (time < next_expiry_) return 0;
   std::vector<std::pair<std::string, std::string>> expired;
   std::uint64_t next = never;
-  int code = rows.each(expiry_prefix, [&](std::string_view key, std::string_view id) {
+  int code = rows.each_stored(expiry_prefix, expiry_prefix, [&](const StoredRow& row) {
+    if (!row.is_intact()) return found_damage_ = true;  // its request may not have expired
+    const std::string_view key = row.key, id = row.value();
     const std::uint64_t expires = id_of_key(key.substr(0, expiry_prefix.size() + 8), expiry_prefix).value_or(0);
     if (time < expires || expired.size() == count) {
       next = expires;

@@ -15,6 +15,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
@@ -43,9 +44,9 @@ class Requests {
   static constexpr std::size_t removed_per_sweep = 256;
 
   /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
-  /// if the command must run.
+  /// if the command must run. If the row is damaged, the result is outcome_unknown.
   /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
-  static Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
+  Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
   /// Remembers an earlier call for as long as other copies of this retry may arrive. Returns LMDB's code. Requires: find()
   /// returned a result.
   static int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);
@@ -56,9 +57,12 @@ class Requests {
   int remove_expired(const Rows& rows, std::uint64_t time, std::size_t count);
   /// No request expires before this log time; 0 if unknown.
   std::uint64_t next_expiry() const noexcept { return next_expiry_; }
+  /// Whether a row had a wrong checksum since the last call.
+  bool take_damage() noexcept { return std::exchange(found_damage_, false); }
 
  private:
   std::uint64_t next_expiry_ = 0;
+  bool found_damage_ = false;
 };
 
 }  // namespace flotilla::state

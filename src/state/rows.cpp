@@ -192,6 +192,19 @@ int Rows::get_stored(std::string_view key, StoredRow& row) const {
   return code;
 }
 
+int Rows::get_previous(std::string_view key, StoredRow& row) const {
+  MDB_cursor* raw = nullptr;
+  if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
+  const lmdb::CursorOwner cursor(raw);
+  MDB_val key_val = lmdb::to_val(key);
+  MDB_val value_val{};
+  int code = mdb_cursor_get(raw, &key_val, &value_val, MDB_SET_RANGE);
+  if (code == 0 || code == MDB_NOTFOUND)
+    code = mdb_cursor_get(raw, &key_val, &value_val, code == 0 ? MDB_PREV : MDB_LAST);
+  if (code == 0) row = {lmdb::to_view(key_val), lmdb::to_view(value_val)};
+  return code;
+}
+
 int Rows::get(std::string_view key, std::string_view& value) const {
   StoredRow row;
   if (const int code = get_stored(key, row); code != 0) return code;

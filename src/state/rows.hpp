@@ -104,6 +104,8 @@ class Rows {
   /// MDB_NOTFOUND if the row does not exist.
   int get(std::string_view key, std::string_view& value) const;
   int get_stored(std::string_view key, StoredRow& row) const;
+  /// Finds the last row before this key. MDB_NOTFOUND if there is none.
+  int get_previous(std::string_view key, StoredRow& row) const;
   /// Gives each damaged row the checksum of what it now contains.
   int accept_damage() const;
   /// Succeeds if the row does not exist.

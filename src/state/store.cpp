@@ -324,8 +324,11 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
 Result<void> Store::compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes,
                                const files::Cancelled& cancelled) {
   const Checkpoint before = last_checkpoint();
+  const auto database = parts_->databases.get();
   auto made = make_compacted(parts_->databases, *parts_->options.files, before, directory, reserve_bytes, cancelled);
   if (!made) static_cast<void>(parts_->options.files->remove(directory));
+  if (!made && made.error() == Errc::damaged && parts_->databases.get() == database)
+    database->environment().record_damage(made.error());
   return made;
 }
 
@@ -405,30 +408,6 @@ Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {
   }
   if (txn.error()) return fail(*txn.error());
   return hash.digest();
-}
-
-Result<void> Store::check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum) {
-  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  const Environment& env = state.database().environment();
-  const std::string key = table_key(table);
-  const auto row = decode_table(StoredRow{key, state.get(env.reserved(), key).value_or("")}.value());
-  if (txn.error()) return fail(*txn.error());
-  if (row && row->checksum == checksum) return {};
-  auto damage = check_checksums({table});
-  env.record_damage(damage.error());
-  return damage;
-}
-
-Result<void> Store::check_rows(const ReadTxn& txn) {
-  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  const Environment& env = state.database().environment();
-  bool is_intact = true;
-  const int code = Rows(state.txn(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
-    return is_intact = row.is_intact();
-  });
-  if (code != 0) return fail(lmdb::error_of(code, "read the reserved table"));
-  if (is_intact) return {};
-  return check_checksums({reserved_table}).or_else([&](const Error& damage) { env.record_damage(damage); });
 }
 
 // --- What this store knows

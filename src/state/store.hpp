@@ -186,12 +186,7 @@ class Store {
   /// Hash of all tables of the application. Two databases have the same hash if and only if their tables have the same
   /// contents, whatever their pages look like. Reads all tables.
   static Result<std::uint64_t> content_hash(const ReadTxn& txn);
-  /// Compares the checksum that a reader has computed for a table with the recorded one. Errors: damaged, which
-  /// damage() then returns too, or an error of LMDB.
-  [[nodiscard]] static Result<void> check_table(const ReadTxn& txn, const std::string& table, std::uint64_t checksum);
-  /// Does the same for the rows of the reserved table.
-  [[nodiscard]] static Result<void> check_rows(const ReadTxn& txn);
-  /// What a start, a backup or check_table() has found wrong with the present database. It can still be used.
+  /// What a start, a backup or verify_tables() has found wrong with the present database. It can still be used.
   std::optional<Error> damage() const;
   /// Sets damage(), and makes the next start check this database even if it exceeds verify_bytes_max.
   void record_damage(const Error& damage) const;

@@ -322,6 +322,54 @@ TEST_CASE("a request id that has changed on the disk is found, and can be salvag
   CHECK(DB::open(options, test_commands()));
 }
 
+TEST_CASE("a retry neither runs again nor returns a result that has changed on the disk") {
+  const TempDir directory;
+  Commands commands;
+  commands.add("answer", [](WriteTxn&, const Args&) -> Result<Bytes> { return "balance 100"; });
+  DB db = DB::open(test_options(directory / "data"), commands).value();
+  REQUIRE(db.command("answer", {}, {.request_id = "first"}).get());
+  flip_balance(directory / "data");
+  const auto again = db.command("answer", {}, {.request_id = "first"}).get();
+  REQUIRE_FALSE(again);
+  CHECK(again.error() == Errc::outcome_unknown);
+  eventually([&] { return db.status().diverged.has_value(); });
+}
+
+TEST_CASE("a request is not forgotten because its time of expiry has changed on the disk") {
+  const TempDir directory;
+  Options options = test_options(directory / "data");
+  options.verify_bytes_max = 0;
+  const Bytes first = DB::open(options, test_commands()).value().command("time", {}, {.request_id = "a"}).get().value();
+  const std::string prefix("expiry/\0", 8);
+  const char highest = static_cast<char>(std::stoull(first) >> 48);
+  REQUIRE(change_bytes(options.data_dir / "state" / "data.mdb", prefix + highest, prefix + '\0') > 0);
+  DB db = DB::open(options, test_commands()).value();
+  REQUIRE(db.barrier().get());
+  REQUIRE(db.command("time", {}, {.request_id = "a"}).get().value() == first);
+  eventually([&] { return db.status().diverged.has_value(); });
+}
+
+TEST_CASE("a timer whose key has changed on the disk does not go missing unnoticed") {
+  for (const char* const changed : {"uimer/", "pimer/"}) {
+    const TempDir directory;
+    DB db = DB::open(test_options(directory / "data"), test_commands()).value();
+    REQUIRE(db.command("put_later", {"alice", "1"}).get());
+    REQUIRE(change_bytes(directory / "data" / "state" / "data.mdb", "timer/", changed) > 0);
+    eventually([&] { return db.status().diverged.has_value(); });
+  }
+}
+
+TEST_CASE("if no majority can decide between different data, the checksums do") {
+  Cluster cluster(2);
+  for (const std::size_t i : {0u, 1u}) put_balance(cluster[i]);
+  REQUIRE(cluster[0].barrier().get());
+  flip_balance(cluster.options(1).data_dir);
+  REQUIRE(cluster[0].command("append", {"alice", "0"}).get());
+  eventually([&] { return is_repaired(cluster[1]); });
+  CHECK(get(cluster[1], "alice") == "balance 1000");
+  eventually([&] { return !cluster[0].status().diverged; });
+}
+
 TEST_CASE("an only voter with a damaged result in its session does not start, but can be salvaged") {
   const TempDir directory;
   Options options = test_options(directory / "data");
