@@ -6,6 +6,7 @@
 #include <random>
 #include <stdexcept>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include <fcntl.h>
@@ -292,7 +293,9 @@ Result<void> DbImpl::close() {
   const std::lock_guard closing(close_mutex_);
   if (std::exchange(closed_, true)) return {};
   transfer_leadership();
-  if (port_) port_->run_and_wait([&] { member_->stop(Error(Errc::shutting_down, "the database was closed")); });
+  const Error why(Errc::shutting_down, "the database was closed");
+  finish_calls(why);
+  if (port_) port_->run_and_wait([&] { member_->stop(why); });
   if (streams_) streams_->close();
   if (threads_) {
     threads_->snapshot.stop();
@@ -337,6 +340,18 @@ void DbImpl::transfer_leadership() {
   auto done = retired->get_future();
   port_->loop().post([this, retired] { member_->retire([retired] { retired->set_value(); }); });
   done.wait_for(2 * member_->options().election_timeout);
+}
+
+/// Gives the commands in flight a moment to complete, so that an orderly restart leaves no caller with an unknown outcome.
+void DbImpl::finish_calls(const Error& why) {
+  using namespace std::chrono_literals;
+  if (!port_) return;
+  member_->refuse_commands(why);
+  const auto deadline = std::chrono::steady_clock::now() + 1s;
+  while (member_->has_calls() && std::chrono::steady_clock::now() < deadline) std::this_thread::sleep_for(1ms);
+  // Services, which may be the application's own, still have to send the results to their clients.
+  const StreamMuxStats connections = streams_ ? streams_->stats() : StreamMuxStats();
+  if (connections.open > connections.members) std::this_thread::sleep_for(20ms);
 }
 
 /// On the loop thread, the member stops immediately, because it must not take another step after a broken invariant.

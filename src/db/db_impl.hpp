@@ -86,6 +86,7 @@ class DbImpl {
   std::optional<Error> refuse() const;
   void watch_credentials();
   void transfer_leadership();
+  void finish_calls(const Error& why);
   void fail_stop(const Error& error);
   void release_forked();
 

@@ -45,6 +45,10 @@ class Member {
   /// Transfers leadership if this member leads, so that the other members need not wait for an election timeout. Runs
   /// `done` on the loop when another member has taken over, or when Options::election_timeout has passed. Thread: loop.
   void retire(std::function<void()> done);
+  /// Makes every later command fail with `why`. Thread: any.
+  void refuse_commands(const Error& why) { calls_.refuse_new(why); }
+  /// Whether calls of this process are incomplete. Thread: any.
+  bool has_calls() const { return calls_.size() > 0; }
   /// Ends every request with `why`, and closes every link. Thread: loop.
   void stop(const Error& why);
   /// Stops because of a local fault, which status() names from then on. Local reads continue. Thread: loop.

@@ -259,6 +259,16 @@ TEST_CASE("close() transfers the leadership, so commands need not wait for an el
   CHECK(pause < 3s);
 }
 
+TEST_CASE("close() lets a command in flight complete") {
+  Cluster cluster(3, slow_elections);
+  DB& follower = cluster[cluster.follower()];
+  REQUIRE(follower.command("put", {"a", "1"}).get());
+  auto call = follower.command("put", {"a", "2"});
+  const auto begin = std::chrono::steady_clock::now();
+  REQUIRE(follower.close());
+  CHECK((call.get() || std::chrono::steady_clock::now() - begin >= 1s));
+}
+
 TEST_CASE("replace() exchanges a dead member for a new one in one change") {
   Cluster cluster(3);
   const std::size_t dead = cluster.follower();
