@@ -134,7 +134,7 @@ std::vector<Channels::Names::iterator> Channels::matching_patterns(std::string_v
   debt_steps_ -= std::min(debt_steps_, free_steps(channel));
   if (debt_steps_ > debt_steps_max) {
     expel_slowest(trials, free_steps(channel));
-    debt_steps_ = debt_steps_max;
+    debt_steps_ = 0;
   }
   std::vector<Names::iterator> matching;
   for (const Trial& trial : trials) {
@@ -148,7 +148,7 @@ std::vector<Channels::Names::iterator> Channels::matching_patterns(std::string_v
   return matching;
 }
 
-/// Keeps the cheapest clients that together take at most `steps_max`. The subscribers of a pattern share its steps.
+/// Expels each client whose own patterns take more than `steps_max`. The subscribers of a pattern share its steps.
 void Channels::expel_slowest(std::span<const Trial> trials, std::uint64_t steps_max) {
   std::map<Client, double> shares;
   for (const Trial& trial : trials) {
@@ -156,12 +156,8 @@ void Channels::expel_slowest(std::span<const Trial> trials, std::uint64_t steps_
     for (const auto& [client, since] : clients)
       shares[client] += static_cast<double>(trial.steps) / static_cast<double>(clients.size());
   }
-  std::multimap<double, Client> ranking;
-  for (const auto& [client, share] : shares) ranking.emplace(share, client);
-  double sum = 0;
-  for (const auto& [share, client] : ranking) {
-    sum += share;
-    if (sum > static_cast<double>(steps_max)) client->expel();
+  for (const auto& [client, share] : shares) {
+    if (share > static_cast<double>(steps_max)) client->expel();
   }
   for (const Trial& trial : trials)
     std::erase_if(trial.pattern->second, [](const auto& one) { return one.first->is_expelled(); });

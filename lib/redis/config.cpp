@@ -7,15 +7,25 @@
 namespace flotilla::redis {
 namespace {
 
-void write_settings(const Server& server, std::span<const std::string_view> patterns, Writer& out) {
-  std::map<std::string, std::string> all;
-  if (const ReadResult txn = server.db.read()) all = Settings(txn->table(meta_table)).all();
-  all.merge(server.settings());
+std::map<std::string, std::string> matching(std::map<std::string, std::string> all,
+                                            std::span<const std::string_view> patterns) {
   Matcher matcher;
   std::erase_if(all, [&](const auto& setting) {
     return std::none_of(patterns.begin(), patterns.end(),
                         [&](std::string_view pattern) { return matcher.matches(pattern, setting.first, true); });
   });
+  return all;
+}
+
+void write_settings(const Server& server, std::span<const std::string_view> patterns, bool of_cluster, Writer& out) {
+  std::map<std::string, std::string> all;
+  if (of_cluster) {
+    const ReadResult txn = server.db.read();
+    if (!txn) refuse(text_of(txn.error()));
+    all = Settings(txn->table(meta_table)).all();
+  }
+  all.merge(server.settings());
+  all = matching(std::move(all), patterns);
   out.map(all.size());
   for (const auto& [name, value] : all) {
     out.bulk(name);
@@ -36,10 +46,10 @@ Words settings_of_cluster(std::span<const std::string_view> pairs) {
 asio::awaitable<void> Session::config(const Words& words) {
   const std::span<const std::string_view> rest = std::span(words).subspan(2);
   if (is(words[1], "GET")) {
-    // Without a leader, the settings of the cluster may be out of date.
-    if (db_.leader()) static_cast<void>(co_await async_barrier(db_, asio::use_awaitable));
+    const bool of_cluster = !matching(Settings().all(), rest).empty();
+    if (of_cluster) co_await see_all_writes();
     Writer out;
-    write_settings(*server_, rest, out);
+    write_settings(*server_, rest, of_cluster, out);
     co_return append(out);
   }
   if (is(words[1], "RESETSTAT")) server_->counts.reset();

@@ -108,7 +108,7 @@ asio::awaitable<void> Session::hello(const Words& words) {
   out.bulk("id");
   out.integer(static_cast<std::int64_t>(id_));
   text("mode", "standalone");
-  text("role", "master");
+  text("role", db_.leader() ? "master" : "replica");
   out.bulk("modules");
   out.array(0);
   append(out);

@@ -28,6 +28,7 @@ class Settings {
   /// The command of the database that runs change().
   static constexpr std::string_view command = "redis_configure";
 
+  Settings() = default;
   explicit Settings(const Table& meta);
   /// Whether this is the name of one of these settings, in any case.
   static bool has(std::string_view name);

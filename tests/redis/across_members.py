@@ -269,6 +269,27 @@ class AcrossMembers(unittest.TestCase):
         self.assertEqual(self.here.ask('LATENCY', 'LATEST')[0][0], b'command')
         self.assertEqual(self.here.ask('LATENCY', 'RESET'), b':1')
 
+    def test_a_restarted_member_does_not_return_an_old_setting(self):
+        leader = self.cluster.leader()
+        follower = next(member for member in self.cluster.members if member is not leader)
+        client = self.connect(self.cluster.members.index(leader))
+        self.addCleanup(client.ask, 'CONFIG', 'SET', 'stream-node-max-entries', 100)
+        follower.kill()
+        self.assertEqual(client.ask('CONFIG', 'SET', 'stream-node-max-entries', 7), b'+OK')
+        others = [member for member in self.cluster.members if member is not follower]
+        for member in others:
+            member.process.send_signal(signal.SIGSTOP)
+        try:
+            follower.start()
+            late = Client(follower.port)
+            self.addCleanup(late.close)
+            self.assertEqual(late.ask('CONFIG', 'GET', 'maxmemory'), [b'maxmemory', b'0'])
+            late.send(['CONFIG', 'GET', 'stream-node-max-entries'])
+        finally:
+            for member in others:
+                member.process.send_signal(signal.SIGCONT)
+        self.assertEqual(late.read()[1], b'7')
+
     def test_raftremovepeer_answers_when_the_member_is_removed(self):
         with Cluster(program, self.directory, 3) as cluster:
             leader = cluster.leader()

@@ -148,12 +148,14 @@ def subscriber(ours, patterns):
 def only_subscribers_whose_patterns_keep_the_member_busy_are_disconnected(ours):
     patterns = [b'*:1', b'?hannel:1', b'c[gh]*', b'ch\\annel:*', b'channel:1', b'channel:1*']
     plain = subscriber(ours, patterns + [f'channel:{n}:*' for n in range(20_000)])
+    bystanders = [subscriber(ours, [f'*:{n}:{m}' for m in range(10)]) for n in range(50)]
     for slow in ['*[' + '~' * 1_000_000 + ']'], [f'?{n}' for n in range(50_000)]:
         hostile = subscriber(ours, slow)
         assert transaction(ours, [['PUBLISH', 'channel:1', 'x']] * 500) == [b':6'] * 500
         assert [plain.read()[1] for _ in range(3000)] == patterns * 500
         hostile.socket.settimeout(10)
         assert hostile.file.read(1) == b''
+    assert all(one.ask('PING')[0] == b'pong' for one in bystanders)
     plain.ask('PUNSUBSCRIBE', 'channel:1')
     assert ours.ask('PUBLISH', 'channel:1', 'x') == b':5'
 
