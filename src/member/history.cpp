@@ -337,12 +337,17 @@ Result<void> History::confirm(state::Store& store) {
   const auto next = std::find_if(marks.begin(), marks.end(),
                                  [&](const DigestAt& mark) { return mark.index >= store.applied().index; });
   if (next == marks.end() || next->index > committed_) return {};
-  // No entry is left that could show this.
-  if (!options_.backup.empty() && next->index == store.applied().index && next->digest != store.applied().digest) {
-    return fail(Errc::diverged,
-                fmt::format("the backup {} is of another history: at entry {}, it has other data than {} had. "
-                            "Use another backup, or another member",
-                            options_.backup.string(), next->index.value, options_.member_dir.string()));
+  // No entry is left that could show another history. After a repair, the mark is that of the wrong data.
+  const auto checkpoint = state::read_checkpoint(state_path(options_.member_dir), files_);
+  const bool was_replaced = checkpoint && checkpoint->installed && checkpoint->index >= next->index;
+  if (!options_.backup.empty() && !was_replaced && next->index == store.applied().index &&
+      next->digest != store.applied().digest) {
+    return fail(
+        Errc::diverged,
+        fmt::format(
+            "the backup {} may be of another history: at entry {}, it has other data than {} had. "
+            "Use another backup. If that member had diverged, use another member, or add --accept-changed-replay",
+            options_.backup.string(), next->index.value, options_.member_dir.string()));
   }
   auto confirmed = apply(store, next->index);
   // A command that is missing here has not changed the data before it.
