@@ -533,7 +533,7 @@ void Assembly::check_runs() {
 
 void Assembly::log_failed(const Error& error) {
   if (stopped_) return;
-  storage_.started.lost_log = error == Errc::not_found;
+  storage_.started.lost_log = error == Errc::not_found || error == Errc::damaged;
   fail_stop(space_.directory_gone().value_or(log_fault(error)));
 }
 

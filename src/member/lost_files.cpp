@@ -38,7 +38,6 @@ Result<bool> lacks_copy(files::FileSystem& files, const state::Store& store, con
 /// A deleted file keeps its space while it is open, so a full disk has no room for the copy. Without other members, the
 /// open file is the only one with the data. /var/tmp is often on another disk, and survives a reboot.
 bool save_elsewhere(Started& started, const Options& options, const Error& why) {
-  if (started.store->file_state() == state::FileState::in_place) return false;
   if (started.store->applied().configuration.has_other_voters(started.identity.node_id)) return false;
   if (started.saved_elsewhere) return true;
   for (std::string directory : {"/var/tmp/flotilla-XXXXXX", "/tmp/flotilla-XXXXXX"}) {
@@ -74,7 +73,10 @@ void write_database_again(files::FileSystem& files, Started& started, const Opti
 
 void write_identity_again(files::FileSystem& files, const Started& started, const Options& options) {
   const std::string path = identity_path(options.data_dir);
-  if (!write_identity(files, path, started.identity)) return;  // the fault has already said what to do
+  if (const auto written = write_identity(files, path, started.identity); !written) {
+    return log_line(options.log_sink, LogLevel::error, "{} could not be written again: {}. Fix the cause, and {}", path,
+                    written.error().message(), replace_directory);
+  }
   log_line(options.log_sink, LogLevel::warning, "{} was written again. Restart this member", path);
 }
 
@@ -95,6 +97,12 @@ void checkpoint_without_log(state::Store& store, const Options& options) {
 }  // namespace
 
 Error log_fault(const Error& error) {
+  if (error == Errc::damaged) {
+    return {Errc::damaged,
+            fmt::format("the log cannot be read: {}. The database still has all applied commands. Test the disk. "
+                        "If the member does not start again, {}",
+                        without_advice(error.message()), replace_directory)};
+  }
   if (error != Errc::not_found) {
     return {error.code(),
             fmt::format(

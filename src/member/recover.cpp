@@ -327,7 +327,12 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   // Marks the others first. Even if this is interrupted, no second member can then be recovered beside the chosen one.
   for (const Examination& other : survivors) {
     if (&other == &found) continue;
-    if (auto marked = mark_superseded(files, other, found); !marked) return marked;
+    if (const auto marked = mark_superseded(files, other, found); !marked) {
+      return fail(Error(marked.error().code(),
+                        fmt::format("{}. Nothing is lost. Fix the cause, and run `flotilla recover` again. Leave out "
+                                    "the directories that it then refuses because {} was chosen",
+                                    marked.error().message(), found.directory.string())));
+    }
   }
   constexpr std::string_view advice =
       "The interruption has lost nothing. Run `flotilla recover` again, with this directory alone";

@@ -100,13 +100,16 @@ std::optional<Error> Space::find_gone(files::FileSystem& files, const std::files
   const auto exists = files.exists(identity_path(data_dir));
   if (!exists && failures) return cannot_examine(exists.error());
   if (exists.value_or(true)) return std::nullopt;
-  return Error(Errc::io_error,
-               fmt::format("{} was removed, renamed or emptied while this member was running, so a restart would not "
-                           "find what it writes. If only its file `node` is gone, the member writes that again. If the "
-                           "directory still exists, move it back and start the member "
-                           "again. Otherwise, start it with an empty directory: in a cluster, it receives all data "
-                           "from the other members",
-                           data_dir.string()));
+  return Error(
+      Errc::io_error,
+      fmt::format(
+          "{} was removed, renamed or emptied while this member was running, so a restart would not "
+          "find what it writes. If only its file `node` is gone, the member writes that again. If the "
+          "directory was renamed, rename it back and start the member again. A copy that was made meanwhile, for "
+          "example by "
+          "`mv` to another disk, may lack acknowledged commands, so use it only if there is no other voter. Otherwise, "
+          "start the member with an empty directory: in a cluster, it receives all data from the other members",
+          data_dir.string()));
 }
 
 void Space::set_full(Writer writer, const std::optional<Error>& why) {

@@ -35,7 +35,7 @@ struct Started {
   std::optional<Error> needs_copy;
   Address expected_by;                  ///< see formation_guard.hpp
   std::vector<Address> former_members;  ///< see absent_members.hpp
-  bool lost_log = false;         ///< the member has stopped because a file of `log` has disappeared (lost_files.hpp)
+  bool lost_log = false;         ///< the member has stopped because a file of `log` is gone or damaged (lost_files.hpp)
   bool saved_elsewhere = false;  ///< a lost database was saved outside the data directory
 };
 

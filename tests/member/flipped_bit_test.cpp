@@ -472,6 +472,24 @@ TEST_CASE("a replay rebuilds a changed value from a complete log") {
   CHECK(get(db, "alice") == "balance 100");
 }
 
+TEST_CASE("a leader that reads a damaged record of its log saves its database") {
+  Cluster cluster(3, [](Options& options) { options.log_cache_bytes = 64u << 10; });
+  const std::size_t leader = cluster.leader();
+  const std::size_t behind = cluster.follower();
+  cluster.stop(behind);
+  put_balance(cluster[leader]);
+  for (int i = 0; i < 20; ++i) REQUIRE(cluster[leader].command("put", {"filler", std::string(20'000, 'f')}).get());
+  const Index acknowledged = cluster[leader].read().value().index();
+  const std::filesystem::path data = cluster.options(leader).data_dir;
+  for (const auto& file : std::filesystem::directory_iterator(data / "log"))
+    change_bytes(file, "balance 100", "balance 900");
+  cluster.stop(3 - leader - behind);  // now no other member can lead
+  cluster.start(behind);
+  eventually([&] { return cluster[leader].status().fault.has_value(); });
+  CHECK(has(cluster[leader].status().fault->message(), "cannot be read"));
+  eventually([&] { return state::read_checkpoint(data / "state").value().index >= acknowledged; });
+}
+
 TEST_CASE("a recovery prefers a member whose values are sound") {
   Cluster cluster(5);
   put_balance(cluster[0]);

@@ -301,7 +301,12 @@ TEST_CASE("a database that is deleted from a full disk is saved as a backup amon
     REQUIRE(db.command("put", {"k", "v"}).get());
     const Ballast ballast(dir / "disk");
     ballast.fill();
-    std::filesystem::remove(options.data_dir / "state" / "data.mdb");
+    SUBCASE("its data file") {
+      std::filesystem::remove(options.data_dir / "state" / "data.mdb");
+    }
+    SUBCASE("its checkpoint") {  // renaming frees no space
+      std::filesystem::rename(options.data_dir / "state" / "checkpoint", dir / "disk" / "moved");
+    }
     eventually([&] { return db.status().fault.has_value(); });
     static_cast<void>(db.close());
   }
