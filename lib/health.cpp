@@ -271,9 +271,13 @@ class Assessment {
                    "their disks need seconds to sync, raise Options::election_timeout.");
       return false;
     }
+    if (leads(best_) && is_unproven(best_, health_.needed)) {
+      report("The new leader has committed nothing yet.", "If this lasts, check the disks, the network and its MTU.");
+      return false;
+    }
     const auto applies = [](const MemberHealth& one) { return one.status && !has_hanging_command(*one.status); };
     if (std::ranges::none_of(health_.members, applies)) {
-      report("No commands complete, because an earlier one is still running on every member that answers.");
+      report("New commands wait, because earlier ones are still running on every member that answers.");
       return false;
     }
     const auto forwards = [](const MemberHealth& one) {
@@ -342,9 +346,9 @@ class Assessment {
                     "Check the disk or its storage system. The member continues by itself when the write ends.");
     }
     if (has_hanging_command(status)) {
-      return report(fmt::format("One command has been running on {} for {} s, and all later ones wait.", name,
+      return report(fmt::format("Running commands have held up {} for {} s, and all later ones wait.", name,
                                 status.command_running / seconds(1)),
-                    "The member's log names the command. A restart runs it again. If it never ends, see \"A command "
+                    "Its log names any slow ones. A restart runs them again. If one never ends, see \"A command "
                     "crashes every member\" in docs/troubleshooting.md.");
     }
     const MemberProgress* const known = progress(member.info.id);

@@ -7,6 +7,7 @@
 #include <cstring>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include <fmt/format.h>
 
@@ -21,6 +22,16 @@ inline constexpr std::chrono::seconds silence_max{2};
 
 inline bool leads(const Status& status) {
   return status.role == Role::leader && !status.fault;
+}
+
+/// Whether fewer than `needed` voters have accepted the log of this leader since its election.
+inline bool is_unproven(const Status& leader, std::size_t needed) {
+  const auto has_accepted = [&](const MemberInfo& one) {
+    const auto known = std::ranges::find(leader.progress, one.id, &MemberProgress::id);
+    return one.voter && (one.id == leader.node_id || known == leader.progress.end() || known->match_index);
+  };
+  return leader.commit_index < leader.last_index &&
+         std::cmp_less(std::ranges::count_if(leader.members, has_accepted), needed);
 }
 
 /// A voter whose disk is full cannot store new commands, so it does not count towards a majority. A follower that is

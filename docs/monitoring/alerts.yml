@@ -27,8 +27,8 @@ groups:
         expr: flotilla_command_running_seconds > 30
         labels: {severity: critical}
         annotations:
-          summary: A command does not end on {{ $labels.instance }}, and all later ones wait.
-          description: The log of the member names it.
+          summary: Commands are slow or do not end on {{ $labels.instance }}, and all later ones wait.
+          description: The log of the member names those that take more than a second.
       - alert: FlotillaMemberCutOff
         expr: (flotilla_has_leader == 0 or flotilla_cannot_forward == 1) and on (job) sum by (job) (flotilla_is_leader) > 0
         for: 1m

@@ -154,7 +154,7 @@ struct Status {
   std::chrono::milliseconds timers_overdue{0};
   /// * For how long the oldest unfinished write to the log has been waiting for the disk.
   std::chrono::milliseconds log_waiting{0};
-  /// * For how long the present command has been running. All later commands wait for it.
+  /// * For how long running commands have held up a committed entry. That may be one command, or many slow ones.
   std::chrono::milliseconds command_running{0};
 
   std::uint64_t snapshots_installed = 0;    ///< snapshots that this member received and installed since its start

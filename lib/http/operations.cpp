@@ -44,7 +44,7 @@ std::string why_not_ready(const Status& status) {
   if (status.cannot_forward) return status.cannot_forward->message();
   // Such a member applies nothing, so its calls and linearizable reads time out.
   if (status.unwritten != Unwritten::nothing) return status.refusing->message();
-  if (status.command_running >= std::chrono::seconds(10)) return "a command on this member does not end";
+  if (status.command_running >= std::chrono::seconds(10)) return "commands on this member take too long";
   if (status.log_waiting >= std::chrono::seconds(10)) return "the disk of this member does not finish a write";
   return status.leader ? "" : "this member knows no leader";
 }
@@ -63,7 +63,7 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             status.bad_credentials || !status.expiring_certificate.empty());
   out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",
             static_cast<std::uint64_t>(status.timers_overdue / std::chrono::seconds(1)));
-  out.gauge("flotilla_command_running_seconds", "For how long the present command has been running.",
+  out.gauge("flotilla_command_running_seconds", "For how long running commands have held up the log.",
             static_cast<std::uint64_t>(status.command_running / std::chrono::seconds(1)));
   out.gauge("flotilla_log_waiting_seconds", "For how long the oldest unfinished write to the log has been waiting.",
             static_cast<std::uint64_t>(status.log_waiting / std::chrono::seconds(1)));

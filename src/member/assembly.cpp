@@ -375,6 +375,7 @@ void Assembly::tick() {
   if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact([](const Result<void>&) {});
   log_upkeep_.tick();
   slow_command_.tick(platform_.loop.now(), store.running());
+  slow_command_.track_backlog(core.commit_index(), store.applied_index());
   space_watch_.tick();
   if (consensus_) consensus_->tell_condition(space_.refusal(), healing_.reason().has_value());
   snapshots_.tick();

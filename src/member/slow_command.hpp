@@ -1,9 +1,11 @@
 // Warns about commands that run for a long time, because all later commands wait for them.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <deque>
 #include <optional>
 #include <utility>
 
@@ -37,9 +39,20 @@ class SlowCommand {
     seen_again_ = warned_ = false;
     begun_ = before.value_or(now);  // it did not run at the previous tick
   }
+  /// To be called after tick(). Many slow commands hold up the log like one that does not end.
+  void track_backlog(Index committed, Index applied) {
+    // If nothing happens, the entries wait for something else, such as space or a repair.
+    if (std::exchange(applied_, applied) == applied && !seen_) backlog_.clear();
+    while (!backlog_.empty() && backlog_.front().index <= applied) backlog_.pop_front();
+    const bool is_new =
+        backlog_.empty() || (committed > backlog_.back().index && *last_tick_ - backlog_.back().at >= slow);
+    if (committed > applied && is_new) backlog_.push_back({committed, *last_tick_});
+  }
   /// See Status::command_running.
   std::chrono::milliseconds running() const {
-    return std::chrono::duration_cast<std::chrono::milliseconds>(seen_again_ ? *last_tick_ - begun_ : Duration());
+    const Duration one = seen_again_ ? *last_tick_ - begun_ : Duration();
+    const Duration all = backlog_.empty() ? Duration() : *last_tick_ - backlog_.front().at;
+    return std::chrono::duration_cast<std::chrono::milliseconds>(std::max(one, all));
   }
   /// How many commands were slow. Thread: any.
   std::uint64_t count() const { return count_.load(std::memory_order_relaxed); }
@@ -60,12 +73,19 @@ class SlowCommand {
                 seen_->index.value, seconds(now - begun_));
   }
 
+  struct Commit {
+    Index index;
+    Duration at;
+  };
+
   const LogSink& sink_;
   std::optional<state::RunningCommandName> seen_;  ///< at the last tick
   bool seen_again_ = false;                        ///< at two ticks or more
   bool warned_ = false;
   std::optional<Duration> last_tick_;
-  Duration begun_{};  ///< when `seen_` can have begun at the earliest
+  Duration begun_{};            ///< when `seen_` can have begun at the earliest
+  std::deque<Commit> backlog_;  ///< some committed entries that are not applied yet
+  Index applied_;
   std::atomic<std::uint64_t> count_ = 0;
   RareLine long_ones_;
   RareLine ends_;

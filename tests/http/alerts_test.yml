@@ -79,8 +79,8 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, job: flotilla, instance: a}
             exp_annotations:
-              summary: A command does not end on a, and all later ones wait.
-              description: The log of the member names it.
+              summary: Commands are slow or do not end on a, and all later ones wait.
+              description: The log of the member names those that take more than a second.
       - eval_time: 2m
         alertname: FlotillaMemberCutOff
         exp_alerts:

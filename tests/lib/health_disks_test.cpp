@@ -48,7 +48,7 @@ TEST_CASE("a cluster whose command does not end is not healthy") {
   Cluster cluster;
   cluster[1].command_running = 15s;
   CHECK(assess(cluster.answers).condition == Condition::degraded);
-  says(assess(cluster.answers), "One command has been running on b for 15 s");
+  says(assess(cluster.answers), "Running commands have held up b for 15 s");
   cluster[0].command_running = cluster[2].command_running = 15s;
   CHECK(assess(cluster.answers).condition == Condition::unavailable);
 }

@@ -32,6 +32,14 @@ TEST_CASE("a cluster in which a command always fails is not healthy") {
   CHECK(says(assess(cluster.answers), "Calls of 'pay' fail"));
 }
 
+TEST_CASE("a cluster is unavailable until a majority has accepted the log of a new leader") {
+  Cluster cluster;
+  cluster[0].last_index = Index{101};
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+  cluster[0].progress[0].match_index = Index{100};
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+}
+
 TEST_CASE("a wrong clock is reported") {
   Cluster cluster;
   cluster[1].clock_ahead = -20s;

@@ -35,6 +35,21 @@ struct Watch {
 
 TEST_SUITE_BEGIN("member.slow_command");
 
+TEST_CASE("a queue of slow commands counts like one long command, but steady work and other waits do not") {
+  const auto held_up = [](std::uint64_t committed_ahead, bool runs) {
+    Watch watch;
+    for (int second = 0; second <= 20; ++second, watch.now += 1s) {
+      if (runs) ++watch.index;
+      watch.slow.tick(watch.now, runs ? std::optional(RunningCommandName{watch.index.next(), "slow"}) : std::nullopt);
+      watch.slow.track_backlog(watch.index + committed_ahead, watch.index);
+    }
+    return watch.slow.running();
+  };
+  CHECK(held_up(100, true) == 20s);
+  CHECK(held_up(2, true) == 1s);
+  CHECK(held_up(100, false) == 0s);
+}
+
 TEST_CASE("a command that takes a second is reported with its name and its time when it ends") {
   Watch watch;
   watch.run("quick", 900ms);
