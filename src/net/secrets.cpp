@@ -363,7 +363,9 @@ void SecretFile::warn_of_expiry() {
   if (warning.empty()) return;
   next_warning_ = now + std::chrono::hours(24);
   log_line(log_sink_, LogLevel::warning,
-           "port: {}. Replace the file, which needs no restart. Members refuse an expired certificate", warning);
+           "port: {}. Renew it as docs/troubleshooting.md describes, which needs no restart. Members refuse an expired "
+           "certificate",
+           warning);
 }
 
 }  // namespace flotilla::net

@@ -204,6 +204,8 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
   if (SSL_CTX_load_verify_locations(context.get(), files.authority.c_str(), nullptr) != 1) {
     return unusable(files.authority);
   }
+  // An intermediate authority suffices. Adding its root would admit everything else that the root has signed.
+  X509_STORE_set_flags(SSL_CTX_get_cert_store(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_client_CA_list(context.get(), SSL_load_client_CA_file(files.authority.c_str()));
   return context;
 }
@@ -436,7 +438,9 @@ bool TlsConnection::advance_handshake() {
   // A client of the application is not trusted, but may go on.
   if (done != 1 || (shaken_ && !trusted_)) {
     const long verified = SSL_get_verify_result(ssl_.get());
-    const std::string detail = verified == X509_V_OK ? why : X509_verify_cert_error_string(verified);
+    const std::string detail = verified == X509_V_OK    ? why
+                               : credentials_.authority ? X509_verify_cert_error_string(verified)
+                                                        : "the secret was not accepted";
     fail(Error(Errc::wrong_cluster,
                fmt::format("the TLS handshake failed ({}). Members need the same secret, or valid certificates of the "
                            "same authority",

@@ -273,6 +273,24 @@ TEST_CASE("members identify each other by certificates of one authority, and ref
   CHECK(world.taken.size() == 1);
 }
 
+TEST_CASE("an intermediate authority admits its own certificates, but no others under its root") {
+  const TempDir directory;
+  const Authority root(directory.path(), "root");
+  const Authority ours(root, "ours");
+  const Authority sibling(root, "sibling");
+  const net::CredentialFiles server = ours.sign("server", true);
+  for (const Authority* const signer : {&ours, &sibling, &root}) {
+    World world(SecretFile::open(server).value());
+    net::CredentialFiles files = signer->sign("caller", true);
+    std::ofstream(files.certificate, std::ios::app) << std::ifstream(files.authority).rdbuf();
+    files.authority = server.authority;
+    auto caller = world.connect_with(SecretFile::open(files).value());
+    if (caller) (*caller)->send(std::string(1, member_tag) + "hello");
+    world.scheduler.run_for(1s);
+    CHECK(world.taken.size() == (signer == &ours ? 1 : 0));
+  }
+}
+
 TEST_CASE("a file that cannot be used any more is reported once, and an old certificate is, too") {
   const TempDir directory;
   const Authority authority(directory.path(), "authority");
