@@ -355,7 +355,7 @@ class Assessment {
     const auto transfer = std::ranges::find(best_.snapshots, member.info.id, &SnapshotTransfer::member);
     if (known != nullptr && known->stalled >= silence_max && transfer != best_.snapshots.end() && !status.refusing) {
       return report(state_of(*transfer, name, member.snapshot_failure),
-                    "Do not restart any member until it has caught up.");
+                    best_.fenced ? "" : "Do not restart any member until it has caught up.");
     }
     if (!member.snapshot_failure.empty() && !status.refusing) {
       return report(
@@ -370,7 +370,7 @@ class Assessment {
           fmt::format("{} runs, but {}.{}", name, why,
                       status.no_leader ? " It reports: " + sentence(*status.no_leader) : ""),
           "Check the network between it and the leader, in both directions. Check that this is its right address "
-          "(--advertise), and that the others trust its certificate. Then check its disk and its log.");
+          "(--advertise), and that they trust each other's certificates. Then check its disk and its log.");
     }
     if (status.cannot_forward) {
       report(fmt::format("Calls through {} time out: {}", name, sentence(*status.cannot_forward)));
@@ -417,16 +417,16 @@ class Assessment {
              "names the command. Otherwise, more timers are due than the cluster can run.");
     }
     for (const std::string& command : status.commands_without_version) {
-      report(
-          fmt::format("Calls of '{}' fail, because a voter lacks it, or has no version that the others have.", command),
-          "The errors of these calls say more. Restart voters with programs that share a version of the command.");
+      report(fmt::format("Calls of '{}' fail, or its timers wait, because the voters' programs differ.", command),
+             "A voter lacks the command, a common version or a new field. Restart it with the right program.");
     }
     if (status.diverged) {
       const std::string_view what = *status.diverged == Errc::damaged           ? "reports damaged data"
                                     : *status.diverged == Errc::unknown_command ? "has fallen behind"
                                     : status.fenced                             ? "reports different data"
                                                     : "has compared the members, and reports different data";
-      report(fmt::format("{} {}: {}", name, what, sentence(*status.diverged)));
+      report(fmt::format("{} {}: {}", name, what, sentence(*status.diverged)),
+             *status.diverged == Errc::unknown_command ? "If this lasts or recurs, upgrade its program." : "");
     }
     if (member.info.joining && !member.lacks.empty()) {
       report(fmt::format("{} cannot become a voter: {}.", name, member.lacks),

@@ -98,6 +98,7 @@ void CommandSets::compare() {
     for (const std::string& label : *list) names.insert(parse_label(label).name);
   }
   for (const std::string_view name : names) {
+    if (mixed_.contains(name) && std::ranges::count(reported, name) > 0) without_version_.emplace_back(name);
     if (common_.contains(name)) continue;
     const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
     if (std::all_of(lists.begin(), lists.end(), has_it) || std::ranges::count(reported, name) > 0) {
@@ -113,14 +114,26 @@ void CommandSets::refused(std::string_view command) {
     without_version_.push_back(std::move(partial_.extract(at).value()));
 }
 
+void CommandSets::examine(std::string_view command, std::string_view payload) {
+  if (!mixed_.contains(command) || std::ranges::count(without_version_, command) > 0) return;
+  const auto call = state::decode_command(payload);
+  const auto shapes = shapes_.find(command);
+  if (!call || shapes == shapes_.end()) return;
+  const auto fits = [&](const state::Shape& shape) { return shape.check(call->args).has_value(); };
+  if (std::ranges::any_of(shapes->second, fits) && !std::ranges::all_of(shapes->second, fits))
+    without_version_.emplace_back(command);
+}
+
 void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters) {
   shapes_.clear();
+  mixed_.clear();
   for (const auto& [name, version] : common_) {
     const std::string label = command_label(name, version);
     std::set<std::string_view> texts;
     for (const state::Shapes* shapes : voters) {
       if (const auto at = shapes->find(label); at != shapes->end()) texts.insert(at->second);
     }
+    if (texts.size() > 1) mixed_.insert(name);
     for (const std::string_view text : texts) {
       if (auto shape = state::Shape::parse(text)) shapes_[name].push_back(std::move(*shape));
     }

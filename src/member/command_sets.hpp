@@ -46,6 +46,8 @@ class CommandSets {
   std::optional<Error> refuse_timer(const state::CommandPayload& timer) const;
   /// Notes that version() has failed for a call.
   void refused(std::string_view command);
+  /// Notes if only some voters can decode the arguments of this call. It is then refused when it is applied.
+  void examine(std::string_view command, std::string_view payload);
   /// See Status::commands_without_version. Requires: update().
   const std::vector<std::string>& without_version() const { return without_version_; }
 
@@ -63,6 +65,7 @@ class CommandSets {
   std::vector<std::string> without_version_;
   std::set<std::string, std::less<>> partial_;  ///< commands that only some voters have, and that nobody has called yet
   std::map<std::string, std::vector<state::Shape>, std::less<>> shapes_;  ///< the different ones of each typed command
+  std::set<std::string, std::less<>> mixed_;                              ///< commands that have several shapes
 };
 
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every

@@ -35,6 +35,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   const auto version = command_sets_.version(name);
   if (!version) command_sets_.refused(name);
   if (!version) return fail(version.error());
+  command_sets_.examine(name, payload);
   const auto removes = [&] { return parts_.store.removes(name, *version); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
     return fail(std::move(*full));

@@ -157,6 +157,10 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
   REQUIRE_FALSE(early);
   CHECK(early.error() == Errc::unknown_command);
   CHECK(early.error().message().find("declares other parameters") != std::string::npos);
+  const auto reported = [&] {
+    return upgraded.status().commands_without_version.size() + other->status().commands_without_version.size();
+  };
+  eventually([&] { return !upgraded.call(place<NewOrder>(NewOrder{"bolt", 10})) && reported() > 0; });
   CHECK(upgraded.call(place<NewOrder>, {"nut", std::nullopt}));
   CHECK(other->call(place<OldOrder>, {"screw"}));
   // No voter can decode this, so they all agree on the result.
@@ -165,6 +169,7 @@ TEST_CASE("a call that sets a new field is refused until every voter knows the f
   REQUIRE(other->close());
   other.emplace(open_member(dir / "other", at, shop<NewOrder>()));
   CHECK(other->call(place<NewOrder>(NewOrder{"bolt", 10}), {.request_id = "same"}));
+  eventually([&] { return reported() == 0; });
 }
 
 TEST_CASE("members that join after a command was changed get the data that it first wrote") {
