@@ -337,11 +337,8 @@ Result<void> History::confirm(state::Store& store) {
   const auto next = std::find_if(marks.begin(), marks.end(),
                                  [&](const DigestAt& mark) { return mark.index >= store.applied().index; });
   if (next == marks.end() || next->index > committed_) return {};
-  // No entry is left that could show another history. After a repair, the mark is that of the wrong data.
-  const auto checkpoint = state::read_checkpoint(state_path(options_.member_dir), files_);
-  const bool was_replaced = checkpoint && checkpoint->installed && checkpoint->index >= next->index;
-  if (!options_.backup.empty() && !was_replaced && next->index == store.applied().index &&
-      next->digest != store.applied().digest) {
+  // No entry is left that could show another history.
+  if (!options_.backup.empty() && next->index == store.applied().index && next->digest != store.applied().digest) {
     return fail(
         Errc::diverged,
         fmt::format(
