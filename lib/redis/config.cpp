@@ -46,7 +46,9 @@ Words settings_of_cluster(std::span<const std::string_view> pairs) {
 asio::awaitable<void> Session::config(const Words& words) {
   const std::span<const std::string_view> rest = std::span(words).subspan(2);
   if (is(words[1], "GET")) {
-    const bool of_cluster = !matching(Settings().all(), rest).empty();
+    // Monitoring tools ask for everything, and must get an answer during an outage too.
+    const bool is_survey = rest.size() == 1 && rest[0] == "*" && !db_.leader();
+    const bool of_cluster = !is_survey && !matching(Settings().all(), rest).empty();
     if (of_cluster) co_await see_all_writes();
     Writer out;
     write_settings(*server_, rest, of_cluster, out);

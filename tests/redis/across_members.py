@@ -284,6 +284,7 @@ class AcrossMembers(unittest.TestCase):
             late = Client(follower.port)
             self.addCleanup(late.close)
             self.assertEqual(late.ask('CONFIG', 'GET', 'maxmemory'), [b'maxmemory', b'0'])
+            self.assertIn(b'maxmemory', late.ask('CONFIG', 'GET', '*'))
             late.send(['CONFIG', 'GET', 'stream-node-max-entries'])
         finally:
             for member in others:
