@@ -111,7 +111,9 @@ std::optional<std::string> refuse_goal(const std::vector<MemberInfo>& goal) {
     const auto clash = std::find_if(
         goal.begin(), goal.begin() + static_cast<std::ptrdiff_t>(i),
         [&](const MemberInfo& other) { return other.address == line.address && !other.joining && !line.joining; });
-    if (clash->id != line.id) return fmt::format("{} is the address of {}", line.address, name_of(clash->id));
+    if (clash->id != line.id)
+      return fmt::format("{} cannot be the address of both {} and {}", line.address, name_of(clash->id),
+                         name_of(line.id));
   }
   return std::nullopt;
 }

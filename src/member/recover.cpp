@@ -133,6 +133,14 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
   }
   if (found.identity && (found.identity->cluster_id || found.lacks_identity) && found.last && found.last->index)
     return {};
+  if (found.needs_salvage) {
+    return fail(Errc::damaged, fmt::format("{0} has lost its log before its first checkpoint, so it cannot be "
+                                           "recovered; nothing was changed. Keep it, "
+                                           "because `mdb_dump -a {0}/state` may still show acknowledged data. {1}",
+                                           directory,
+                                           has_others ? "To recover without that data, leave it out"
+                                                      : "Or use another member, or a backup"));
+  }
   return fail(Errc::invalid_argument,
               fmt::format("{} holds no data of a cluster; nothing was changed. {}", directory,
                           has_others ? "Leave it out"
@@ -240,7 +248,8 @@ Result<void> mark_superseded(files::FileSystem& files, const Examination& other,
       files, other.directory,
       fmt::format("`flotilla recover` chose the member of {} to continue the cluster. Start this "
                   "member with an empty directory: it joins as a new one. Keep this directory until "
-                  "the new cluster has several voters",
+                  "the new cluster has several voters. If that recovery was interrupted, repeat it with the chosen "
+                  "directory alone",
                   chosen.directory.string()));
 }
 

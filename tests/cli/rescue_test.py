@@ -184,6 +184,13 @@ class Rescue(ProgramCase):
         self.recover(copy, newer.directory)
         self.check_has_all('newer')
 
+    def test_a_directory_without_log_and_checkpoint_is_not_called_empty(self):
+        member = self.member('young')
+        self.write(member, 'a')
+        member.kill()
+        shutil.rmtree(member.directory / 'log')
+        self.assertIn('mdb_dump', self.refusal('recover', '--yes', '--salvage', member.directory))
+
     def test_a_replay_suspects_the_backup_of_another_history(self):
         self.member('original').close()
         shutil.copytree(self.files / 'original', self.files / 'copy', symlinks=True)

@@ -414,7 +414,7 @@ TEST_CASE("an invalid change is refused with its reason and has no effect") {
   const MemberInfo second = *line_of(db, cluster.id(1));
   const auto before = db.status().members;
   check_refused(db.promote(absent).get(), "is not in the cluster");
-  check_refused(db.add_learner(absent, first.address).get(), "is the address of");
+  check_refused(db.add_learner(absent, first.address).get(), "the address of both");
   check_refused(db.add_learner(absent, "").get(), "no address");
   check_refused(db.add_learner(absent, "localhost").get(), "does not have the form host:port");
   check_refused(db.add_learner(absent, Address(600, 'a')).get(), "too long");
@@ -426,7 +426,7 @@ TEST_CASE("an invalid change is refused with its reason and has no effect") {
   check_refused(db.change_members({}).get(), "needs at least one voter");
   check_refused(db.change_members({first, first, second}).get(), "named twice");
   check_refused(db.change_members({{first.id, first.address, false}}).get(), "needs at least one voter");
-  check_refused(db.change_members({first, {second.id, first.address, true}}).get(), "is the address of");
+  check_refused(db.change_members({first, {second.id, first.address, true}}).get(), "the address of both");
   std::vector<MemberInfo> many;
   for (std::uint64_t id = 1; id <= 65; ++id) many.push_back({NodeId{id}, "h:" + std::to_string(id), true});
   check_refused(db.change_members(many).get(), "at most 64");
