@@ -205,7 +205,8 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
     return unusable(files.authority);
   }
   // An intermediate authority suffices. Adding its root would admit everything else that the root has signed.
-  X509_STORE_set_flags(SSL_CTX_get_cert_store(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
+  // On the store, this flag would also shorten the own chain.
+  X509_VERIFY_PARAM_set_flags(SSL_CTX_get0_param(context.get()), X509_V_FLAG_PARTIAL_CHAIN);
   SSL_CTX_set_client_CA_list(context.get(), SSL_load_client_CA_file(files.authority.c_str()));
   return context;
 }
@@ -241,6 +242,7 @@ std::string why_peers_refuse(ssl_ctx_st& context, bool only_dials) {
     if (only_dials && purpose == X509_PURPOSE_SSL_SERVER) continue;
     const auto check = begin_check(context);
     X509_STORE_CTX_set_purpose(check.get(), purpose);
+    X509_STORE_CTX_set_flags(check.get(), X509_V_FLAG_PARTIAL_CHAIN);
     const bool accepted = X509_verify_cert(check.get()) == 1;
     ERR_clear_error();
     if (!accepted) return X509_verify_cert_error_string(X509_STORE_CTX_get_error(check.get()));

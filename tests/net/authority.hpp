@@ -23,7 +23,7 @@ class Authority {
   }
   /// An intermediate authority.
   Authority(const Authority& root, const std::string& name) : base_(root.base_.parent_path() / name) {
-    run("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 30 -subj /CN=" + name + " -CA " +
+    run("req -x509 -newkey ec -pkeyopt ec_paramgen_curve:prime256v1 -nodes -days 365 -subj /CN=" + name + " -CA " +
         root.file(".crt") + " -CAkey " + root.file(".key") + " -keyout " + file(".key") + " -out " + file(".crt"));
   }
   net::CredentialFiles sign(const std::string& who, bool with_authority, const std::string& days = "30",

@@ -47,6 +47,18 @@ TEST_CASE("a certificate is reported near the end of its life, and so is its aut
   CHECK(file->expiring(now + 40 * 24h).empty());
 }
 
+TEST_CASE("a root that expires before its intermediate authority is reported") {
+  const TempDir directory;
+  const Authority root(directory.path(), "root");  // for 30 days
+  const net::CredentialFiles files = Authority(root, "ours").sign("member", true, "365");
+  const auto file = SecretFile::open(files).value();
+  const auto later = std::chrono::system_clock::now() + std::chrono::days(28);
+  CHECK(file->expiring(later).empty());
+  std::ofstream(files.authority, std::ios::app) << std::ifstream(directory / "root.crt").rdbuf();
+  file->current();
+  CHECK(file->expiring(later).starts_with("the authority"));
+}
+
 TEST_CASE("a certificate of another authority replaces the old one only when that authority is trusted") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "ours").sign("member", true);
