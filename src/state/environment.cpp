@@ -144,6 +144,10 @@ Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions&
   if (auto made = ensure_directory(*options.files, options.directory); !made) return fail(made.error());
   if (!options.back_to) {
     if (auto made = ensure_file(*options.files, data); !made) return fail(made.error());
+  } else if (options.back_to->copy != 0 && inode_of(data) == 0) {  // the copy has all pages
+    auto made = ensure_file(*options.files, data);
+    if (made) made = options.files->sync_directory(options.directory);
+    if (!made) return fail(made.error());
   }
 
   auto claim = FileClaim::of(data);

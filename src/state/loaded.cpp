@@ -173,7 +173,7 @@ Result<std::optional<Checkpoint>> checkpoint_of(const std::filesystem::path& dir
   const std::filesystem::path data = directory / "data.mdb";
   const auto bytes = size_of(files, data);
   if (!bytes && bytes.error() != Errc::not_found) return fail(bytes.error());
-  if (checkpoint && !bytes) {
+  if (checkpoint && checkpoint->copy == 0 && !bytes) {
     return fail(Errc::damaged, fmt::format("{} is missing, although its checkpoint is there", data.string()));
   }
   if (checkpoint) return std::optional(std::move(*checkpoint));
