@@ -80,13 +80,16 @@ void write_identity_again(files::FileSystem& files, const Started& started, cons
   log_line(options.log_sink, LogLevel::warning, "{} was written again. Restart this member", path);
 }
 
-void checkpoint_without_log(state::Store& store, const Options& options) {
+void checkpoint_without_log(Started& started, const Options& options) {
+  state::Store& store = *started.store;
   // In a copy of the directory, a new checkpoint would name pages that the copy lacks.
   if (store.file_state() != state::FileState::in_place) return;
   if (store.fenced() || store.last_checkpoint().index == store.applied_index()) return;
   if (const auto saved = store.checkpoint(); !saved) {
+    if (save_elsewhere(started, options, saved.error())) return;
     return log_line(options.log_sink, LogLevel::error,
-                    "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}",
+                    "the database could not be saved, so its checkpoint lacks the commands after entry {}: {}. Copy "
+                    "the directory before you recover it, because `mdb_dump` may still show their data",
                     store.last_checkpoint().index.value, saved.error().message());
   }
   log_line(options.log_sink, LogLevel::warning,
@@ -145,7 +148,7 @@ void save_lost_files(files::FileSystem& files, Started& started, const Options& 
   // Another loss may have stopped the member before it noticed this one.
   const auto segments = log::list_segments(files, log_path(options.data_dir));
   const bool has_no_log = segments ? segments->empty() : segments.error() == Errc::not_found;
-  if (started.lost_log || has_no_log) checkpoint_without_log(*started.store, options);
+  if (started.lost_log || has_no_log) checkpoint_without_log(started, options);
 }
 
 Error with_durability(const Error& fault, const Options& options) {

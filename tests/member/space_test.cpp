@@ -298,11 +298,16 @@ TEST_CASE("a database that is deleted from a full disk is saved as a backup amon
   options.disk_reserve_bytes = 0;
   {
     auto db = DB::open(options, test_commands()).value();
+    REQUIRE(db.barrier().get());
+    REQUIRE(db.checkpoint().get());  // the next one is not due for a while
     REQUIRE(db.command("put", {"k", "v"}).get());
     const Ballast ballast(dir / "disk");
     ballast.fill();
     SUBCASE("its data file") {
       std::filesystem::remove(options.data_dir / "state" / "data.mdb");
+    }
+    SUBCASE("its log") {
+      std::filesystem::rename(options.data_dir / "log", dir / "disk" / "moved");
     }
     SUBCASE("its checkpoint") {  // renaming frees no space
       std::filesystem::rename(options.data_dir / "state" / "checkpoint", dir / "disk" / "moved");
