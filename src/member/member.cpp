@@ -85,7 +85,16 @@ Result<void> Member::close() {
   calls_.refuse_new(Error(Errc::shutting_down, "the database was closed"));  // replaces an earlier reason
   const std::optional<Error> fault = last().status.fault;
   if (!fault) protect_log();
-  const Result<void> synced = sync_acknowledged();
+  Result<void> synced = sync_acknowledged();
+  if (!fault && started_.store->file_state() == state::FileState::replaced) {
+    synced = fail(
+        Errc::io_error,
+        fmt::format(
+            "the database in {} was replaced by a copy while this member was running. The copy may lack acknowledged "
+            "commands, so put the original back before you start the member",
+            options_.data_dir.string()));
+    log_line(options_.log_sink, LogLevel::error, "{}", synced.error().message());
+  }
   take_last_checkpoint(fault);
   started_.store->close();
   subscriptions_.reset();  // destroys the handlers
@@ -116,12 +125,6 @@ void Member::protect_log() {
 }
 
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
-  if (!fault && started_.store->file_state() == state::FileState::replaced) {
-    log_line(options_.log_sink, LogLevel::error,
-             "the database in {} was replaced by a copy while this member was running. The copy may lack acknowledged "
-             "commands, so put the original back before you start the member",
-             options_.data_dir.string());
-  }
   if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
   save_lost_files(surroundings_.files, started_, options_);
   // A file that was written again is a copy, which no later commit reaches.
