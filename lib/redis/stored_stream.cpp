@@ -1,5 +1,7 @@
 #include "redis/stored_stream.hpp"
 
+#include <stdexcept>
+
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -204,6 +206,8 @@ void StoredStream::put(const ConsumerGroup& group, const Consumer& consumer) {
 }
 
 bool StoredStream::see(const ConsumerGroup& group, std::string_view name, std::int64_t time) {
+  // Each pending entry has a copy of the name.
+  if (name.size() > 512) throw std::length_error("the name of a consumer may have at most 512 bytes");
   const auto known = consumer(group, name);
   put(group, {name, known ? known->number : ++numbers_, time, known ? known->pending : 0});
   return !known;

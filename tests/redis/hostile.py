@@ -171,6 +171,13 @@ def the_permission_checks_of_an_entry_share_a_limit(ours):
     assert [listener.read()[-1] for _ in keys] == [[keys[0].encode()], None]
 
 
+def a_long_name_of_a_consumer_is_refused(ours):
+    ours.ask('XADD', 'named', '*', 'a', 1)
+    ours.ask('XGROUP', 'CREATE', 'named', 'g', 0)
+    assert b'at most 512 bytes' in ours.ask('XREADGROUP', 'GROUP', 'g', 'c' * 513, 'STREAMS', 'named', '>')
+    assert len(ours.ask('XREADGROUP', 'GROUP', 'g', 'c' * 512, 'STREAMS', 'named', '>')[0][1]) == 1
+
+
 def many_scripts_can_be_queued(ours):
     assert transaction(ours, [['EVAL', 'return 1', 0]] * 200_000, 'DISCARD') == b'+OK'  # in quadratic time, the test times out
 
@@ -297,6 +304,7 @@ def main():
         no_pattern_takes_long(ours)
         only_subscribers_whose_patterns_keep_the_member_busy_are_disconnected(ours)
         the_permission_checks_of_an_entry_share_a_limit(ours)
+        a_long_name_of_a_consumer_is_refused(ours)
         many_scripts_can_be_queued(ours)
         a_transaction_has_a_limited_number_of_server_commands(ours)
         too_many_rules_are_refused_before_the_rest_is_read(ours)
