@@ -1,4 +1,5 @@
 // What an operator or a program that watches members asks: /status, /metrics, /healthz, /readyz.
+#include <algorithm>
 #include <chrono>
 #include <utility>
 
@@ -46,6 +47,9 @@ std::string why_not_ready(const Status& status) {
   if (status.unwritten != Unwritten::nothing) return status.refusing->message();
   if (status.command_running >= std::chrono::seconds(10)) return "commands on this member take too long";
   if (status.log_waiting >= std::chrono::seconds(10)) return "the disk of this member does not finish a write";
+  // An orchestrator replaces the next member as soon as this one is ready.
+  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
+  if (own == status.members.end() || own->joining) return "this member has not finished joining its cluster";
   return status.leader ? "" : "this member knows no leader";
 }
 
