@@ -24,6 +24,12 @@ inline bool is_closing(const Error& error) {
   return error == Errc::shutting_down || error == Errc::closed || error == Errc::outcome_unknown;
 }
 
+/// Why a client leaves the member that has ended a call like this. The errors of other calls quote it, so it must say nothing
+/// about their outcome.
+inline Error reason_to_leave(const Error& error) {
+  return error == Errc::outcome_unknown ? Error(error.code(), "it did not complete an earlier call") : error;
+}
+
 /// Whether another member can probably do what this one cannot.
 inline bool is_of_member(const Error& error) {
   return error == Errc::stopped || error == Errc::diverged || error == Errc::proposal_dropped;
