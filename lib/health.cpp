@@ -503,7 +503,7 @@ class Assessment {
           "Keep that directory. If you run `flotilla recover`, name it too.");
     }
     if (other.applied_index && !available) {
-      return report(fmt::format("{} has a new directory and no vote yet, but has received the data up to entry {}.",
+      return report(fmt::format("{} runs with a different directory, which has no vote, but data up to entry {}.",
                                 info.address, other.applied_index.value),
                     "Keep that directory. If you run `flotilla recover`, name it too.");
     }

@@ -120,7 +120,8 @@ struct Status {
   /// all voters answer.
   std::string silent_voters;
   /// * The commands whose calls fail, because the voters have no version in common. A command that only some voters
-  /// have is listed once it was called. Only the leader reports them.
+  /// have is listed once it was called. So is one whose arguments only some voters could decode. Only the leader reports
+  /// them.
   std::vector<std::string> commands_without_version;
   /// * A member of another cluster that expects one of its own members at this address, or that this member expects in
   /// its own cluster. Normally empty. If it is set, one of the two clusters was probably formed by mistake.

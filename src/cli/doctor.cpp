@@ -18,7 +18,8 @@ To find differences between members, compare their `hash` at the same entry.
 
 While a member is running in DIR, nothing is verified. The output then shows the member at one moment.
 
-Exit status: 0 sound; 1 not sound, and the last line says whether to start the member; 64 wrong usage.)";
+Exit status: 0 sound, or running and not verified; 1 not sound, and the last line says whether to
+start the member; 64 wrong usage.)";
 
 struct DoctorWords {
   std::string directory;

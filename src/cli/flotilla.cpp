@@ -142,7 +142,8 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (secret.starts_with("\xEF\xBB\xBF")) secret.erase(0, 3);  // some editors add a byte order mark
   if (secret.find_first_not_of(" \t") == std::string::npos)
     return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
-  if (secret.starts_with('#') && text->find_first_not_of(" \t\r\n", text->find('\n')) != std::string::npos)
+  if (secret[secret.find_first_not_of(" \t")] == '#' &&
+      text->find_first_not_of(" \t\r\n", text->find('\n')) != std::string::npos)
     return fail(Errc::invalid_argument,
                 fmt::format("{} seems to begin with a comment. Leave only the {} in it", path, kind));
   return secret;

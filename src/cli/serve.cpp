@@ -117,7 +117,8 @@ Result<void> apply_setting(Options& options, std::string_view setting) {
   for (const std::string_view own :
        {"data_dir", "listen", "advertise", "cluster", "join", "join_as_learner", "bootstrap", "secret_file",
         "certificate_file", "key_file", "authority_file", "connections_max"}) {
-    if (name == own) return fail(Errc::invalid_argument, fmt::format("other arguments decide {}", name));
+    if (name == own)
+      return fail(Errc::invalid_argument, fmt::format("other arguments decide {}; see `serve --help`", name));
   }
   return set_option(options, name, setting.substr(equals + 1));
 }

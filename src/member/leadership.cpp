@@ -74,6 +74,7 @@ std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint
 std::optional<Error> Leadership::append(SharedBytes timed_command) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   update_command_sets();
+  command_sets_.examine(state::command_name(timed_command.view()), timed_command.view());
   if (auto unfit = command_sets_.refuse_timer(state::decode_command(timed_command.view()).value())) return unfit;
   parts_.driver.schedule();
   return propose(raft::EntryType::command, std::move(timed_command), parts_.timekeeper.log_time());

@@ -143,7 +143,7 @@ TEST_CASE("a new directory that has received the data is not called empty") {
   cluster.wipe(2);
   cluster[2].applied_index = Index{90};
   cluster.lose_leader();
-  says(assess(cluster.answers), "c has a new directory and no vote yet, but has received the data up to entry 90.");
+  says(assess(cluster.answers), "c runs with a different directory, which has no vote, but data up to entry 90.");
 }
 
 TEST_CASE("a copy of another member's directory is not called new") {
