@@ -210,7 +210,13 @@ Error with_advice(const Error& error, const std::filesystem::path& directory) {
 
 Result<bool> is_unused(const std::filesystem::path& directory, files::FileSystem& files) {
   const auto checkpoint = read_checkpoint(directory, files);
-  if (checkpoint) return checkpoint->index <= Index{1};
+  if (checkpoint && checkpoint->index > Index{1}) return false;
+  if (checkpoint) {  // a young member has commands that are in no checkpoint yet
+    const auto data = files.open(directory / "data.mdb", files::FileSystem::Mode::read);
+    const auto newest = data.and_then([](const auto& file) { return read_meta_page(*file); });
+    if (!newest && newest.error() != Errc::not_found && newest.error() != Errc::damaged) return fail(newest.error());
+    return !newest || newest->txn_id() <= checkpoint->meta.txn_id();
+  }
   if (checkpoint.error() != Errc::not_found) return fail(checkpoint.error());
   const auto bytes = size_of(files, directory / "data.mdb");
   if (!bytes && bytes.error() == Errc::not_found) return true;

@@ -190,6 +190,9 @@ class Rescue(ProgramCase):
         member.kill()
         shutil.rmtree(member.directory / 'log')
         self.assertIn('mdb_dump', self.refusal('recover', '--yes', '--salvage', member.directory))
+        (member.directory / 'node').unlink()
+        self.assertIn('mdb_dump', self.refusal('recover', '--yes', '--salvage', member.directory))
+        self.assertIn('a database with data', self.refusal('serve', member.directory))
 
     def test_a_replay_suspects_the_backup_of_another_history(self):
         self.member('original').close()

@@ -94,6 +94,8 @@ TEST_CASE("a first start succeeds after a kill and a power loss that both interr
           .map([](auto&&) {});
     };
     REQUIRE(start(disk));
+    // A start applies nothing before it has written its identity, so this returns to the first checkpoint.
+    REQUIRE(state::Store::open({.directory = options.data_dir / "state.1", .map_size = 64u << 20, .files = &disk}, {}));
     disk.erase(member::identity_path(options.data_dir));
     const std::string log = member::log_path(options.data_dir);
     REQUIRE(disk.remove(log + "/0000000000000001.seg"));  // the kill came before the sync
