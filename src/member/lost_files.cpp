@@ -137,10 +137,10 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
                   state_path(options.data_dir)));
 }
 
-void save_lost_files(files::FileSystem& files, Started& started, const Options& options) {
+bool save_lost_files(files::FileSystem& files, Started& started, const Options& options) {
   if (is_missing(files, identity_path(options.data_dir))) {
     // If the database is gone too, the directory was moved or emptied on purpose.
-    if (started.store->file_state() != state::FileState::in_place) return;
+    if (started.store->file_state() != state::FileState::in_place) return true;
     write_identity_again(files, started, options);
   }
   if (find_lost_database(files, *started.store, options).value_or(std::nullopt))
@@ -149,6 +149,8 @@ void save_lost_files(files::FileSystem& files, Started& started, const Options& 
   const auto segments = log::list_segments(files, log_path(options.data_dir));
   const bool has_no_log = segments ? segments->empty() : segments.error() == Errc::not_found;
   if (started.lost_log || has_no_log) checkpoint_without_log(started, options);
+  return !started.lost_log && !has_no_log && !is_missing(files, identity_path(options.data_dir)) &&
+         !find_lost_database(files, *started.store, options).value_or(std::nullopt);
 }
 
 Error with_durability(const Error& fault, const Options& options) {

@@ -24,7 +24,8 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
                                                 const Options& options);
 
 /// Saves what was lost, and reports the outcome in log lines. Requires: no other thread writes to the store.
-void save_lost_files(files::FileSystem& files, Started& started, const Options& options);
+/// Returns false if a file is still missing, so that the member cannot simply be started again.
+bool save_lost_files(files::FileSystem& files, Started& started, const Options& options);
 /// Calls save_lost_files() on the apply thread, because the application may never close a member that has stopped.
 /// Requires: the member has stopped.
 void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started, const Options& options);

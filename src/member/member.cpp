@@ -95,7 +95,16 @@ Result<void> Member::close() {
             options_.data_dir.string()));
     log_line(options_.log_sink, LogLevel::error, "{}", synced.error().message());
   }
-  take_last_checkpoint(fault);
+  if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
+  if (!save_lost_files(surroundings_.files, started_, options_)) {
+    const Error lost(Errc::io_error,
+                     fmt::format("files of {0} were removed while this member was running. Before you start it again, "
+                                 "read its last messages, and run `flotilla doctor {0}`",
+                                 options_.data_dir.string()));
+    if (!fault) synced = fail(lost);  // a fault has already said so
+  } else {
+    take_last_checkpoint(fault);
+  }
   started_.store->close();
   subscriptions_.reset();  // destroys the handlers
   started_.log.reset();
@@ -125,10 +134,8 @@ void Member::protect_log() {
 }
 
 void Member::take_last_checkpoint(const std::optional<Error>& fault) {
-  if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
-  save_lost_files(surroundings_.files, started_, options_);
   // A file that was written again is a copy, which no later commit reaches.
-  if (started_.lost_log || started_.store->file_state() != state::FileState::in_place) return;
+  if (started_.store->file_state() != state::FileState::in_place) return;
   if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
   if (!started_.log->sync()) return;     // the checkpoint would be ahead of the log
   if (started_.store->damage()) return;  // the last checkpoint may still be sound

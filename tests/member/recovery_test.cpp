@@ -399,6 +399,13 @@ TEST_CASE("a member that loses its log takes a checkpoint without being closed")
   eventually([&] { return state::read_checkpoint(dir / "data" / "state").value().index == db.status().applied_index; });
 }
 
+TEST_CASE("close() does not hide that the log is gone") {
+  const TempDir dir;
+  DB db = opened(test_options(dir / "data"));
+  std::filesystem::rename(dir / "data" / "log", dir / "moved");
+  CHECK((!db.close() || db.status().fault));
+}
+
 TEST_CASE("the future of a backup fails with would_deadlock inside a completion") {
   const TempDir dir;
   std::promise<std::future<Result<Backup>>> begun;
