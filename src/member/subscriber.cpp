@@ -12,7 +12,7 @@ namespace detail {
 bool Subscriber::tell(const News& news, const LogSink& log_sink) {
   FeedHandler last;  // destroyed after the lock is released, because it may own the subscription
   const std::lock_guard lock(running_);
-  if (ended_) return true;
+  if (ended_ || ending_) return true;
   caller_ = std::this_thread::get_id();
   std::optional<std::string> thrown;
   try {
@@ -34,6 +34,7 @@ FeedHandler Subscriber::end() {
     ended_ = true;  // tell() destroys the handler when it has returned
     return {};
   }
+  ending_ = true;    // the feed may get the mutex again before this thread does
   FeedHandler last;  // as in tell()
   const std::lock_guard lock(running_);
   ended_ = true;

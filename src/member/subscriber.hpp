@@ -63,6 +63,7 @@ class Subscriber {
   FeedHandler handler_;
   const std::shared_ptr<const Dispatched> dispatched_;
   std::atomic<bool> ended_ = false;
+  std::atomic<bool> ending_ = false;     ///< another thread waits in end(), and destroys the handler
   std::atomic<std::thread::id> caller_;  ///< the thread that runs the handler, if any does
 };
 
