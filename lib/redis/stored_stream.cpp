@@ -1,7 +1,5 @@
 #include "redis/stored_stream.hpp"
 
-#include <stdexcept>
-
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -186,6 +184,10 @@ std::optional<std::int64_t> StoredStream::lag(const ConsumerGroup& group) const 
 
 // --- Consumers
 
+void check_consumer_name(std::string_view name) {
+  if (name.size() > 512) refuse("ERR the name of a consumer may have at most 512 bytes");
+}
+
 std::optional<Consumer> StoredStream::consumer(const ConsumerGroup& group, std::string_view name) const {
   const auto stored = elements_.get(consumers_prefix(group) + sorted_name(name));
   return stored ? std::optional(unpack_consumer(*stored)) : std::nullopt;
@@ -206,8 +208,6 @@ void StoredStream::put(const ConsumerGroup& group, const Consumer& consumer) {
 }
 
 bool StoredStream::see(const ConsumerGroup& group, std::string_view name, std::int64_t time) {
-  // Each pending entry has a copy of the name.
-  if (name.size() > 512) throw std::length_error("the name of a consumer may have at most 512 bytes");
   const auto known = consumer(group, name);
   put(group, {name, known ? known->number : ++numbers_, time, known ? known->pending : 0});
   return !known;

@@ -34,6 +34,9 @@ struct ConsumerGroup {
   std::int64_t read = unknown_count;  ///< how many entries were ever added up to `last`
 };
 
+/// Refuses a name that is too long, because each pending entry has a copy of it.
+void check_consumer_name(std::string_view name);
+
 struct Consumer {
   std::string_view name;
   std::uint64_t number = 0;

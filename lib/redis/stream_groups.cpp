@@ -70,6 +70,7 @@ void destroy_group(Call& call, StoredStream& stream) {
 }
 
 void create_consumer(Call& call, StoredStream& stream) {
+  check_consumer_name(call.args[3]);
   const ConsumerGroup group = group_of_subcommand(call, stream);
   call.out.integer(!stream.consumer(group, call.args[3]) && stream.see(group, call.args[3], call.space.now()) ? 1 : 0);
 }
@@ -222,6 +223,7 @@ Claim claim_options(const Call& call, std::size_t first) {
 }
 
 void claim_named(Call& call) {
+  check_consumer_name(call.args[2]);
   StoredStream stream(call, call.key());
   ConsumerGroup group = group_of(call, stream);
   std::size_t end = 4;
@@ -237,6 +239,7 @@ void claim_named(Call& call) {
 }
 
 void claim_idle(Call& call) {
+  check_consumer_name(call.args[2]);
   constexpr std::string_view wrong_count = "ERR COUNT must be > 0";
   Claim claim{idle_since(call, call.integer(3, "ERR Invalid min-idle-time argument for XAUTOCLAIM")), call.space.now()};
   const StreamId start = StreamId::low_of(call.args[4]);

@@ -163,6 +163,7 @@ void StreamPayload::read_group(PayloadReader& in, bool old) {
   for (std::uint64_t consumers = in.length(); consumers > 0; --consumers) {
     const auto [consumer, is_first] = group.seen.try_emplace(in.text());
     expect_in_payload(is_first);
+    check_consumer_name(consumer->first);
     consumer->second = static_cast<std::int64_t>(in.fixed(8));
     for (std::uint64_t count = in.length(); count > 0; --count) {
       const auto owned = unowned.extract(StreamId::from_bytes(in.take(16)));

@@ -103,6 +103,7 @@ StreamRead::StreamRead(const Args& args, bool in_group) {
     } else if (is(rest[0], "GROUP") && rest.size() > 2) {
       group = rest[1];
       consumer = rest[2];
+      check_consumer_name(consumer);
       taken = 3;
     } else if (is(rest[0], "NOACK")) {
       needs_acknowledgement = false;
