@@ -169,6 +169,7 @@ std::string consequences(const member::Examination& found) {
     return fmt::format(
         "\nThe member of {} becomes the only voter of a new cluster, with the data up to entry {}.\n"
         "Any later commands are lost, even if they were reported successful.\n"
+        "Members that joined later are unknown here, so check yourself that none of them still runs.\n"
         "If anything is left of the old log, it moves to {}.\n",
         found.directory.string(), found.last->index.value, member::damaged_log_path(found));
   }

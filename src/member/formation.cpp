@@ -35,7 +35,7 @@ std::optional<FormationStep> enter_existing(const RollCall::Answers& others) {
     if (!step.addresses.empty() && step.cluster_id != other.cluster_id) {
       return wait_for(
           fmt::format("{} belongs to cluster {}, but {} belongs to cluster {}: Options::cluster must list "
-                      "the members of one cluster",
+                      "the members of one cluster. If one has replaced the other, stop the old one",
                       step.addresses.front(), name_of(step.cluster_id), address, name_of(other.cluster_id)));
     }
     step.cluster_id = other.cluster_id;
