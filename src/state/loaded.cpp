@@ -211,16 +211,16 @@ Error with_advice(const Error& error, const std::filesystem::path& directory) {
 Result<bool> is_unused(const std::filesystem::path& directory, files::FileSystem& files) {
   const auto checkpoint = read_checkpoint(directory, files);
   if (checkpoint && checkpoint->index > Index{1}) return false;
-  if (checkpoint) {  // a young member has commands that are in no checkpoint yet
-    const auto data = files.open(directory / "data.mdb", files::FileSystem::Mode::read);
-    const auto newest = data.and_then([](const auto& file) { return read_meta_page(*file); });
-    if (!newest && newest.error() != Errc::not_found && newest.error() != Errc::damaged) return fail(newest.error());
-    return !newest || newest->txn_id() <= checkpoint->meta.txn_id();
-  }
-  if (checkpoint.error() != Errc::not_found) return fail(checkpoint.error());
-  const auto bytes = size_of(files, directory / "data.mdb");
-  if (!bytes && bytes.error() == Errc::not_found) return true;
-  return bytes.map([](std::uint64_t size) { return size <= new_bytes_max; });
+  if (!checkpoint && checkpoint.error() != Errc::not_found) return fail(checkpoint.error());
+  const auto data = files.open(directory / "data.mdb", files::FileSystem::Mode::read);
+  if (!data && data.error() == Errc::not_found) return true;
+  if (!data) return fail(data.error());
+  const auto newest = read_meta_page(**data);
+  if (!newest && newest.error() != Errc::damaged) return fail(newest.error());
+  // A young member has commands that are in no checkpoint yet. The first transaction only creates the reserved table.
+  if (checkpoint) return newest && newest->txn_id() <= checkpoint->meta.txn_id();
+  if (newest && newest->txn_id() > 1) return false;
+  return (*data)->size().map([](std::uint64_t size) { return size <= new_bytes_max; });
 }
 
 }  // namespace flotilla::state
