@@ -95,14 +95,17 @@ Result<void> Member::close() {
             options_.data_dir.string()));
     log_line(options_.log_sink, LogLevel::error, "{}", synced.error().message());
   }
+  if (const auto checked = fault ? Result<void>() : started_.log->check_files(); !checked) {
+    started_.lost_log = checked.error() == Errc::not_found;
+  }
   if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
   if (!save_lost_files(surroundings_.files, started_, options_)) {
     const Error lost(Errc::io_error,
                      fmt::format("files of {0} were removed while this member was running. Before you start it again, "
                                  "read its last messages, and run `flotilla doctor {0}`",
                                  options_.data_dir.string()));
-    if (!fault) synced = fail(lost);  // a fault has already said so
-  } else {
+    if (!fault && synced) synced = fail(lost);  // otherwise, the cause is already known
+  } else if (!started_.lost_log) {
     take_last_checkpoint(fault);
   }
   started_.store->close();

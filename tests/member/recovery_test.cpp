@@ -402,7 +402,7 @@ TEST_CASE("a member that loses its log takes a checkpoint without being closed")
 TEST_CASE("close() does not hide that the log is gone") {
   const TempDir dir;
   DB db = opened(test_options(dir / "data"));
-  std::filesystem::rename(dir / "data" / "log", dir / "moved");
+  std::filesystem::resize_file(dir / "data" / "log" / log::segment_name(1), 0);
   CHECK((!db.close() || db.status().fault));
 }
 
