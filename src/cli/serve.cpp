@@ -237,13 +237,17 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   while (::sigtimedwait(&end, nullptr, &second) < 0 && !db->status().fault) {
   }
   const auto fault = db->status().fault;  // the log has it already
-  print_without_blocking(stderr,
-                         fault ? "The member has stopped, so this program ends.\n" : "The member is closing.\n");
-  ::pthread_sigmask(SIG_UNBLOCK, &end, nullptr);  // a second signal ends the process at once
+  print_without_blocking(
+      stderr, fault ? "The member has stopped. This program ends once it has saved what it can, so do not kill it.\n"
+                    : "The member is closing.\n");
+  // A second signal ends the process at once, unless it may have the only copy of a file that was removed.
+  std::error_code ignored;
+  if (!fault && std::filesystem::exists(options.data_dir / "state" / "data.mdb", ignored))
+    ::pthread_sigmask(SIG_UNBLOCK, &end, nullptr);
   const auto closed = db->close();
   finish_printing();
   if (!closed) return refuse(closed.error());
-  return fault ? Exit::refused : Exit::done;
+  return db->status().fault ? Exit::refused : Exit::done;
 }
 
 }  // namespace

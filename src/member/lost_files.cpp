@@ -133,7 +133,8 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
   return Error(
       Errc::io_error,
       fmt::format("{} or a file in it was removed or replaced while this member was running. The member still has "
-                  "the database open, and tries to write it again. Its next log line says whether you can restart it",
+                  "the database open, and tries to write it again, so do not kill it. Its next log line says whether "
+                  "you can restart it",
                   state_path(options.data_dir)));
 }
 

@@ -10,6 +10,7 @@ import signal
 import socket
 import subprocess
 import sys
+import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
@@ -193,6 +194,17 @@ class Rescue(ProgramCase):
         (member.directory / 'node').unlink()
         self.assertIn('mdb_dump', self.refusal('recover', '--yes', '--salvage', member.directory))
         self.assertIn('a database with data', self.refusal('serve', member.directory))
+        (member.directory / 'state/checkpoint').unlink()
+        self.assertIn('a database with data', self.refusal('serve', member.directory))
+
+    def test_no_signal_ends_the_rescue_of_a_deleted_database(self):
+        member = self.member('data')
+        self.write(member, 'a')
+        (member.directory / 'state/data.mdb').unlink()
+        deadline = time.monotonic() + 30
+        while member.process.poll() is None and time.monotonic() < deadline:
+            member.process.send_signal(signal.SIGTERM)
+        self.check_has_all('data')
 
     def test_a_replay_suspects_the_backup_of_another_history(self):
         self.member('original').close()
