@@ -205,9 +205,9 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   if (cluster_id_ && greeting->cluster_id != cluster_id_) {
     lock.unlock();
     return lost(attempt, Error(Errc::wrong_cluster,
-                               "no longer belongs to the cluster that this client has used. It may have lost its disk. "
-                               "After a recovery or a "
-                               "restore, open a new client"));
+                               "is not in the cluster that this client has reached first. It may have lost its disk, "
+                               "or there may be two clusters: see `flotilla status`. After a recovery or a restore, "
+                               "stop the old members and open a new client"));
   }
   if (greeting->has_leader || greeting->is_formed)
     cluster_id_ = greeting->cluster_id;  // it may change while a cluster forms
