@@ -240,10 +240,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   print_without_blocking(
       stderr, fault ? "The member has stopped. This program ends once it has saved what it can, so do not kill it.\n"
                     : "The member is closing.\n");
-  // A second signal ends the process at once, unless it may have the only copy of a file that was removed.
-  std::error_code ignored;
-  if (!fault && std::filesystem::exists(options.data_dir / "state" / "data.mdb", ignored))
-    ::pthread_sigmask(SIG_UNBLOCK, &end, nullptr);
+  // The signals stay blocked, because close() may have the only copy of a file that was removed.
   const auto closed = db->close();
   finish_printing();
   if (!closed) return refuse(closed.error());

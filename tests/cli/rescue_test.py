@@ -197,13 +197,14 @@ class Rescue(ProgramCase):
         (member.directory / 'state/checkpoint').unlink()
         self.assertIn('a database with data', self.refusal('serve', member.directory))
 
-    def test_no_signal_ends_the_rescue_of_a_deleted_database(self):
-        member = self.member('data')
-        self.write(member, 'a')
-        (member.directory / 'state/data.mdb').unlink()
-        deadline = time.monotonic() + 30
-        while member.process.poll() is None and time.monotonic() < deadline:
-            member.process.send_signal(signal.SIGTERM)
+    def test_no_signal_ends_the_rescue_of_a_deleted_file(self):
+        for file in ('state/data.mdb', 'state/checkpoint', 'node'):
+            member = self.member('data')
+            self.write(member, file[-1])
+            (member.directory / file).unlink()
+            deadline = time.monotonic() + 30
+            while member.process.poll() is None and time.monotonic() < deadline:
+                member.process.send_signal(signal.SIGTERM)
         self.check_has_all('data')
 
     def test_a_replay_suspects_the_backup_of_another_history(self):
