@@ -74,7 +74,9 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   }
   if (std::error_code code; !std::filesystem::exists(options.member_dir / "log" / "synced", code))
     print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
-  if (!words.index && words.time.empty()) {
+  if (!words.index && !replayed->next_time) {
+    if (options.last_time > replayed->time)
+      print(stdout, "WARNING: this log ends before the time that you asked for.\n");
     print(stdout,
           "If the old cluster had other members, one may have newer data. Before you empty their directories,\n"
           "compare the last entries that `flotilla recover` shows for all of them, and answer no.\n");

@@ -79,6 +79,7 @@ TEST_CASE("a time that explain prints can be given to replay") {
   const std::string past = " " + mistake.member + " " + mistake.dir.path().string() + "/";
   CHECK(has(flotilla_program("replay --time '" + time + "'" + past + "1"), "with the data of " + time));
   CHECK(has(flotilla_program("replay --time '2999-01-01 00:00:00'" + past + "2"), "no later entry"));
+  CHECK(has(flotilla_program("replay --time '2999-01-01 00:00:00'" + past + "behind"), "may have newer data"));
   CHECK(has(flotilla_program("replay --time '2001-01-01 00:00:00'" + past + "3"), "had no data yet"));
   CHECK(flotilla_program("replay --time yesterday" + past + "4").status == 64);
   CHECK(flotilla_program("replay --time '2026-12-18 17:23:50 CET'" + past + "4").status == 64);
