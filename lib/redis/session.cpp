@@ -89,7 +89,8 @@ void run_read(const Command& command, Call& call) {
 
 bool is_temporary(const Error& error) {
   return error == Errc::no_leader || error == Errc::overloaded || error == Errc::timeout ||
-         error == Errc::shutting_down || error == Errc::diverged;
+         error == Errc::shutting_down || error == Errc::diverged || error == Errc::stopped ||
+         error == Errc::proposal_dropped;
 }
 
 bool lacks_space(const Error& error) {
