@@ -58,6 +58,12 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
   if (!reads() && request.count(beast::field::content_range) > 0)
     return Error(Errc::invalid_argument,
                  "a write cannot have a Content-Range, so nothing was changed. Send the whole value");
+  // Other values are ignored, because some clients put the character set there.
+  for (const char* compression : {"gzip", "x-gzip", "deflate", "br", "zstd"}) {
+    if (!reads() && beast::token_list(request[beast::field::content_encoding]).exists(compression))
+      return Error(Errc::invalid_argument,
+                   "a request cannot be compressed, so nothing was changed. Send it without a Content-Encoding");
+  }
   if (!reads() && request.count("Idempotency-Key") > 0 && header("Idempotency-Key").empty())
     return Error(Errc::invalid_argument,
                  "the Idempotency-Key is empty, so nothing was changed. Set it, or leave it out");

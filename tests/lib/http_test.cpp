@@ -58,6 +58,7 @@ TEST_CASE("a partial write and an empty request id are refused") {
   Server server;
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Content-Range: bytes 0-0/5\r\n")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Idempotency-Key:\r\n")) == 400);
+  CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Content-Encoding: GZIP\r\n")) == 400);
   CHECK(status_of(server.ask("GET", "/tables/t/k")) == 404);
 }
 
