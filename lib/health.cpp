@@ -531,8 +531,8 @@ class Assessment {
     const bool never =
         known != nullptr && best_.leader_known_for > seconds(0) && known->silent + seconds(1) >= best_.leader_known_for;
     if (known != nullptr && !never) {
-      what += fmt::format(" The leader last heard from it {} s ago.",
-                          std::chrono::duration_cast<seconds>(known->silent).count());
+      what += fmt::format(" The leader last heard from it {} s ago{}.", known->silent / seconds(1),
+                          leader_hears(info) ? ", so it may still run" : "");
     }
     if (!available) return report(std::move(what));  // the first problem says what to do
     if (answer != nullptr && refuses_the_secret(*answer)) {
