@@ -199,12 +199,15 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
   if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` then fails with a message
   // All threads of the member inherit this, so only sigwait() receives the signals.
   sigset_t end;
   sigemptyset(&end);
   sigaddset(&end, SIGINT);
   sigaddset(&end, SIGTERM);
+  if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN)
+    sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   auto db = DB::open(options, commands);
   if (!db) return refuse(db.error());

@@ -207,6 +207,22 @@ class Rescue(ProgramCase):
                 member.process.send_signal(signal.SIGTERM)
         self.check_has_all('data')
 
+    def test_closing_the_terminal_does_not_end_the_rescue_of_a_deleted_database(self):
+        member = self.member('data')
+        self.write(member, 'a')
+        member.close()
+        window, terminal = os.openpty()
+        with open(member.log, 'a') as log:
+            member.log_begin = log.tell()
+            member.process = subprocess.Popen(['setsid', '--ctty', 'env', '--default-signal=HUP', *member.process.args],
+                                              env=self.program.environment, stdin=terminal, stdout=log, stderr=log)
+        os.close(terminal)
+        member.wait()
+        (member.directory / 'state/data.mdb').unlink()
+        os.close(window)
+        member.process.wait(30)
+        self.check_has_all('data')
+
     def test_a_replay_suspects_the_backup_of_another_history(self):
         self.member('original').close()
         shutil.copytree(self.files / 'original', self.files / 'copy', symlinks=True)
