@@ -59,8 +59,9 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
     return Error(Errc::invalid_argument,
                  "a write cannot have a Content-Range, so nothing was changed. Send the whole value");
   // Other values are ignored, because some clients put the character set there.
-  for (const char* compression : {"gzip", "x-gzip", "deflate", "br", "zstd"}) {
-    if (!reads() && beast::token_list(request[beast::field::content_encoding]).exists(compression))
+  const std::string encodings = header("Content-Encoding");
+  for (const char* compression : {"gzip", "x-gzip", "deflate", "br", "zstd", "compress", "snappy", "lz4"}) {
+    if (!reads() && beast::token_list(encodings).exists(compression))
       return Error(Errc::invalid_argument,
                    "a request cannot be compressed, so nothing was changed. Send it without a Content-Encoding");
   }
@@ -70,7 +71,8 @@ std::optional<Error> Exchange::check_parameters(std::string_view known) const {
   for (const auto& [name, value] : target.query) {
     constexpr std::string_view truths[] = {"", "true", "false", "1", "0"};
     if ((name == "reverse" || name == "watch") && std::ranges::find(truths, value) == std::end(truths))
-      return Error(Errc::invalid_argument, fmt::format("the parameter `{}` must be true or false", name));
+      return Error(Errc::invalid_argument,
+                   fmt::format("the parameter `{}` must be `true` or `false`, in lowercase", name));
     if (!name.empty() && fmt::format(" {},", known).find(fmt::format(" {},", name)) != std::string::npos) continue;
     return Error(Errc::invalid_argument, fmt::format("the parameter `{}` is not known here. There {}", name,
                                                      known.empty() ? "are none" : fmt::format("are: {}", known)));

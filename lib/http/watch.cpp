@@ -198,7 +198,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
   // fails. Its place is then free for others.
   exchange.keep_alive = false;
   exchange.client.stream().async_read(1, [news](const Result<Bytes>&) { news->end(); });
-  co_await exchange.begin_stream("text/event-stream");
+  co_await exchange.begin_stream("text/event-stream; charset=utf-8");
   while (!news->lost()) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {

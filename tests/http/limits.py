@@ -180,6 +180,12 @@ class Watchers(WithMember):
         self.assertRegex(answer.read(), rb'^: [^\n]*\n\n$')
         self.assertEqual(self.status_of(request('GET /tables/t?watch&consistency=local')), 200)
 
+    def test_a_watch_names_its_character_set(self):
+        self.start()
+        answer = http.client.HTTPResponse(self.send(request('GET /tables/t?watch')))
+        answer.begin()
+        self.assertEqual(answer.headers.get_content_charset(), 'utf-8')
+
     def test_a_watcher_that_is_far_behind_advances_with_each_connection(self):
         self.start()
         with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
