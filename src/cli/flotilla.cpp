@@ -146,6 +146,8 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
       text->find_first_not_of(" \t\r\n", text->find('\n')) != std::string::npos)
     return fail(Errc::invalid_argument,
                 fmt::format("{} seems to begin with a comment. Leave only the {} in it", path, kind));
+  if (secret.size() > 8192)
+    return fail(Errc::invalid_argument, fmt::format("the {} in {} is too long. Use at most 8,192 bytes", kind, path));
   return secret;
 }
 
