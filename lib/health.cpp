@@ -205,7 +205,7 @@ class Assessment {
     return fmt::format(
         "Start the others again: {} more {} enough. If they run, check the network, because they may have a majority "
         "without these members. Only if they are gone for good, {}",
-        missing, missing == 1 ? "is" : "are", recovery);
+        missing, missing == 1 ? "voter is" : "voters are", recovery);
   }
 
   std::ptrdiff_t count_voters(bool fenced) const {

@@ -75,7 +75,7 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
   if (std::error_code code; !std::filesystem::exists(options.member_dir / "log" / "synced", code))
     print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
   if (!words.index && !replayed->next_time) {
-    if (options.last_time > replayed->time)
+    if (options.last_time > replayed->time && replayed->uncertain_entries == 0)
       print(stdout, "WARNING: this log ends before the time that you asked for.\n");
     print(stdout,
           "If the old cluster had other members, one may have newer data. Before you empty their directories,\n"

@@ -97,7 +97,8 @@ Result<void> Member::close() {
   }
   if (const auto checked = fault ? Result<void>() : started_.log->check_files(); !checked) {
     started_.lost_log = checked.error() == Errc::not_found;
-    if (started_.lost_log) log_line(options_.log_sink, LogLevel::error, "{}", log_fault(checked.error()).message());
+    const Error why = Space::find_gone(surroundings_.files, options_.data_dir).value_or(log_fault(checked.error()));
+    if (started_.lost_log) log_line(options_.log_sink, LogLevel::error, "{}", why.message());
   }
   if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
   if (!save_lost_files(surroundings_.files, started_, options_)) {

@@ -313,7 +313,7 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
   const auto known = damage();
   auto written = known ? fail(*known) : write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
   if (!written && written.error() == Errc::disk_full)
-    return fail(Errc::disk_full, written.error().message() + ". Free space there, or back up another member");
+    return fail(Errc::disk_full, written.error().message() + ". Fix that, or back up another member");
   if (written || written.error() != Errc::damaged) return written;
   // A compaction may have replaced the database meanwhile, but its copy has the same damage.
   const auto database = parts_->databases.get();

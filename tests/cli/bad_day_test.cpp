@@ -42,7 +42,8 @@ TEST_CASE("on a bad day, each status says what is wrong and what to do next") {
   // Two members are killed. Local reads go on.
   cluster[1].end(SIGKILL);
   cluster[2].end(SIGKILL);
-  cluster.shows(2, {"UNAVAILABLE, 1 of 3 voters works, 2 are needed", "1 more is enough", "`flotilla recover DIR...`"});
+  cluster.shows(
+      2, {"UNAVAILABLE, 1 of 3 voters works, 2 are needed", "1 more voter is enough", "`flotilla recover DIR...`"});
   CHECK(cluster.run("get", "--local accounts alice").output == "90\n");
 
   // Their disks are lost, too. Empty members do not help, so the status names only the recovery.

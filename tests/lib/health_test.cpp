@@ -100,7 +100,8 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     CHECK(health.problems.size() == 3);
     CHECK(summary(health) == "UNAVAILABLE, 1 of 3 voters works, 2 are needed");
     says(health,
-         "1 more is enough. If they run, check the network, because they may have a majority without these members. "
+         "1 more voter is enough. If they run, check the network, because they may have a majority without these "
+         "members. "
          "Only if they are gone for good, stop the members that are left, copy their data directories");
     CHECK(health.problems[1].next.empty());
   }
