@@ -85,6 +85,8 @@ bool Checkpoints::due() const {
 
 void Checkpoints::tick() {
   FLOTILLA_ASSERT_ON(loop_);
+  // It stays as it is during the next attempt, so that commands are not accepted for a moment each time.
+  if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
   if (due()) return begin();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
 }
@@ -144,6 +146,7 @@ void Checkpoints::finished(const std::shared_ptr<Running>& running, const Result
   FLOTILLA_ASSERT_ON(loop_);
   running_.reset();
   growth_bytes_ = growth;
+  shortage_ = !result && result.error() == Errc::disk_full ? std::optional(result.error()) : std::nullopt;
   if (result) last_at_ = loop_.now();
   // The index is 0 if another database was installed during the checkpoint.
   if (result && *result) log_bytes_ -= running->log_bytes;

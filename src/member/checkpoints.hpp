@@ -12,6 +12,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/executor.hpp"
@@ -48,6 +49,8 @@ class Checkpoints {
   /// Whether apply has to wait, because the database has grown too much for the progress of the running checkpoint. The
   /// checkpoint does not depend on apply, so the wait ends. Thread: any.
   bool holds_back_apply() const;
+  /// The error of the last checkpoint, if it lacked space and apply waits for the next one.
+  const std::optional<Error>& obstacle() const { return obstacle_; }
   /// Returns by how much a database may grow from one checkpoint to the next. A small database may grow only a little,
   /// so that its file stays small, and none may fill the disk.
   static std::uint64_t growth_allowed(const state::Store& store, const Options& options);
@@ -87,6 +90,8 @@ class Checkpoints {
   Duration last_at_;
   Duration not_before_{};
   RareLine failures_;
+  std::optional<Error> shortage_;  ///< why the last checkpoint failed with disk_full
+  std::optional<Error> obstacle_;
   /// Set by stop(). Tasks that are still queued on other executors share it, because they may outlive this object.
   const std::shared_ptr<std::atomic<bool>> ending_ = std::make_shared<std::atomic<bool>>(false);
 };

@@ -103,12 +103,12 @@ std::optional<Error> Space::find_gone(files::FileSystem& files, const std::files
   return Error(
       Errc::io_error,
       fmt::format(
-          "{} was removed, renamed or emptied while this member was running, so a restart would not "
-          "find what it writes. If only its file `node` is gone, the member writes that again. If the "
-          "directory was renamed, rename it back and start the member again. A copy that was made meanwhile, for "
-          "example by "
-          "`mv` to another disk, may lack acknowledged commands, so use it only if there is no other voter. Otherwise, "
-          "start the member with an empty directory: in a cluster, it receives all data from the other members",
+          "{} was removed, renamed or emptied while this member was running, or it has lost its file `node`. If only "
+          "that file is gone, the member writes it again. If the directory was renamed, rename it back and start the "
+          "member again. A copy that was made meanwhile, for example by `mv` to another disk, may lack acknowledged "
+          "commands, so use it only if there is no other voter. If other files are gone too, keep those that are left, "
+          "and run `flotilla doctor` on the directory. If nothing is left, a member of a working cluster starts with "
+          "an empty directory, and receives all data from the others",
           data_dir.string()));
 }
 
@@ -132,9 +132,9 @@ void Space::report(Status& status) const {
   status.free_disk_bytes = found_.free_bytes;
   status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(forecast_.full_in());
   status.refusing = refusal() ? refusal() : blocked_;
-  status.unwritten = full_[static_cast<std::size_t>(Writer::log)]     ? Unwritten::log
-                     : full_[static_cast<std::size_t>(Writer::state)] ? Unwritten::database
-                                                                      : Unwritten::nothing;
+  status.unwritten = waits(Writer::log)                                  ? Unwritten::log
+                     : waits(Writer::state) || waits(Writer::checkpoint) ? Unwritten::database
+                                                                         : Unwritten::nothing;
 }
 
 const std::optional<Error>& Space::unwritable() const {

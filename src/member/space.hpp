@@ -37,10 +37,11 @@ class Space {
 
   /// Returns whether it has begun a measurement.
   bool tick();
-  enum class Writer : std::uint8_t { log, state };
+  enum class Writer : std::uint8_t { log, state, checkpoint };
   /// Records that `writer` waits for space because of `why` (disk_full or map_full), or, with nullopt, that it no
   /// longer waits.
   void set_full(Writer writer, const std::optional<Error>& why);
+  bool waits(Writer writer) const { return full_[static_cast<std::size_t>(writer)].has_value(); }
   /// Records why the other voters keep this leader from committing, or, with nullopt, that they do not.
   void set_blocked(std::optional<Error> why) { blocked_ = std::move(why); }
   /// Whether a writer waits and should try again now.
@@ -92,7 +93,7 @@ class Space {
   const std::atomic<bool>& apply_waits_;  ///< Applier::waits_for_space()
   Findings found_;
   DiskForecast forecast_;
-  std::array<std::optional<Error>, 2> full_;  ///< for each Writer, why it waits
+  std::array<std::optional<Error>, 3> full_;  ///< for each Writer, why it waits
   std::optional<Error> blocked_;
   Duration retried_at_{};
   Duration retry_pause_{};

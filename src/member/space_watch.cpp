@@ -97,6 +97,8 @@ std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
 void SpaceWatch::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (parts_.space.tick()) parts_.driver.log_writer().check_files();
+  const std::optional<Error>& obstacle = parts_.checkpoints.obstacle();
+  if (obstacle.has_value() != parts_.space.waits(Space::Writer::checkpoint)) full(Space::Writer::checkpoint, obstacle);
   const bool retries = parts_.space.retry_due();
   if (retries) parts_.driver.log_writer().retry();
   if (retries || parts_.applier.held_back()) parts_.applier.retry();

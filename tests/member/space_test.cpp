@@ -281,6 +281,22 @@ TEST_CASE("doctor tells a disk without free inodes from one without free space")
   CHECK(member::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
 }
 
+TEST_CASE("commands are refused while they would wait for a checkpoint that cannot be written (I8)") {
+  const TempDir dir;
+  const Mount data("-t tmpfs -o size=256m,nr_inodes=64 none", dir / "data");
+  const Mount log("-t tmpfs -o size=64m none", dir / "data" / "log");
+  REQUIRE((data.mounted() && log.mounted()));
+  Subject subject(dir / "data");
+  REQUIRE(subject.put());
+  for (int i = 0; i < 64; ++i) write_file((dir / "data" / std::to_string(i)).c_str(), "");
+  subject.put_until_full();
+  subject.check_refuses();
+  CHECK(subject.db().status().unwritten == Unwritten::database);
+  for (int i = 0; i < 64; ++i) std::filesystem::remove(dir / "data" / std::to_string(i));
+  subject.check_resumes();
+  subject.check_contents();
+}
+
 TEST_CASE("a database that is deleted from a full disk is saved as a backup among the temporary files") {
   const TempDir dir;
   const Mount disk("-t tmpfs -o size=32m none", dir / "disk");
