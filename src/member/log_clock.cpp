@@ -1,6 +1,7 @@
 #include "member/log_clock.hpp"
 
 #include <algorithm>
+#include <utility>
 #include <vector>
 
 #include "base/assert.hpp"
@@ -37,6 +38,8 @@ std::uint64_t LogClock::plausible(std::uint64_t time) {
 void LogClock::heard(NodeId member, std::uint64_t time, Duration now) {
   heard_[member] = {plausible(time), now};
   std::erase_if(heard_, [now](const auto& clock) { return now - clock.second.at > 6 * interval; });
+  // After a long pause, the other clocks are forgotten, and this one alone must not decide.
+  if (awaited_.erase(member) > 0 && heard_.size() >= 3) set(this->time(now), now);
 }
 
 std::uint64_t LogClock::clocks(Duration now, std::uint64_t preferred) const {
@@ -54,8 +57,11 @@ void LogClock::set(std::uint64_t log_time, Duration now) {
   jumps_ = 0;
 }
 
-void LogClock::begin_term(std::uint64_t log_time, Duration now) {
+void LogClock::begin_term(std::uint64_t log_time, Duration now, std::set<NodeId> members) {
   set(log_time, now);
+  const bool is_tie = difference(clocks(now, latest), clocks(now)) > jump;
+  std::erase_if(members, [&](NodeId member) { return !is_tie || heard_.contains(member); });
+  awaited_ = std::move(members);
 }
 
 void LogClock::follow(Duration now) {

@@ -8,6 +8,8 @@
 // - A leader reads the clocks when its term begins, and then adds the time that passes. If the clocks jump later, it
 //   follows only after a minute. So it follows the clock of a machine that slept or was corrected, but not a clock that
 //   is wrong for a short time.
+// - If the two clocks in the middle disagree when a term begins, the leader reads the clocks again as soon as a missing
+//   member arrives. That happens when members start one after another.
 // - While the log's time is ahead of the clocks, it advances at a thousandth of its normal speed until they catch up.
 //
 // A database with one member has only its own clock, and follows it whenever a term begins.
@@ -15,6 +17,7 @@
 
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "base/executor.hpp"
 #include "flotilla/types.hpp"
@@ -37,8 +40,9 @@ class LogClock {
   /// Records that the clock of `member` shows `time`. This member reports its own clock in the same way.
   void heard(NodeId member, std::uint64_t time, Duration now);
   /// Sets the time when this member begins to lead. `log_time` is the time of the newest entry in its log. Requires:
-  /// heard() was called for this member.
-  void begin_term(std::uint64_t log_time, Duration now);
+  /// heard() was called for this member. Only `members` can break a tie later, because a new member may be a machine
+  /// whose clock already counts.
+  void begin_term(std::uint64_t log_time, Duration now, std::set<NodeId> members = {});
   /// Compares the log's time with the clocks. A leader calls this once per interval.
   void follow(Duration now);
 
@@ -63,9 +67,10 @@ class LogClock {
   void set(std::uint64_t log_time, Duration now);
 
   std::map<NodeId, Reading> heard_;
-  Reading clock_;       ///< the clocks, as the leader last read them
-  Reading floor_;       ///< the time that the log has reached
-  unsigned jumps_ = 0;  ///< how often in a row clock_ and the clocks differed
+  std::set<NodeId> awaited_;  ///< members whose clocks can break the tie with which the term began
+  Reading clock_;             ///< the clocks, as the leader last read them
+  Reading floor_;             ///< the time that the log has reached
+  unsigned jumps_ = 0;        ///< how often in a row clock_ and the clocks differed
 };
 
 }  // namespace flotilla::member

@@ -44,7 +44,9 @@ std::uint64_t Timekeeper::log_time() {
   if (core_.role() == Role::leader && term_ != core_.term()) {
     term_ = core_.term();
     clock_.heard(core_.id(), wall_clock_(), now);
-    clock_.begin_term(core_.last_time(), now);
+    std::set<NodeId> members;
+    for (const MemberInfo& member : core_.configuration().members) members.insert(member.id);
+    clock_.begin_term(core_.last_time(), now, std::move(members));
     time_is_ahead_ = false;
   }
   return clock_.time(now);

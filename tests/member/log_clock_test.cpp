@@ -58,6 +58,26 @@ TEST_CASE("of two clocks the earlier one counts, because time that is behind can
   CHECK(clock.time(5s) == today);
 }
 
+TEST_CASE("a member that starts late decides at once which of two clocks is right, but a new member does not") {
+  for (const NodeId late : {third, NodeId{4}}) {
+    LogClock clock;
+    clock.heard(self, today, 0s);
+    clock.heard(second, today - years, 0s);
+    clock.begin_term(0, 0s, {self, second, third});
+    clock.heard(late, today + 3 * second_us, 3s);
+    CHECK(clock.time(3s) == today + 3 * second_us - (late == third ? 0 : years));
+  }
+}
+
+TEST_CASE("a member that starts late does not decide alone after the leader was paused") {
+  LogClock clock;
+  clock.heard(self, today, 0s);
+  clock.heard(second, today + 5 * second_us, 0s);
+  clock.begin_term(0, 0s, {self, second, third});
+  clock.heard(third, today + years, 100s);
+  CHECK(clock.time(100s) == today + 100 * second_us);
+}
+
 TEST_CASE("if one of two clocks agrees with the log, a slow one does not stop its time") {
   LogClock clock;
   for (std::uint64_t seconds = 0; seconds < 200; seconds += 10) {
