@@ -202,7 +202,8 @@ void add_data(Program& program) {
     part.verb
         .add_option("--request-id", part.words.request_id,
                     "a name for this call. Calls with the same name take effect once")
-        ->option_text("ID");
+        ->option_text("ID")
+        ->check([](const std::string& id) { return id.empty() ? "it is empty. Set it, or leave the option out" : ""; });
     return part;
   };
 
