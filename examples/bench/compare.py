@@ -16,7 +16,7 @@ import time
 sys.dont_write_bytecode = True
 import plots
 import studies
-from systems import SYSTEMS, disk_bytes, forget_peak, other_build, processor_seconds, started, with_rate
+from systems import SYSTEMS, Threads, disk_bytes, forget_peak, other_build, processor_seconds, started, with_rate
 
 
 class Row:
@@ -211,6 +211,8 @@ def compare(options):
     for number in range(options.rounds):
         for members in options.members:
             kinds = [kind for kind in SYSTEMS[members] if not options.systems or kind.name in options.systems]
+            if options.threads:
+                kinds.insert(number % 2, Threads)
             if options.before:
                 kinds.insert(number % 2, other_build(options.before))
             for kind in kinds:
@@ -252,6 +254,7 @@ def arguments():
     parser.add_argument('--systems', help=f'measure only these systems, separated by commas: {names}')
     parser.add_argument('--before', metavar='DIRECTORY', help='also measure another build of Flotilla: the absolute '
                         'path of its build/release/examples/bench')
+    parser.add_argument('--threads', action='store_true', help='also measure Flotilla with a blocking thread per caller')
     parser.add_argument('--rows', help='measure only these workloads, separated by commas')
     parser.add_argument('--packages', metavar='FILE', help='a Packages file, which may be compressed, for the row '
                         '"catalogue" (default: the package indexes of apt, or else /var/lib/dpkg/status)')

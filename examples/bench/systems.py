@@ -216,6 +216,14 @@ class Flotilla(System):
         return report['applied_entries'], report['apply']['count']
 
 
+class Threads(Flotilla):
+    """Flotilla with one blocking thread per caller."""
+    name = 'threads'
+
+    def worker(self, program, *args):
+        return super().worker(program, *args, '--threads')
+
+
 def other_build(directory):
     """Flotilla as the flotilla_worker in another directory runs it."""
     class Before(Flotilla):
