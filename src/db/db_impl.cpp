@@ -20,6 +20,7 @@
 #include "db/client_session.hpp"
 #include "db/option_checks.hpp"
 #include "db/unsent_backup.hpp"
+#include "files/pinned_file.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -98,11 +99,11 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
 #ifdef FLOTILLA_STOP_ON_BROKEN_INVARIANT
   set_assert_handler(stop_on_broken_invariant);
 #endif
-  auto member =
-      member::Member::open({.files = files::posix_file_system(), .random = random_bits(), .session = random_bits() | 1},
-                           std::move(options), commands);
+  auto pinned = std::make_unique<files::PinnedFileSystem>(options.data_dir);
+  auto member = member::Member::open({.files = *pinned, .random = random_bits(), .session = random_bits() | 1},
+                                     std::move(options), commands);
   if (!member) return fail(member.error());
-  std::shared_ptr<DbImpl> impl(new DbImpl(std::move(*member), commands.describe()));
+  std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands.describe()));
   if (auto running = impl->run(std::move(secrets)); !running) {
     static_cast<void>(impl->close());
     return fail(running.error());

@@ -79,8 +79,9 @@ class DbImpl {
     db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, snapshot{snapshot_pool},
         checkpoint{checkpoint_pool}, feed{feed_pool};
   };
-  DbImpl(std::unique_ptr<member::Member> member, std::vector<CommandInfo> commands)
-      : commands_(std::move(commands)), member_(std::move(member)) {}
+  DbImpl(std::unique_ptr<files::FileSystem> files, std::unique_ptr<member::Member> member,
+         std::vector<CommandInfo> commands)
+      : commands_(std::move(commands)), files_(std::move(files)), member_(std::move(member)) {}
 
   Result<void> run(std::shared_ptr<net::SecretFile> secrets);
   std::optional<Error> refuse() const;
@@ -93,6 +94,7 @@ class DbImpl {
   const std::uint64_t fork_generation_ = fork_generation();
   DB pinned_{std::shared_ptr<DbImpl>(std::shared_ptr<void>(), this)};  ///< points to this object without owning it
   const std::vector<CommandInfo> commands_;
+  const std::unique_ptr<files::FileSystem> files_;
   std::unique_ptr<member::Member> member_;
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;

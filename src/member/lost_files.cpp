@@ -119,6 +119,12 @@ Error log_fault(const Error& error) {
               error.message(), replace_directory)};
 }
 
+std::optional<Error> find_other_directory(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  const auto exists = files.exists(data_dir);
+  if (exists || exists.error() != Errc::in_use) return std::nullopt;
+  return Error(Errc::io_error, exists.error().message());
+}
+
 Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const state::Store& store,
                                                 const Options& options) {
   const state::FileState state = store.file_state();
@@ -139,6 +145,7 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
 }
 
 bool save_lost_files(files::FileSystem& files, Started& started, const Options& options) {
+  if (find_other_directory(files, options.data_dir)) return false;
   if (is_missing(files, identity_path(options.data_dir))) {
     // If the database is gone too, the directory was moved or emptied on purpose.
     if (started.store->file_state() != state::FileState::in_place) return true;

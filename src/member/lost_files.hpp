@@ -30,4 +30,7 @@ bool save_lost_files(files::FileSystem& files, Started& started, const Options& 
 /// Requires: the member has stopped.
 void save_lost_files_soon(const Platform& platform, files::FileSystem& files, Started& started, const Options& options);
 
+/// Returns an error if another directory has taken the place of the member's own (files::PinnedFileSystem).
+std::optional<Error> find_other_directory(files::FileSystem& files, const std::filesystem::path& data_dir);
+
 }  // namespace flotilla::member

@@ -98,6 +98,8 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
 
 std::optional<Error> Space::find_gone(files::FileSystem& files, const std::filesystem::path& data_dir, bool failures) {
   const auto exists = files.exists(identity_path(data_dir));
+  if (!exists && exists.error() == Errc::in_use)
+    return Error(Errc::io_error, exists.error().message());  // see find_other_directory()
   if (!exists && failures) return cannot_examine(exists.error());
   if (exists.value_or(true)) return std::nullopt;
   return Error(

@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#include <map>
 
 #include <array>
 #include <future>
@@ -374,6 +375,37 @@ TEST_CASE("a member whose files are replaced by copies stops and gives the reaso
                       RENAME_EXCHANGE) == 0);
   eventually([&] { return db->status().fault.has_value(); });
   CHECK(db->status().fault->message().find("replaced by a copy") != std::string::npos);
+}
+
+TEST_CASE("a member changes nothing in a directory that takes the place of its own, as after a late mount") {
+  TempDir dir;
+  const auto open = [&](const char* name) {
+    Options options = test_options(dir / name);
+    options.segment_bytes = 64u << 10;
+    return DB::open(options, test_commands()).value();
+  };
+  const auto fill = [](DB& db) {
+    for (int i = 0; i < 100 && db.command("put", {"k", std::string(8000, 'v')}).get(); ++i) continue;
+  };
+  const auto files_in = [&](const char* name) {
+    std::map<std::string, std::filesystem::file_time_type> files;
+    for (const auto& file : std::filesystem::recursive_directory_iterator(dir / name))
+      files[file.path().lexically_relative(dir / name)] = file.last_write_time();
+    return files;
+  };
+  DB real = open("disk");
+  fill(real);
+  REQUIRE(real.compact().get());
+  REQUIRE(real.close());
+  const auto before = files_in("disk");
+  DB db = open("data");
+  REQUIRE(db.checkpoint().get());
+  REQUIRE(::renameat2(AT_FDCWD, (dir / "disk").c_str(), AT_FDCWD, (dir / "data").c_str(), RENAME_EXCHANGE) == 0);
+  fill(db);
+  eventually([&] { return db.status().fault.has_value(); });
+  CHECK(db.status().fault->message().find("A disk was not mounted") != std::string::npos);
+  CHECK(db.close());
+  CHECK((files_in("data") == before));
 }
 
 TEST_CASE("a directory cannot be opened while a ReadTxn of a closed DB still reads it") {
