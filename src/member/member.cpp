@@ -53,7 +53,8 @@ Result<void> Member::start(const Platform& platform) {
   Address address = is_chosen ? std::string(net::host_of(wanted)) + bound.substr(bound.rfind(':')) : wanted;
   subscriptions_ = std::make_unique<Subscriptions>(
       platform.loop, platform.apply, platform.feed, *started_.store, [this] { return assembly_->cluster_id(); },
-      options_.durability != Durability::every_commit, options_.log_sink);
+      [this](auto done) { barrier(std::move(done), {}); }, options_.durability != Durability::every_commit,
+      options_.log_sink);
   assembly_ = std::make_unique<Assembly>(options_, platform, Assembly::Storage{surroundings_.files, started_, calls_},
                                          std::move(address));
   assembly_->start();
@@ -86,7 +87,10 @@ Result<void> Member::close() {
   const std::optional<Error> fault = last().status.fault;
   if (!fault) protect_log();
   Result<void> synced = sync_acknowledged();
-  if (!fault && started_.store->file_state() == state::FileState::replaced) {
+  if (const auto other = fault ? std::nullopt : find_other_directory(surroundings_.files, options_.data_dir)) {
+    synced = fail(*other);
+    log_line(options_.log_sink, LogLevel::error, "{}", other->message());
+  } else if (!fault && started_.store->file_state() == state::FileState::replaced) {
     synced = fail(
         Errc::io_error,
         fmt::format(

@@ -66,12 +66,14 @@ struct Added {
 }  // namespace
 
 Subscriptions::Subscriptions(Loop& loop, Executor& apply, Executor& feed, state::Store& store,
-                             std::function<ClusterId()> cluster_id, bool may_forget, const LogSink& log_sink)
+                             std::function<ClusterId()> cluster_id, Barrier barrier, bool may_forget,
+                             const LogSink& log_sink)
     : loop_(loop),
       apply_(apply),
       feed_(feed),
       store_(store),
       cluster_id_(std::move(cluster_id)),
+      barrier_(std::move(barrier)),
       may_forget_(may_forget),
       log_sink_(log_sink) {
   store_.feed().set_listener([this] { schedule(); });
@@ -191,6 +193,7 @@ void Subscriptions::catch_up(const std::shared_ptr<Subscriber>& shared) {
   if (is_ahead ? may_forget_ : !missed.has({from.index, from.digest})) return show(subscriber);
   subscriber.position = from.index;
   if (is_ahead) ahead_.emplace(from.index, shared);
+  if (is_ahead) doubt(shared);
   events_.clear();
   collect(subscriber, missed, missed.end, events_);
   if (events_.empty()) {
@@ -209,6 +212,27 @@ void Subscriptions::check_ahead(const state::Feed::Slice& news) {
     at->second->needs_view = true;
     views_due_ = true;
   }
+}
+
+/// A position beyond all that is committed comes from another history, for example because an old copy of the data
+/// directory was started. Its subscriber would hear nothing until the log reaches that index. Thread: any.
+void Subscriptions::doubt(const std::weak_ptr<Subscriber>& ahead) {
+  const auto still_ahead = [this, ahead] {
+    const auto one = ahead.lock();
+    return one && !one->ended() && one->wanted.from->index > store_.applied_index() ? one : nullptr;
+  };
+  if (!still_ahead()) return;
+  barrier_([this, ahead, still_ahead](const Result<Index>& reached) {
+    if (!reached && (reached.error() == Errc::shutting_down || reached.error() == Errc::stopped)) return;
+    if (!reached) return loop_.post([this, ahead] { loop_.after(retry_after, [this, ahead] { doubt(ahead); }); });
+    feed_.post([this, still_ahead] {
+      const auto subscriber = still_ahead();
+      if (!subscriber) return;
+      std::erase_if(ahead_, [&](const auto& one) { return one.second == subscriber; });
+      subscriber->position = {};
+      show(*subscriber);
+    });
+  });
 }
 
 void Subscriptions::remove_ended() {

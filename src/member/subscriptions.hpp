@@ -23,12 +23,14 @@ namespace flotilla::member {
 class Subscriptions {
  public:
   using Subscriber = detail::Subscriber;
+  /// Calls its argument once this member has applied all that is committed. Thread: any.
+  using Barrier = std::function<void(std::function<void(Result<Index>)>)>;
 
   /// Constructed on any thread, before `apply` applies anything. Uses the loop only to try again later.
   /// `cluster_id` is called on the feed thread. It is 0 as long as this member belongs to no cluster. `may_forget`: a
   /// power loss may undo commands, which is possible only without other members.
   Subscriptions(Loop& loop, Executor& apply, Executor& feed, state::Store& store, std::function<ClusterId()> cluster_id,
-                bool may_forget, const LogSink& log_sink);
+                Barrier barrier, bool may_forget, const LogSink& log_sink);
 
   /// Ends all subscriptions, and destroys their handlers. Requires: the threads have ended.
   ~Subscriptions();
@@ -51,6 +53,7 @@ class Subscriptions {
   void admit(std::shared_ptr<Subscriber> subscriber);
   void catch_up(const std::shared_ptr<Subscriber>& shared);
   void check_ahead(const state::Feed::Slice& news);
+  void doubt(const std::weak_ptr<Subscriber>& ahead);
   void remove_ended();
   void sort(const Event& event);
   /// News without events, at the entry `through` of the slice.
@@ -63,6 +66,7 @@ class Subscriptions {
   Executor& feed_;
   state::Store& store_;
   const std::function<ClusterId()> cluster_id_;
+  const Barrier barrier_;
   const bool may_forget_;
   const LogSink& log_sink_;
   // More than ten fields, because five of them only help to sort the changes by subscriber quickly.

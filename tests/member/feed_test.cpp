@@ -141,6 +141,15 @@ TEST_CASE("a subscriber that continues in a restored cluster begins with a view,
   CHECK(listener.heard == "view");
 }
 
+TEST_CASE("a subscriber whose position is beyond all that is committed gets a view, as after a return to an old copy") {
+  testing::Cluster cluster(commands());
+  Listener listener;
+  const FeedPosition future{cluster.status(0).cluster_id, Index{1'000'000}};
+  const Subscription subscription = cluster.subscribe(0, {.table = "t", .from = future}, listener.handler());
+  cluster.run_for(1s);
+  CHECK(listener.heard == "view");
+}
+
 TEST_CASE("a subscriber that continues after a power loss begins with a view if commands were undone") {
   test::TempDir directory;
   Options options = test::test_options(directory / "db");
@@ -495,21 +504,22 @@ TEST_CASE("each of many subscribers hears exactly the keys with its prefix, what
 }
 
 TEST_CASE("a subscriber that continues on a member that is behind never gets an older view") {
-  testing::Cluster cluster(commands(), small_ring());
-  cluster.command(0, "say", {"room", "the first command also opens a session"}).value();
-  cluster.run_for(5s);
-  const Status status = cluster.status(0);
-  const FeedPosition ahead{status.cluster_id, status.last_index + 4};
-  Listener listener;
-  const Subscription subscription = cluster.subscribe(0, {.from = ahead}, listener.handler());
+  testing::ClusterOptions options = small_ring();
+  options.options.batch_entries_max = 1;  // so that the member catches up in many steps
+  testing::Cluster cluster(commands(), options);
+  const std::size_t leader = *cluster.leader(), behind = (leader + 1) % 3;
+  Listener before, listener;
+  const Subscription first = cluster.subscribe(leader, {}, before.handler());
+  cluster.isolate(behind);
+  cluster.command(leader, "put", {"t", "large", std::string(2 * small_ring_bytes, 'x')}).value();
+  for (int i = 0; i < 200; ++i) cluster.command(leader, "say", {"room", "heard before"}).value();
   cluster.run_for(1s);
-  cluster.command(0, "put", {"t", "large", std::string(2 * small_ring_bytes, 'x')}).value();
-  cluster.command(0, "say", {"room", "heard before"}).value();
-  cluster.run_for(1s);
+  const Subscription subscription = cluster.subscribe(behind, {.from = before.position}, listener.handler());
+  cluster.run_for(30s);
   CHECK(listener.heard == "");
-  for (int i = 0; i < 2; ++i) cluster.command(0, "say", {"room", "heard before"}).value();
-  cluster.run_for(1s);
-  cluster.command(0, "say", {"room", "new"}).value();
+  cluster.reconnect();
+  cluster.run_for(10s);
+  cluster.command(leader, "say", {"room", "new"}).value();
   cluster.run_for(1s);
   CHECK(listener.heard == "view, room: new");
 }
