@@ -51,6 +51,10 @@ std::uint64_t LogClock::clocks(Duration now, std::uint64_t preferred) const {
   return std::clamp(preferred, times[(times.size() - 1) / 2], times[times.size() / 2]);
 }
 
+bool LogClock::is_tie(Duration now) const {
+  return difference(clocks(now, latest), clocks(now)) > jump;
+}
+
 void LogClock::set(std::uint64_t log_time, Duration now) {
   floor_ = {log_time, now};
   clock_ = {clocks(now, log_time), now};
@@ -59,8 +63,7 @@ void LogClock::set(std::uint64_t log_time, Duration now) {
 
 void LogClock::begin_term(std::uint64_t log_time, Duration now, std::set<NodeId> members) {
   set(log_time, now);
-  const bool is_tie = difference(clocks(now, latest), clocks(now)) > jump;
-  std::erase_if(members, [&](NodeId member) { return !is_tie || heard_.contains(member); });
+  std::erase_if(members, [&](NodeId member) { return !is_tie(now) || heard_.contains(member); });
   awaited_ = std::move(members);
 }
 
@@ -68,6 +71,7 @@ void LogClock::follow(Duration now) {
   const Duration apart = difference(clocks(now, time(now)), clock_.after(now));
   if (std::chrono::abs(apart) > jump && ++jumps_ < jumps_min) return;
   set(time(now), now);
+  if (!is_tie(now)) awaited_.clear();
 }
 
 std::uint64_t LogClock::time(Duration now) const {

@@ -64,6 +64,7 @@ class LogClock {
   };
   /// Returns the median that is closest to `preferred`.
   std::uint64_t clocks(Duration now, std::uint64_t preferred = 0) const;
+  bool is_tie(Duration now) const;
   void set(std::uint64_t log_time, Duration now);
 
   std::map<NodeId, Reading> heard_;

@@ -78,6 +78,17 @@ TEST_CASE("a member that starts late does not decide alone after the leader was 
   CHECK(clock.time(100s) == today + 100 * second_us);
 }
 
+TEST_CASE("a tie that has ended does not let a short jump count when a member starts late") {
+  LogClock clock;
+  clock.heard(self, today, 0s);
+  clock.heard(second, today + 5 * second_us, 0s);
+  clock.begin_term(0, 0s, {self, second, third});
+  clock.heard(second, today + 10 * second_us, 10s);
+  clock.follow(10s);
+  for (const NodeId member : {second, third}) clock.heard(member, today + years, 20s);
+  CHECK(clock.time(20s) == today + 20 * second_us);
+}
+
 TEST_CASE("if one of two clocks agrees with the log, a slow one does not stop its time") {
   LogClock clock;
   for (std::uint64_t seconds = 0; seconds < 200; seconds += 10) {
