@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
 
 #include <fmt/ranges.h>
 
@@ -34,14 +35,15 @@ void SpaceWatch::full(Space::Writer writer, const std::optional<Error>& why) {
 
 void SpaceWatch::refuses(const Error& why, std::string text) {
   reported_ = static_cast<Errc>(why.code().value());
-  left_out_ = lines_.next(parts_.loop.now());
-  tell({.kind = MemberEvent::Kind::refusing, .text = std::move(text) + left_out_.value_or("")});
+  const std::optional<std::string> left_out = lines_.next(parts_.loop.now());
+  is_logged_ = is_logged_ || left_out.has_value();
+  tell({.kind = MemberEvent::Kind::refusing, .text = std::move(text) + left_out.value_or("")}, left_out.has_value());
 }
 
 /// The log gets the end of each refusal whose beginning it has.
-void SpaceWatch::tell(MemberEvent event) {
+void SpaceWatch::tell(MemberEvent event, bool logs) {
   const LogLevel level = event.kind == MemberEvent::Kind::accepting ? LogLevel::warning : LogLevel::error;
-  left_out_ ? parts_.announcer.tell(level, std::move(event)) : parts_.announcer.pass_on(std::move(event));
+  logs ? parts_.announcer.tell(level, std::move(event)) : parts_.announcer.pass_on(std::move(event));
 }
 
 /// Tells the operator as well, because an application may not show what its calls return.
@@ -60,8 +62,9 @@ void SpaceWatch::report_refusal(Duration now) {
   } else if (reported_ && now - refused_at_ >= refusal_end) {
     reported_.reset();
     tell({.kind = MemberEvent::Kind::accepting,
-          .text = reported_as_leader_ ? "new commands are accepted again"
-                                      : "this member has space for new commands again"});
+          .text =
+              reported_as_leader_ ? "new commands are accepted again" : "this member has space for new commands again"},
+         std::exchange(is_logged_, false));
   }
 }
 

@@ -51,14 +51,14 @@ class SpaceWatch {
   void report_refusal(Duration now);
   std::optional<Error> blocked_by_others(Duration now);
   void refuses(const Error& why, std::string text);
-  void tell(MemberEvent event);
+  void tell(MemberEvent event, bool logs);
   std::map<NodeId, std::optional<Errc>> others_;
-  std::optional<Errc> reported_;         ///< the refusal that the application knows
-  bool reported_as_leader_ = false;      ///< whether commands were refused then
-  RareLine lines_;                       ///< a disk that is just about full may cause refusals forever
-  std::optional<std::string> left_out_;  ///< what lines_ said of the last refusal
-  Duration refused_at_{};                ///< when a refusal was last in force
-  Duration transferred_at_{};            ///< when this member last tried a transfer or had no reason for one
+  std::optional<Errc> reported_;     ///< the refusal that the application knows
+  bool reported_as_leader_ = false;  ///< whether commands were refused then
+  RareLine lines_;                   ///< a disk that is just about full may cause refusals forever
+  bool is_logged_ = false;           ///< whether the log has a line about the present refusal
+  Duration refused_at_{};            ///< when a refusal was last in force
+  Duration transferred_at_{};        ///< when this member last tried a transfer or had no reason for one
   Duration transfer_pause_{};
   std::pair<Index, Duration> progress_;  ///< the commit index, and when it last rose or had nothing to wait for
 };
