@@ -76,6 +76,13 @@ int run(int count, char** words, const Commands& commands) {
   for (const auto add : {add_upkeep, add_verify, add_secret, add_completion}) add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_recover, add_restore, add_log, add_explain, add_replay}) add(program);
+  for (int i = 1; i < count && std::string_view(words[i]) != "--"; ++i) {
+    const std::string_view word = words[i];
+    if (!word.starts_with("--") || word.find('=') != word.size() - 1) continue;
+    // The parser would take the next word as the value.
+    print(stderr, fmt::format("{} has no value, so nothing was done. Set it, or leave the option out.\n", word));
+    return Exit::wrong_usage;
+  }
   try {
     app.parse(count, words);
   } catch (const CLI::CallForHelp&) {
