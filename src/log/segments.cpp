@@ -111,6 +111,7 @@ bool Segments::has_room(std::uint64_t block_bytes) const {
 }
 
 void Segments::order_next(std::uint64_t block_bytes) {
+  if (offset_ + block_bytes >= opened_bytes_) notice_loss();  // this block would give an emptied file its size back
   // The next segment is ordered late, because a database that is rarely written to needs only one.
   const bool wanted = offset_ + block_bytes > segments_.back().bytes / 4;
   if (wanted && !next_wanted_) {
@@ -122,6 +123,7 @@ void Segments::order_next(std::uint64_t block_bytes) {
 }
 
 Result<void> Segments::begin_next() {
+  notice_loss();
   blocks_ = written_bytes_ = 0;
   Result<Segment> segment = maker_->take(next_segment_bytes());
   if (!segment) return fail(std::move(segment.error()));
@@ -174,9 +176,16 @@ Result<void> Segments::sync_removal() {
   return {};
 }
 
+/// Only the open file shows that a segment was emptied or replaced while blocks were written to it.
+void Segments::notice_loss() {
+  if (!active_ || active_->descriptor() < 0) return;
+  if (files::is_lost(path_of(active_id()), opened_bytes_, active_.get())) lost_segment_ = active_id();
+}
+
 std::optional<std::string> Segments::find_lost() const {
   for (const SegmentFile& segment : segments_) {
     const std::string path = path_of(segment.id);
+    if (segment.id == lost_segment_) return path;
     const bool is_active = segment.id == active_id();
     if (is_active ? files::is_lost(path, opened_bytes_, active_.get()) : files::is_lost(path, sector_bytes))
       return path;

@@ -75,6 +75,7 @@ class Segments {
  private:
   std::string path_of(std::uint64_t segment) const;
   std::uint64_t next_segment_bytes() const;
+  void notice_loss();
   Result<void> remove_newest_first(std::span<const SegmentFile> doomed);
 
   files::FileSystem& files_;
@@ -91,6 +92,7 @@ class Segments {
   bool removal_unsynced_ = false;
   std::unique_ptr<files::File> reading_;  ///< the older segment that was read last
   std::uint64_t reading_segment_ = 0;
+  std::uint64_t lost_segment_ = 0;  ///< see notice_loss()
 };
 
 }  // namespace flotilla::log

@@ -252,6 +252,25 @@ TEST_CASE("a segment that a read misses first still counts as a lost file") {
   CHECK(log->check_files().error() == Errc::not_found);
 }
 
+TEST_CASE("a segment that is emptied or replaced just before the log leaves it counts as a lost file") {
+  const flotilla::test::TempDir directory;
+  LogOptions options = small_options();
+  options.directory = directory / "log";
+  const auto log = must_open(posix_file_system(), options);
+  REQUIRE(append(*log, entries(1, 1, 1), vote(1)));
+  const std::string path = options.directory + "/" + segment_name(1);
+  SUBCASE("emptied") {
+    std::filesystem::resize_file(path, 0);
+  }
+  SUBCASE("replaced") {
+    std::filesystem::copy(path, directory / "copy");
+    std::filesystem::rename(directory / "copy", path);
+  }
+  for (std::uint64_t index = 2; index <= 20; ++index) REQUIRE(append(*log, entries(index, index, 1), vote(1)));
+  const auto checked = log->check_files();
+  CHECK((!checked && checked.error() == Errc::not_found));
+}
+
 TEST_CASE("a file `synced` that the log creates again names the newest durable block") {
   const flotilla::test::TempDir directory;
   LogOptions options = small_options();
