@@ -203,7 +203,10 @@ void add_data(Program& program) {
         .add_option("--request-id", part.words.request_id,
                     "a name for this call. Calls with the same name take effect once")
         ->option_text("ID")
-        ->check([](const std::string& id) { return id.empty() ? "it is empty. Set it, or leave the option out" : ""; });
+        ->check([](const std::string& id) {
+          return id.empty() || id.starts_with("--") ? "it is empty, or begins with --. Set it, or leave the option out"
+                                                    : "";
+        });
     return part;
   };
 

@@ -79,6 +79,11 @@ int run(int count, char** words, const Commands& commands) {
   for (int i = 1; i < count && std::string_view(words[i]) != "--"; ++i) {
     const std::string_view word = words[i];
     if (!word.starts_with("--") || word.find('=') != word.size() - 1) continue;
+    const auto has_it = [&](const CLI::App* verb) {
+      return verb->get_name() == words[1] &&
+             verb->get_option_no_throw(std::string(word.substr(0, word.size() - 1))) != nullptr;
+    };
+    if (std::as_const(app).get_subcommands(has_it).empty()) continue;
     // The parser would take the next word as the value.
     print(stderr, fmt::format("{} has no value, so nothing was done. Set it, or leave the option out.\n", word));
     return Exit::wrong_usage;

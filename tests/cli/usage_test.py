@@ -23,6 +23,8 @@ class Usage(ProgramCase):
 
     def test_serve_refuses_an_empty_name_for_its_secret(self):
         self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
+        self.assertEqual(self.program.attempt('replay', '--backup', '', 'old', 'new').returncode, 64)
+        self.assertEqual(self.program.attempt('put', '--request-id', '--timeout=1', 't', 'k', 'v').returncode, 64)
         self.assertEqual(self.program.attempt('put', '--request-id=', '--timeout=1', 't', 'k', 'v').returncode, 64)
         self.assertEqual(self.program.attempt('put', '--request-id', '', 't', 'k', 'v').returncode, 64)
 
