@@ -62,9 +62,10 @@ class PinnedFileSystem final : public FileSystem {
         Errc::in_use,
         directory_ +
             " is no longer the directory that this member has opened, so the member leaves it alone. "
-            "Keep both directories. If a disk was mounted or unmounted there, see \"A disk was not mounted\" in "
+            "If a disk was mounted or unmounted there, keep both directories, and see \"A disk was not mounted\" in "
             "docs/troubleshooting.md. If you have put a copy there, it may lack acknowledged commands, so move the "
-            "original back before you start the member");
+            "original back before you start the member. If the original is gone, a member of a working cluster "
+            "can start with an empty directory");
   }
 
   const std::string directory_;

@@ -87,7 +87,8 @@ Result<void> Member::close() {
   const std::optional<Error> fault = last().status.fault;
   if (!fault) protect_log();
   Result<void> synced = sync_acknowledged();
-  if (const auto other = fault ? std::nullopt : find_other_directory(surroundings_.files, options_.data_dir)) {
+  const auto other = fault ? std::nullopt : find_other_directory(surroundings_.files, options_.data_dir);
+  if (other) {
     synced = fail(*other);
     log_line(options_.log_sink, LogLevel::error, "{}", other->message());
   } else if (!fault && started_.store->file_state() == state::FileState::replaced) {
@@ -99,7 +100,7 @@ Result<void> Member::close() {
             options_.data_dir.string()));
     log_line(options_.log_sink, LogLevel::error, "{}", synced.error().message());
   }
-  if (const auto checked = fault ? Result<void>() : started_.log->check_files(); !checked) {
+  if (const auto checked = fault || other ? Result<void>() : started_.log->check_files(); !checked) {
     started_.lost_log = checked.error() == Errc::not_found;
     const Error why = Space::find_gone(surroundings_.files, options_.data_dir).value_or(log_fault(checked.error()));
     if (started_.lost_log) log_line(options_.log_sink, LogLevel::error, "{}", why.message());
