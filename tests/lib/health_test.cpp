@@ -274,7 +274,8 @@ TEST_CASE("members that this program cannot reach, but the leader can, do not ma
   cluster.stop(2, 20ms);
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::degraded);
-  says(health, "The leader last heard from it 0 s ago, so it may still run.");
+  says(health,
+       "The leader last heard from it 0 s ago, so it may still run. Start it again. If it runs, check the network.");
 }
 
 TEST_CASE("a member that answers this program, but does not help the leader, does not count as working") {
