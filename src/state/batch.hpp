@@ -1,7 +1,8 @@
 // One batch of log entries in one LMDB transaction.
 //
 // A batch may have to run several times. A command that failed after it wrote cannot be undone alone, so the whole
-// transaction is aborted and the batch runs again without that command.
+// transaction is aborted and the batch runs again without that command. That run ends there and commits, so
+// that the next failure does not repeat the same commands once more.
 #pragma once
 
 #include <atomic>
@@ -30,6 +31,10 @@
 
 namespace flotilla::state {
 
+/// A batch ends early after so many bytes of large values. They stay in memory until the commit, and small commands can
+/// write any number of them.
+inline constexpr std::uint64_t written_bytes_wanted = 64u << 20;
+
 /// The command that runs now, for other threads. `index` is 0 between two commands.
 struct RunningNow {
   std::atomic<const CommandFn*> command{nullptr};
@@ -52,6 +57,8 @@ struct EarlierRuns {
   std::map<std::uint64_t, int> out_of_memory;
   /// The map had no room for the pages that removing many expired requests changes. A few at a time may still fit.
   bool sweep_failed = false;
+  /// An estimate of what the committed runs have written.
+  std::uint64_t written_bytes = 0;
 };
 
 /// How far a run got.
@@ -82,7 +89,7 @@ class Batch {
   Batch(lmdb::Txn txn, const Parts& parts, const Applied& before);
 
   /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
-  /// map_full and unknown_command is a local fault. If they write very much, only the first ones run: see applied().
+  /// map_full and unknown_command is a local fault. It may commit only the first ones: see applied().
   [[nodiscard]] Result<BatchStep> run_and_commit(std::span<const raft::Entry> entries);
   /// Undoes everything, including the changes of sessions in memory.
   [[nodiscard]] Result<void> abort();

@@ -18,6 +18,8 @@ constexpr int runs_max = 8;
 /// Commits between two sweeps of the reader table. If another process died while it read, its slot keeps LMDB from
 /// reusing pages.
 constexpr std::uint64_t commits_per_sweep = 1024;
+/// Roughly what even a small commit writes.
+constexpr std::uint64_t bytes_per_commit = 32u << 10;
 
 /// After these errors, nothing of the batch took effect, and it can be applied again.
 bool can_run_again(const Error& error) {
@@ -81,7 +83,11 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
 Result<void> StateMachine::apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                                     std::vector<Outcome>& outcomes) {
   try {
-    return apply_range(database, entries, outcomes);
+    while (!entries.empty() && earlier_runs_.written_bytes < written_bytes_wanted) {
+      if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
+      entries = entries.last(entries.back().index - applied_.index);
+    }
+    return {};
   } catch (const std::bad_alloc&) {
     return fail(Errc::stopped, "out of memory while applying");
   }
@@ -129,6 +135,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
 
 void StateMachine::committed(Environment& env, Batch& batch) {
   if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
+  earlier_runs_.written_bytes += bytes_per_commit + batch.large_value_bytes();
   // The next batch is probably like this one. Zeros under large values would only write their pages twice.
   constexpr std::uint64_t mostly_large_bytes = 128u << 10;
   if (batch.large_value_bytes() < mostly_large_bytes) env.extend();

@@ -1,4 +1,4 @@
-state_tests = executable('test_state', 'payload_test.cpp', 'requests_test.cpp', 'txn_test.cpp', 'sessions_test.cpp', 'store_test.cpp', 'digest_test.cpp',
+state_tests = executable('test_state', 'payload_test.cpp', 'requests_test.cpp', 'txn_test.cpp', 'sessions_test.cpp', 'store_test.cpp', 'batch_test.cpp', 'digest_test.cpp',
   'checkpoint_test.cpp', 'ended_test.cpp', 'environment_test.cpp', 'observed_commands_test.cpp', 'snapshot_test.cpp', 'crash_test.cpp',
   'timers_test.cpp', 'tree_search_test.cpp', 'install_test.cpp', 'store_format_test.cpp',
   override_options: as_one,

@@ -96,33 +96,6 @@ TEST_CASE("an error of a command keeps its code and text, and an exception becom
   CHECK(odd.error() == Errc::command_failed);
 }
 
-TEST_CASE("a batch runs again only if a command failed after it wrote") {
-  int runs = 0;
-  Commands commands = test_commands();
-  commands.add("seen", [&runs](WriteTxn&, const Args&) -> Result<Bytes> {
-    ++runs;
-    return Bytes();
-  });
-  Rig rig(commands);
-  REQUIRE(rig.apply({command_entry(1, "seen", {}), command_entry(2, "refuse", {})}));
-  CHECK(runs == 1);
-  REQUIRE(rig.apply({command_entry(3, "seen", {}), command_entry(4, "write_and_refuse", {"t", "k", "v"})}));
-  CHECK(runs == 3);
-}
-
-TEST_CASE("apply() returns after commands that wrote very much, so that a checkpoint can free their pages") {
-  Commands commands = test_commands();
-  commands.add("grow", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
-    for (int i = 0; i < 33; ++i) txn.table("t").put("k", std::string(1u << 20, static_cast<char>(i)));
-    return Bytes();
-  });
-  Rig rig(commands);
-  const std::vector entries{command_entry(1, "grow", {}), command_entry(2, "grow", {}), command_entry(3, "grow", {})};
-  CHECK(rig.store().apply(entries).value().size() == 2);
-  CHECK(rig.store().applied_index() == Index{2});
-  CHECK(rig.store().apply(entries).value().size() == 1);
-}
-
 TEST_CASE("if many commands of one batch fail, none leaves anything behind") {
   Rig rig;
   std::vector<Entry> entries;

@@ -1,0 +1,55 @@
+// Where a batch ends, and how often its commands run.
+#include <map>
+#include <string>
+#include <vector>
+
+#include "state/support.hpp"
+
+using namespace state_test;
+
+TEST_SUITE_BEGIN("state.batch");
+
+TEST_CASE("a batch runs again only if a command failed after it wrote") {
+  int runs = 0;
+  Commands commands = test_commands();
+  commands.add("seen", [&runs](WriteTxn&, const Args&) -> Result<Bytes> {
+    ++runs;
+    return Bytes();
+  });
+  Rig rig(commands);
+  REQUIRE(rig.apply({command_entry(1, "seen", {}), command_entry(2, "refuse", {})}));
+  CHECK(runs == 1);
+  REQUIRE(rig.apply({command_entry(3, "seen", {}), command_entry(4, "write_and_refuse", {"t", "k", "v"})}));
+  CHECK(runs == 3);
+}
+
+TEST_CASE("no command runs more than twice, however many others of its batch fail after a write") {
+  std::map<std::string, int> runs;
+  Commands commands = test_commands();
+  commands.add("seen", [&runs](WriteTxn&, const Args& args) -> Result<Bytes> {
+    ++runs[std::string(args[0])];
+    return Bytes();
+  });
+  Rig rig(commands);
+  std::vector<Entry> entries;
+  for (std::uint64_t i = 1; i <= 200; ++i) {
+    entries.push_back(command_entry(i, i % 5 == 0 ? "write_and_refuse" : "seen", {std::to_string(i), "k", "v"}));
+  }
+  CHECK(rig.apply(entries).value().size() == 200);
+  for (const auto& run : runs) CHECK(run.second == 2);
+}
+
+TEST_CASE("apply() returns after commands that wrote very much, so that a checkpoint can free their pages") {
+  Commands commands = test_commands();
+  commands.add("grow", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    for (int i = 0; i < 33; ++i) txn.table("t").put("k", std::string(1u << 20, static_cast<char>(i)));
+    return Bytes();
+  });
+  Rig rig(commands);
+  const std::vector entries{command_entry(1, "grow", {}), command_entry(2, "grow", {}), command_entry(3, "grow", {})};
+  CHECK(rig.store().apply(entries).value().size() == 2);
+  CHECK(rig.store().applied_index() == Index{2});
+  CHECK(rig.store().apply(entries).value().size() == 1);
+}
+
+TEST_SUITE_END();
