@@ -41,8 +41,10 @@ class SlowCommand {
   }
   /// To be called after tick(). Many slow commands hold up the log like one that does not end.
   void track_backlog(Index committed, Index applied) {
-    // If nothing happens, the entries wait for something else, such as space or a repair.
-    if (std::exchange(applied_, applied) == applied && !seen_) backlog_.clear();
+    if (std::exchange(applied_, applied) != applied || seen_) busy_at_ = *last_tick_;
+    // If nothing happens, the entries wait for something else, such as space or a repair. One idle tick does not show
+    // that, because it can fall between two commands.
+    if (*last_tick_ - busy_at_ >= slow) backlog_.clear();
     while (!backlog_.empty() && backlog_.front().index <= applied) backlog_.pop_front();
     const bool is_new =
         backlog_.empty() || (committed > backlog_.back().index && *last_tick_ - backlog_.back().at >= slow);
@@ -86,6 +88,7 @@ class SlowCommand {
   Duration begun_{};            ///< when `seen_` can have begun at the earliest
   std::deque<Commit> backlog_;  ///< some committed entries that are not applied yet
   Index applied_;
+  Duration busy_at_{};  ///< the last tick that saw a command or progress
   std::atomic<std::uint64_t> count_ = 0;
   RareLine long_ones_;
   RareLine ends_;

@@ -50,6 +50,16 @@ TEST_CASE("a queue of slow commands counts like one long command, but steady wor
   CHECK(held_up(100, false) == 0s);
 }
 
+TEST_CASE("a tick between two commands of a long batch does not hide the queue") {
+  Watch watch;
+  for (int tick = 0; tick <= 200; ++tick, watch.now += 100ms) {
+    ++watch.index;
+    watch.slow.tick(watch.now, tick % 7 == 6 ? std::nullopt : std::optional(RunningCommandName{watch.index, "slow"}));
+    watch.slow.track_backlog(Index{1000}, Index{});
+  }
+  CHECK(watch.slow.running() == 20s);
+}
+
 TEST_CASE("a command that takes a second is reported with its name and its time when it ends") {
   Watch watch;
   watch.run("quick", 900ms);
