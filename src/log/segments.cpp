@@ -82,7 +82,7 @@ Result<void> Segments::prepare(const Chain& chain) {
   Result<std::unique_ptr<files::File>> file = files_.open(path_of(active_id()), files::FileSystem::Mode::open);
   if (!file) return fail(std::move(file.error()));
   active_ = std::move(*file);
-  opened_bytes_ = files::real_bytes(*active_);
+  active_bytes_ = files::real_bytes(*active_);
   offset_ = chain.end_offset;
   return {};
 }
@@ -111,7 +111,7 @@ bool Segments::has_room(std::uint64_t block_bytes) const {
 }
 
 void Segments::order_next(std::uint64_t block_bytes) {
-  if (offset_ + block_bytes >= opened_bytes_) notice_loss();  // this block would give an emptied file its size back
+  if (offset_ + block_bytes >= active_bytes_) notice_loss();  // this block would give an emptied file its size back
   // The next segment is ordered late, because a database that is rarely written to needs only one.
   const bool wanted = offset_ + block_bytes > segments_.back().bytes / 4;
   if (wanted && !next_wanted_) {
@@ -130,7 +130,7 @@ Result<void> Segments::begin_next() {
   FLOTILLA_ASSERT(segments_.empty() || segment->id == active_id() + 1);
   segments_.push_back(SegmentFile{segment->id, segment->bytes});
   active_ = std::move(segment->file);
-  opened_bytes_ = files::real_bytes(*active_);
+  active_bytes_ = files::real_bytes(*active_);
   offset_ = 0;
   next_wanted_ = false;
   return {};
@@ -156,6 +156,7 @@ void Segments::advance(std::uint64_t bytes) {
   ++blocks_;
   written_bytes_ += bytes;
   offset_ += bytes;
+  active_bytes_ = std::max(active_bytes_, offset_);
   segments_.back().bytes = std::max(segments_.back().bytes, offset_);
 }
 
@@ -179,7 +180,7 @@ Result<void> Segments::sync_removal() {
 /// Only the open file shows that a segment was emptied or replaced while blocks were written to it.
 void Segments::notice_loss() {
   if (!active_ || active_->descriptor() < 0) return;
-  if (files::is_lost(path_of(active_id()), opened_bytes_, active_.get())) lost_segment_ = active_id();
+  if (files::is_lost(path_of(active_id()), active_bytes_, active_.get())) lost_segment_ = active_id();
 }
 
 std::optional<std::string> Segments::find_lost() const {
@@ -187,7 +188,7 @@ std::optional<std::string> Segments::find_lost() const {
     const std::string path = path_of(segment.id);
     if (segment.id == lost_segment_) return path;
     const bool is_active = segment.id == active_id();
-    if (is_active ? files::is_lost(path, opened_bytes_, active_.get()) : files::is_lost(path, sector_bytes))
+    if (is_active ? files::is_lost(path, active_bytes_, active_.get()) : files::is_lost(path, sector_bytes))
       return path;
   }
   return std::nullopt;

@@ -83,7 +83,7 @@ class Segments {
 
   std::deque<SegmentFile> segments_;              ///< oldest first; the last is the active one
   std::unique_ptr<files::File> active_;           ///< file of the active segment
-  std::uint64_t opened_bytes_ = 0;                ///< size of that file when it became active
+  std::uint64_t active_bytes_ = 0;                ///< size that this file must at least have
   std::uint64_t offset_ = 0;                      ///< where the next block goes
   std::uint64_t blocks_ = 0, written_bytes_ = 0;  ///< that this run has written to the active segment
   std::optional<SegmentMaker> maker_;

@@ -241,22 +241,30 @@ TEST_CASE("the parts of a log before and after a damaged block can be read, unle
   CHECK(readable_parts(written.files, written.options).value().empty());
 }
 
-TEST_CASE("a segment that a read misses first still counts as a lost file") {
+namespace {
+
+struct LogOnDisk {
+  LogOnDisk() {
+    options.directory = directory / "log";
+    log = must_open(posix_file_system(), options);
+  }
+
   const flotilla::test::TempDir directory;
   LogOptions options = small_options();
-  options.directory = directory / "log";
-  const auto log = must_open(posix_file_system(), options);
+  std::unique_ptr<Log> log;
+};
+
+}  // namespace
+
+TEST_CASE_FIXTURE(LogOnDisk, "a segment that a read misses first still counts as a lost file") {
   for (std::uint64_t index = 1; index <= 10; ++index) REQUIRE(append(*log, entries(index, index, 1, 500), vote(1)));
   REQUIRE(std::filesystem::remove(options.directory + "/" + segment_name(1)));
   REQUIRE_FALSE(log->read(Index{1}, 1));
   CHECK(log->check_files().error() == Errc::not_found);
 }
 
-TEST_CASE("a segment that is emptied or replaced just before the log leaves it counts as a lost file") {
-  const flotilla::test::TempDir directory;
-  LogOptions options = small_options();
-  options.directory = directory / "log";
-  const auto log = must_open(posix_file_system(), options);
+TEST_CASE_FIXTURE(LogOnDisk,
+                  "a segment that is emptied or replaced just before the log leaves it counts as a lost file") {
   REQUIRE(append(*log, entries(1, 1, 1), vote(1)));
   const std::string path = options.directory + "/" + segment_name(1);
   SUBCASE("emptied") {
@@ -271,11 +279,23 @@ TEST_CASE("a segment that is emptied or replaced just before the log leaves it c
   CHECK((!checked && checked.error() == Errc::not_found));
 }
 
-TEST_CASE("a file `synced` that the log creates again names the newest durable block") {
+TEST_CASE("a segment that was emptied before its first block is still checked afterwards") {
   const flotilla::test::TempDir directory;
   LogOptions options = small_options();
   options.directory = directory / "log";
+  options.prepare_ahead = true;
   const auto log = must_open(posix_file_system(), options);
+  REQUIRE(append(*log, entries(1, 1, 1, 2500), vote(1)));
+  const std::string path = options.directory + "/" + segment_name(2);
+  for (int i = 0; i < 10'000 && !std::filesystem::exists(path); ++i) ::usleep(1000);
+  std::filesystem::resize_file(path, 0);
+  REQUIRE(append(*log, entries(2, 2, 1, 2500), vote(1)));
+  REQUIRE(log->check_files());
+  std::filesystem::resize_file(path, 0);
+  CHECK_FALSE(log->check_files());
+}
+
+TEST_CASE_FIXTURE(LogOnDisk, "a file `synced` that the log creates again names the newest durable block") {
   REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
   REQUIRE(log->note_durable());
   REQUIRE(std::filesystem::remove(synced_position_path(options.directory)));
