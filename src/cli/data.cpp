@@ -81,7 +81,12 @@ int run_call(const DataWords& words) {
   std::vector<std::string> arguments = words.arguments;
   if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
   const auto result = run_command(*client, words, words.key, arguments);
-  if (!result) return refuse(result.error());
+  if (!result) {
+    const bool needs_quotes = typed && result.error().message().find("must be text") != std::string::npos;
+    const int exit = refuse(result.error());
+    if (needs_quotes) print(stderr, "Arguments are read as JSON. To pass 123 as text, write '\"123\"'.\n");
+    return exit;
+  }
   if (typed && !words.raw && !result->empty()) {
     print(stdout, json_result(*result, true) + "\n");
   } else if (!result->empty() || words.json) {
@@ -202,11 +207,7 @@ void add_data(Program& program) {
     part.verb
         .add_option("--request-id", part.words.request_id,
                     "a name for this call. Calls with the same name take effect once")
-        ->option_text("ID")
-        ->check([](const std::string& id) {
-          return id.empty() || id.starts_with("--") ? "it is empty, or begins with --. Set it, or leave the option out"
-                                                    : "";
-        });
+        ->option_text("ID");
     return part;
   };
 

@@ -57,6 +57,31 @@ class HelpFormatter : public CLI::Formatter {
   }
 };
 
+/// An unset shell variable leaves an option without its value. The parser would accept an empty value, or take the next
+/// option for it. `words` begin with the verb.
+std::optional<std::string> find_option_without_value(const CLI::App& app, const std::vector<std::string>& words) {
+  const auto verbs =
+      app.get_subcommands([&](const CLI::App* verb) { return !words.empty() && verb->get_name() == words[0]; });
+  if (verbs.empty()) return std::nullopt;
+  const auto find = [&](const std::string& name) {
+    return name.starts_with('-') ? verbs[0]->get_option_no_throw(name) : nullptr;
+  };
+  int arguments = 0;
+  for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
+    // For `call`, every word after the command and its first argument is data.
+    if (!words[i].starts_with('-') && ++arguments == 2 && verbs[0]->get_prefix_command()) break;
+    const std::string name = words[i].substr(0, words[i].find('='));
+    const CLI::Option* const option = find(name);
+    if (option == nullptr) continue;
+    if (words[i] == name + "=") return name;
+    if (words[i] != name || option->get_items_expected_min() == 0) continue;
+    if (++i == words.size()) break;  // the parser reports that
+    const std::string& value = words[i];
+    if (value.empty() || value.starts_with("--") || find(value.substr(0, 2)) != nullptr) return name;
+  }
+  return std::nullopt;
+}
+
 int run(int count, char** words, const Commands& commands) {
   CLI::App app("Runs, watches and repairs members of a Flotilla cluster.", "flotilla");
   app.formatter(std::make_shared<HelpFormatter>());
@@ -76,16 +101,8 @@ int run(int count, char** words, const Commands& commands) {
   for (const auto add : {add_upkeep, add_verify, add_secret, add_completion}) add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_recover, add_restore, add_log, add_explain, add_replay}) add(program);
-  for (int i = 1; i < count && std::string_view(words[i]) != "--"; ++i) {
-    const std::string_view word = words[i];
-    if (!word.starts_with("--") || word.find('=') != word.size() - 1) continue;
-    const auto has_it = [&](const CLI::App* verb) {
-      return verb->get_name() == words[1] &&
-             verb->get_option_no_throw(std::string(word.substr(0, word.size() - 1))) != nullptr;
-    };
-    if (std::as_const(app).get_subcommands(has_it).empty()) continue;
-    // The parser would take the next word as the value.
-    print(stderr, fmt::format("{} has no value, so nothing was done. Set it, or leave the option out.\n", word));
+  if (const auto option = find_option_without_value(app, {words + 1, words + count})) {
+    print(stderr, fmt::format("{} has no value, so nothing was done. Set it, or leave the option out.\n", *option));
     return Exit::wrong_usage;
   }
   try {

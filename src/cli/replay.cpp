@@ -115,8 +115,7 @@ void add_replay(Program& program) {
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the wanted moment. Default: begin with the last "
                   "checkpoint in DIR or with the first entry of the log")
-      ->option_text("FILE")
-      ->check([](const std::string& file) { return file.empty() ? "it is empty" : ""; });
+      ->option_text("FILE");
   verb.add_flag(
       "--include-uncertain", words.include_uncertain,
       "also include the last entries of the log, which may not be committed, and accept a missing log/synced");

@@ -257,7 +257,7 @@ void add_serve(Program& program) {
   auto [verb, words] = program.add<ServeWords>("serve", "run a member", serve_details, run);
   add_path(verb, "DIR", words.directory, "the data directory of this member; it is created if it does not exist");
   const auto text = [&verb = verb](const char* name, std::string& value, const char* kind, const char* description) {
-    // An unset shell variable must not turn off --secret.
+    // An empty value in the configuration file must not turn off --secret.
     const auto is_empty = [](const std::string& word) { return word.empty() ? "the value is empty" : ""; };
     verb.add_option(name, value, description)->option_text(kind)->check(is_empty);
   };

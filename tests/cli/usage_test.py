@@ -28,6 +28,15 @@ class Usage(ProgramCase):
         self.assertEqual(self.program.attempt('put', '--request-id=', '--timeout=1', 't', 'k', 'v').returncode, 64)
         self.assertEqual(self.program.attempt('put', '--request-id', '', 't', 'k', 'v').returncode, 64)
 
+    def test_only_options_without_a_value_are_refused_as_such(self):
+        def is_refused(verb, *words):
+            return 'has no value' in self.program.attempt(verb, '--timeout=never', *words).stderr
+        self.assertTrue(is_refused('put', '--request-id', '-c127.0.0.1:1', 't', 'k', 'v'))
+        self.assertTrue(is_refused('explain', '--backup', '', 'a', 'b'))
+        self.assertTrue(is_refused('call', '-c', '127.0.0.1:1', 'put', '--key=', 't'))
+        self.assertFalse(is_refused('put', '--request-id=--x', 't', 'k', ''))
+        self.assertFalse(is_refused('call', 'put', 't', 'k', '--key='))
+
     def refusal_with_config(self, text):
         """The wrong address ends the run if the file is accepted."""
         (self.files / 'config').write_text(text, encoding='utf-8')
