@@ -49,25 +49,29 @@ std::string Exchange::header(std::string_view name) const {
   return all;
 }
 
-std::optional<Error> Exchange::check_parameters(std::string_view known) const {
-  if (is(beast::verb::post) && has_condition()) {
-    return Error(Errc::invalid_argument,
-                 "POST takes no If-Match or If-None-Match, so nothing was changed. Use the steps "
-                 "`match` and `no_match` of POST /batch");
-  }
-  if (!reads() && request.count(beast::field::content_range) > 0)
-    return Error(Errc::invalid_argument,
-                 "a write cannot have a Content-Range, so nothing was changed. Send the whole value");
+static std::optional<Error> check_write_headers(const Exchange& exchange) {
+  const auto refusal = [](std::string_view problem, std::string_view advice) {
+    return Error(Errc::invalid_argument, fmt::format("{}, so nothing was changed. {}", problem, advice));
+  };
+  if (exchange.is(beast::verb::post) && exchange.has_condition())
+    return refusal("POST takes no If-Match or If-None-Match", "Use the steps `match` and `no_match` of POST /batch");
+  if (exchange.request.count(beast::field::content_range) > 0)
+    return refusal("a write cannot have a Content-Range", "Send the whole value");
   // Other values are ignored, because some clients put the character set there.
-  const std::string encodings = header("Content-Encoding");
+  const std::string encodings = exchange.header("Content-Encoding");
   for (const char* compression : {"gzip", "x-gzip", "deflate", "br", "zstd", "compress", "snappy", "lz4"}) {
-    if (!reads() && beast::token_list(encodings).exists(compression))
-      return Error(Errc::invalid_argument,
-                   "a request cannot be compressed, so nothing was changed. Send it without a Content-Encoding");
+    if (beast::token_list(encodings).exists(compression))
+      return refusal("a request cannot be compressed", "Send it without a Content-Encoding");
   }
-  if (!reads() && request.count("Idempotency-Key") > 0 && header("Idempotency-Key").empty())
-    return Error(Errc::invalid_argument,
-                 "the Idempotency-Key is empty, so nothing was changed. Set it, or leave it out");
+  const std::size_t keys = exchange.request.count("Idempotency-Key");
+  if (keys > 1) return refusal("the request has several Idempotency-Key headers", "Send only one");
+  if (keys == 1 && exchange.header("Idempotency-Key").empty())
+    return refusal("the Idempotency-Key is empty", "Set it, or leave it out");
+  return std::nullopt;
+}
+
+std::optional<Error> Exchange::check_parameters(std::string_view known) const {
+  if (auto wrong = reads() ? std::nullopt : check_write_headers(*this)) return wrong;
   for (const auto& [name, value] : target.query) {
     constexpr std::string_view truths[] = {"", "true", "false", "1", "0"};
     if ((name == "reverse" || name == "watch") && std::ranges::find(truths, value) == std::end(truths))

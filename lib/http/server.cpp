@@ -105,6 +105,10 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
                                                      beast::request_parser<beast::string_body>& parser,
                                                      detail::HeldMemory& memory) {
   constexpr std::size_t read_bytes = 16u << 10;
+  // Beast adds the trailers of a chunked body to the headers, where they would get past the checks of a proxy.
+  beast::fields& fields = parser.get();
+  std::optional<beast::fields> headers;
+  if (parser.chunked()) headers = fields;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
   while (!error && !parser.is_done()) {
@@ -118,6 +122,7 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
     const std::size_t count = co_await client.async_read_some(buffer.prepare(read_bytes), token);
     buffer.commit(count);
   }
+  if (headers) fields = *headers;
   co_return error;
 }
 

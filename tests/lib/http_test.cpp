@@ -58,6 +58,7 @@ TEST_CASE("a partial write and an empty request id are refused") {
   Server server;
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Content-Range: bytes 0-0/5\r\n")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Idempotency-Key:\r\n")) == 400);
+  CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Idempotency-Key: a\r\nIdempotency-Key: b\r\n")) == 400);
   CHECK(status_of(server.ask("PUT", "/tables/t/k", "1", "Content-Encoding: GZIP\r\n")) == 400);
   CHECK(status_of(server.ask("GET", "/tables/t/k")) == 404);
 }
@@ -470,6 +471,7 @@ TEST_CASE("a body may come in chunks, but the line before a chunk has a limit") 
   const std::string text(0x10000, 'x');
   CHECK(status_of(server.raw(head + "10000\r\n" + text + "\r\n1\r\ny\r\n0\r\n\r\n")) == 204);
   CHECK(server.db().get("t", "k").value() == text + 'y');
+  CHECK(status_of(server.raw(head + "1\r\ny\r\n0\r\nIf-None-Match: *\r\n\r\n")) == 204);  // a trailer is no header
   CHECK(status_of(server.raw(head + "1;" + text + "\r\ny\r\n0\r\n\r\n")) == 413);
 }
 
