@@ -87,24 +87,7 @@ Result<void> Member::close() {
   const std::optional<Error> fault = last().status.fault;
   if (!fault) protect_log();
   Result<void> synced = sync_acknowledged();
-  const auto other = fault ? std::nullopt : find_other_directory(surroundings_.files, options_.data_dir);
-  if (other) {
-    synced = fail(*other);
-    log_line(options_.log_sink, LogLevel::error, "{}", other->message());
-  } else if (!fault && started_.store->file_state() == state::FileState::replaced) {
-    synced = fail(
-        Errc::io_error,
-        fmt::format(
-            "the database in {} was replaced by a copy while this member was running. The copy may lack acknowledged "
-            "commands, so put the original back before you start the member",
-            options_.data_dir.string()));
-    log_line(options_.log_sink, LogLevel::error, "{}", synced.error().message());
-  }
-  if (const auto checked = fault || other ? Result<void>() : started_.log->check_files(); !checked) {
-    started_.lost_log = checked.error() == Errc::not_found;
-    const Error why = Space::find_gone(surroundings_.files, options_.data_dir).value_or(log_fault(checked.error()));
-    if (started_.lost_log) log_line(options_.log_sink, LogLevel::error, "{}", why.message());
-  }
+  if (auto checked = fault ? Result<void>() : check_files(); !checked) synced = std::move(checked);
   if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
   if (!save_lost_files(surroundings_.files, started_, options_)) {
     const Error lost(Errc::io_error,
@@ -120,6 +103,26 @@ Result<void> Member::close() {
   started_.log.reset();
   started_.lock.reset();
   return synced;
+}
+
+/// Notices what has happened to the files since the last regular check. A lost log is no error yet, because it may
+/// still be saved.
+Result<void> Member::check_files() {
+  const auto report = [this](const Error& error) {
+    log_line(options_.log_sink, LogLevel::error, "{}", error.message());
+    return fail(error);
+  };
+  if (const auto other = find_other_directory(surroundings_.files, options_.data_dir)) return report(*other);
+  if (const auto checked = started_.log->check_files(); !checked) {
+    started_.lost_log = checked.error() == Errc::not_found;
+    const Error why = Space::find_gone(surroundings_.files, options_.data_dir).value_or(log_fault(checked.error()));
+    if (started_.lost_log) report(why);
+  }
+  if (started_.store->file_state() != state::FileState::replaced) return {};
+  return report({Errc::io_error,
+                 fmt::format("the database in {} was replaced by a copy while this member was running. The copy may "
+                             "lack acknowledged commands, so put the original back before you start the member",
+                             options_.data_dir.string())});
 }
 
 Result<void> Member::sync_acknowledged() {

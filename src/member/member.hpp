@@ -108,6 +108,7 @@ class Member {
   Duration deadline(const CallOptions& call, Duration now) const;
   Address advertised() const;
   void ask(std::function<void(Result<void>)> done, std::function<void(std::function<void(Result<void>)>)> begin);
+  Result<void> check_files();
   Result<void> sync_acknowledged();
   void protect_log();
   void take_last_checkpoint(const std::optional<Error>& fault);
