@@ -10,7 +10,7 @@ test('redis_waiting', find_program('waiting.py'), args: flotilla_program, suite:
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
 if lua_dep.found()
   # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
-  test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300,
+  test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300, priority: 1,
     args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol',
       'unit/functions', 'unit/tracking', 'unit/slowlog'])
   test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)
