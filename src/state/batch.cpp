@@ -30,6 +30,9 @@ namespace {
 constexpr int out_of_memory_max = 3;
 /// Pause before such a command runs again. If a shortage had ended just before the check, it may show again after this.
 constexpr auto out_of_memory_pause = std::chrono::milliseconds(10);
+/// A batch ends early after so many bytes of large values. They stay in memory until the commit, and small commands can
+/// write any number of them.
+constexpr std::uint64_t written_bytes_wanted = 64u << 20;
 // All members have milestones at the same entries: every so many, and the first of each second of log time.
 constexpr std::uint64_t milestone_entries = 1024;
 constexpr std::uint64_t second = 1'000'000;
@@ -97,7 +100,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     ran(entry);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
     if (state_.large_value_bytes() >= written_bytes_wanted) break;
-    if (parts_.earlier_runs.failed.contains(entry.index.value)) break;
+    if (has_called_ && parts_.earlier_runs.failed.contains(entry.index.value)) break;
   }
   return BatchStep::done;
 }
@@ -288,6 +291,7 @@ Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) cons
 /// Runs the command. Returns an error only for a local fault, which is never the command's result.
 Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   const CommandPayload& payload = parts_.command;
+  has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry));
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);

@@ -31,10 +31,6 @@
 
 namespace flotilla::state {
 
-/// A batch ends early after so many bytes of large values. They stay in memory until the commit, and small commands can
-/// write any number of them.
-inline constexpr std::uint64_t written_bytes_wanted = 64u << 20;
-
 /// The command that runs now, for other threads. `index` is 0 between two commands.
 struct RunningNow {
   std::atomic<const CommandFn*> command{nullptr};
@@ -133,7 +129,8 @@ class Batch {
   bool versions_changed_ = false;
   SharedBytes own_timer_;  ///< see end_timer()
   bool timer_ended_ = false;
-  std::size_t sweeps_ = 0;  ///< see Requests::removed_per_sweep
+  bool has_called_ = false;  ///< this run has called a command, which another run would call again
+  std::size_t sweeps_ = 0;   ///< see Requests::removed_per_sweep
   std::vector<Outcome> outcomes_;
   std::vector<DigestAt> milestones_;
   std::vector<std::uint64_t> digests_;

@@ -271,6 +271,15 @@ int Sessions::write(const Rows& rows) const {
   return 0;
 }
 
+std::size_t Sessions::changed_bytes() const {
+  std::size_t bytes = 0;
+  for (const std::uint64_t id : changed_) {
+    if (const Session* const session = find(id))
+      bytes += session->bytes + session->results.size() * sizeof(StoredResult);
+  }
+  return bytes;
+}
+
 bool Sessions::roll_back(const Rows& rows, int& code) {
   for (const std::uint64_t id : changed_) {
     sessions_.erase(id);

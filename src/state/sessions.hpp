@@ -107,6 +107,8 @@ class Sessions {
 
   /// Writes the rows that the batch has changed. Returns LMDB's code.
   int write(const Rows& rows) const;
+  /// Roughly how many bytes write() writes.
+  std::size_t changed_bytes() const;
   /// To be called after the batch was committed.
   void committed() { changed_.clear(), changed_nodes_.clear(); }
   /// To be called after the batch was aborted, with another transaction. Reads again what the batch has changed. The

@@ -20,6 +20,8 @@ constexpr int runs_max = 8;
 constexpr std::uint64_t commits_per_sweep = 1024;
 /// Roughly what even a small commit writes.
 constexpr std::uint64_t bytes_per_commit = 32u << 10;
+/// A batch that needs several commits returns after this much, so that a checkpoint can free their pages.
+constexpr std::uint64_t committed_bytes_max = 16u << 20;
 
 /// After these errors, nothing of the batch took effect, and it can be applied again.
 bool can_run_again(const Error& error) {
@@ -83,7 +85,7 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
 Result<void> StateMachine::apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                                     std::vector<Outcome>& outcomes) {
   try {
-    while (!entries.empty() && earlier_runs_.written_bytes < written_bytes_wanted) {
+    while (!entries.empty() && earlier_runs_.written_bytes < committed_bytes_max) {
       if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
       entries = entries.last(entries.back().index - applied_.index);
     }
@@ -130,12 +132,13 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
   const std::size_t half = entries.size() / 2;
   if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
   if (applied_.index < entries[half - 1].index) return {};  // that batch has ended early
+  if (progress == BatchStep::again && earlier_runs_.written_bytes >= committed_bytes_max) return {};
   return apply_range(database, entries.subspan(half), outcomes);
 }
 
 void StateMachine::committed(Environment& env, Batch& batch) {
   if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
-  earlier_runs_.written_bytes += bytes_per_commit + batch.large_value_bytes();
+  earlier_runs_.written_bytes += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
   // The next batch is probably like this one. Zeros under large values would only write their pages twice.
   constexpr std::uint64_t mostly_large_bytes = 128u << 10;
   if (batch.large_value_bytes() < mostly_large_bytes) env.extend();

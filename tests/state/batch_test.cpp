@@ -52,4 +52,19 @@ TEST_CASE("apply() returns after commands that wrote very much, so that a checkp
   CHECK(rig.store().apply(entries).value().size() == 1);
 }
 
+TEST_CASE("apply() returns before the commits for failed commands have written a large session very often") {
+  for (const std::uint64_t each : {1, 2}) {
+    Rig rig;
+    REQUIRE(rig.session(1, 1, 9));
+    rig.fill(9, 40);
+    std::vector<Entry> entries;
+    for (std::uint64_t i = 0; i < 400; ++i) {
+      entries.push_back(command_entry(rig.next_index() + i, i % each == 0 ? "write_and_refuse" : "put", {"t", "k", "v"},
+                                      {9, 41 + i}));
+    }
+    CHECK(rig.apply(entries).value().size() < entries.size());
+    CHECK(rig.store().file_bytes() < 40u << 20);
+  }
+}
+
 TEST_SUITE_END();
