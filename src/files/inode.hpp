@@ -2,6 +2,7 @@
 #pragma once
 
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cerrno>
 #include <cstdint>
@@ -15,6 +16,11 @@ namespace flotilla::files {
 inline std::uint64_t real_bytes(const File& file) {
   struct stat opened {};
   return ::fstat(file.descriptor(), &opened) == 0 ? static_cast<std::uint64_t>(opened.st_size) : 0;
+}
+
+/// Whether a real file is only a hole from `offset` to its end. Returns false if the system does not tell.
+inline bool ends_with_hole(const File& file, std::uint64_t offset) {
+  return ::lseek(file.descriptor(), static_cast<off_t>(offset), SEEK_DATA) < 0 && errno == ENXIO;
 }
 
 /// Whether the real file system has no file at `path`, or one of fewer than `bytes_min` bytes. With `file`, any other file

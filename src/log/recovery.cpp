@@ -13,6 +13,7 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "files/inode.hpp"
 #include "log/read_buffer.hpp"
 #include "log/synced_position.hpp"
 
@@ -20,6 +21,9 @@ namespace flotilla::log {
 namespace {
 
 constexpr std::size_t chunk_bytes = 1u << 20;
+/// Beyond this offset, holes are not read, because a file that was extended by mistake may have terabytes of them.
+/// Segments of the usual size are read in full, so that they do not depend on how the file system reports holes.
+constexpr std::uint64_t trusted_holes_from = 256u << 20;
 std::string advice() {
   return fmt::format(
       "This log may lack entries that the member acknowledged, so nothing was changed. If this is a copy, copy the "
@@ -398,6 +402,7 @@ class Walker {
     if (!file) return fail(file.error());
     ReadBuffer buffer(**file, chunk_bytes);
     while (offset < in.segment.bytes) {
+      if (offset >= trusted_holes_from && files::ends_with_hole(**file, offset)) break;
       Result<std::string_view> chunk = buffer.view(offset, chunk_bytes);
       if (!chunk) return fail(std::move(chunk.error()));
       if (chunk->empty()) break;

@@ -295,6 +295,13 @@ TEST_CASE("a segment that was emptied before its first block is still checked af
   CHECK_FALSE(log->check_files());
 }
 
+TEST_CASE_FIXTURE(LogOnDisk, "a segment that was extended by a huge hole does not hold up the start") {
+  REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
+  log.reset();
+  std::filesystem::resize_file(options.directory + "/" + segment_name(1), std::uint64_t{8} << 40);
+  CHECK(must_open(posix_file_system(), options)->last_index() == Index{3});
+}
+
 TEST_CASE_FIXTURE(LogOnDisk, "a file `synced` that the log creates again names the newest durable block") {
   REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
   REQUIRE(log->note_durable());
