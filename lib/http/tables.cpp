@@ -161,6 +161,11 @@ asio::awaitable<void> answer_tables(Exchange& exchange) {
   if (watches && exchange.is(beast::verb::head)) co_return co_await exchange.refuse_method("GET");
   if (watches) co_return co_await watch(exchange);
   if (exchange.reads() && target.second.empty()) co_return co_await read_and_send(exchange, tables_of);
+  // A lookup of an empty key must not succeed with all the rows.
+  if (exchange.reads() && target.has_rest && !has_key) {
+    co_return co_await exchange.send(
+        Error(Errc::invalid_argument, "the key is empty. To list the table, leave out the last slash"));
+  }
   if (exchange.reads() && !has_key) co_return co_await list_rows(exchange);
   if (exchange.reads()) co_return co_await read_and_send(exchange, value_of);
   const bool changes = exchange.is(beast::verb::put) || exchange.is(beast::verb::delete_);

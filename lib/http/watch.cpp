@@ -179,6 +179,10 @@ asio::awaitable<void> refuse(Exchange& exchange, const Error& why) {
 }  // namespace
 
 asio::awaitable<void> watch(Exchange& exchange) {
+  if (!exchange.target.rest.empty() && exchange.target.value("prefix")) {
+    co_return co_await exchange.send(
+        Error(Errc::invalid_argument, "the path and the query both have a prefix. Use only one"));
+  }
   Subscribe wanted;
   wanted.table = exchange.target.second;
   wanted.prefix = exchange.target.value("prefix").value_or(exchange.target.rest);

@@ -475,6 +475,12 @@ TEST_CASE("a body may come in chunks, but the line before a chunk has a limit") 
   CHECK(status_of(server.raw(head + "1;" + text + "\r\ny\r\n0\r\n\r\n")) == 413);
 }
 
+TEST_CASE("an empty key or a second prefix does not reveal other rows") {
+  Server server;
+  CHECK(status_of(server.ask("GET", "/tables/t/")) == 400);
+  CHECK(status_of(server.ask("GET", "/tables/t/a?watch&prefix=z")) == 400);
+}
+
 TEST_CASE("a database without a port serves no HTTP") {
   test::TempDir directory;
   Options options;
