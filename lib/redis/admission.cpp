@@ -31,7 +31,9 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   const unsigned when = own != nullptr ? own->when : Own::outside;
   if (!authenticated_ && (when & Own::for_strangers) == 0) throw Refusal{"NOAUTH Authentication required."};
   if (command == nullptr && own == nullptr) {
-    if (in_transaction_ || server_->other_command(name) == nullptr) refuse_unknown_command(words);
+    if (server_->other_command(name) == nullptr) refuse_unknown_command(words);
+    if (in_transaction_)
+      throw Refusal{fmt::format("ERR '{}' is not a Redis command, so it cannot be used in MULTI", name)};
   } else if (!fits(words.size(), own != nullptr ? own->arity : command->arity)) {
     throw Refusal{fmt::format("ERR wrong number of arguments for '{}' command", name)};
   }
