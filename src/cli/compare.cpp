@@ -81,7 +81,7 @@ Table differences(const Contents& contents) {
 }
 
 /// Prints the members whose checksums are wrong. Returns whether there are any.
-bool report_damage(const Contents& contents) {
+bool report_damage(const Health& health, const Contents& contents) {
   bool found = false;
   for (const auto& [address, content] : contents) {
     if (content || content.error() != Errc::damaged) continue;
@@ -89,6 +89,11 @@ bool report_damage(const Contents& contents) {
     found = true;
   }
   if (found) {
+    for (const MemberHealth& member : health.members) {
+      const auto at = contents.find(member.info.address);
+      if (at == contents.end() || (!at->second && at->second.error() != Errc::damaged))
+        print(stdout, fmt::format("{} was not checked, so it may be damaged too.\n", member.info.address));
+    }
     print(stdout,
           "If there is a sound voter, a damaged member stops serving and gets the data from it.\n"
           "`flotilla status` shows whether that has worked, and what to do if not.\n"
@@ -97,9 +102,9 @@ bool report_damage(const Contents& contents) {
   return found;
 }
 
-int verify_alone(Members& members) {
+int verify_alone(const Health& health, Members& members) {
   const Contents contents = read_all(members, Index{});
-  if (report_damage(contents)) return Exit::refused;
+  if (report_damage(health, contents)) return Exit::refused;
   const Result<Content>& content = contents.begin()->second;
   if (!content) return refuse(content.error());
   print(stdout, "The cluster has one member, and its tables match their checksums.\n");
@@ -121,7 +126,7 @@ int run_compare(const CompareWords& words) {
     if (!client) return refuse(client.error());
     members.emplace(member.info.address, std::move(*client));
   }
-  if (health.members.size() == 1 && members.size() == 1) return verify_alone(members);
+  if (health.members.size() == 1 && members.size() == 1) return verify_alone(health, members);
   if (health.condition == Condition::unavailable || members.size() < 2) {
     return refuse(Error(Errc::no_leader,
                         fmt::format("A comparison needs a cluster that accepts commands, and two members that work. {}",
@@ -136,7 +141,7 @@ int run_compare(const CompareWords& words) {
     }
     const Index at = newest + distance;
     const auto contents = read_all(members, at);
-    if (report_damage(contents)) return Exit::refused;
+    if (report_damage(health, contents)) return Exit::refused;
     const auto failed = std::find_if(contents.begin(), contents.end(), [](const auto& one) { return !one.second; });
     if (failed != contents.end()) {
       if (failed->second.error() == Errc::invalid_argument && distance < distance_max) continue;

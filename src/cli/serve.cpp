@@ -245,6 +245,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
                     : "The member is closing.\n");
   // The signals stay blocked, because close() may have the only copy of a file that was removed.
   const auto closed = db->close();
+  if (fault) print_without_blocking(stderr, "This program ends now. The lines above say why.\n");
   finish_printing();
   if (!closed) return refuse(closed.error());
   return db->status().fault ? Exit::refused : Exit::done;

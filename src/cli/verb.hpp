@@ -81,7 +81,8 @@ CLI::Validator at_least_one();
 /// How a new cluster of one member gets its other members.
 inline constexpr std::string_view others_join =
     "Then start the others with empty directories, and with a --cluster list or --join that names it.\n"
-    "With a list that does not name it, they can form a second, empty cluster.\n";
+    "With a list that does not name it, they can form a second, empty cluster.\n"
+    "Take a new backup, because older ones belong to the previous cluster.\n";
 
 /// Asks a question, unless the answer was given by --yes.
 bool confirmed(std::string_view question, bool yes);
