@@ -1,8 +1,8 @@
 // One batch of log entries in one LMDB transaction.
 //
 // A batch may have to run several times. A command that failed after it wrote cannot be undone alone, so the whole
-// transaction is aborted and the batch runs again without that command. That run ends there and commits, so
-// that the next failure does not repeat the same commands once more.
+// transaction is aborted and the batch runs again without that command. If that run repeats other commands, it commits
+// right after the failed one, so a later failure cannot repeat them again.
 #pragma once
 
 #include <atomic>
@@ -53,8 +53,6 @@ struct EarlierRuns {
   std::map<std::uint64_t, int> out_of_memory;
   /// The map had no room for the pages that removing many expired requests changes. A few at a time may still fit.
   bool sweep_failed = false;
-  /// An estimate of what the committed runs have written.
-  std::uint64_t written_bytes = 0;
 };
 
 /// How far a run got.
@@ -85,7 +83,7 @@ class Batch {
   Batch(lmdb::Txn txn, const Parts& parts, const Applied& before);
 
   /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
-  /// map_full and unknown_command is a local fault. It may commit only the first ones: see applied().
+  /// map_full and unknown_command is a local fault. The batch may end early: see applied().
   [[nodiscard]] Result<BatchStep> run_and_commit(std::span<const raft::Entry> entries);
   /// Undoes everything, including the changes of sessions in memory.
   [[nodiscard]] Result<void> abort();

@@ -68,6 +68,7 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
   FLOTILLA_ASSERT(entries.back().index - entries.front().index == entries.size() - 1);
   outcomes.reserve(entries.size());
   earlier_runs_ = {};
+  committed_bytes_ = 0;
   // If an exception leaves this function, this fault stays, because the sessions in memory may then differ from their
   // rows.
   fault_.emplace(Errc::stopped, "applying was interrupted");
@@ -85,7 +86,7 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
 Result<void> StateMachine::apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
                                                     std::vector<Outcome>& outcomes) {
   try {
-    while (!entries.empty() && earlier_runs_.written_bytes < committed_bytes_max) {
+    while (!entries.empty() && committed_bytes_ < committed_bytes_max) {
       if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
       entries = entries.last(entries.back().index - applied_.index);
     }
@@ -132,13 +133,13 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
   const std::size_t half = entries.size() / 2;
   if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
   if (applied_.index < entries[half - 1].index) return {};  // that batch has ended early
-  if (progress == BatchStep::again && earlier_runs_.written_bytes >= committed_bytes_max) return {};
+  if (progress == BatchStep::again && committed_bytes_ >= committed_bytes_max) return {};
   return apply_range(database, entries.subspan(half), outcomes);
 }
 
 void StateMachine::committed(Environment& env, Batch& batch) {
   if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
-  earlier_runs_.written_bytes += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
+  committed_bytes_ += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
   // The next batch is probably like this one. Zeros under large values would only write their pages twice.
   constexpr std::uint64_t mostly_large_bytes = 128u << 10;
   if (batch.large_value_bytes() < mostly_large_bytes) env.extend();

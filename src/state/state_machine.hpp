@@ -93,6 +93,7 @@ class StateMachine {
   std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:
   EarlierRuns earlier_runs_;
+  std::uint64_t committed_bytes_ = 0;  ///< roughly what this apply() has written so far
   CommandPayload command_;
   EventList changes_;
   RunningNow running_;
