@@ -105,8 +105,8 @@ Result<void> Member::close() {
   return synced;
 }
 
-/// Notices what has happened to the files since the last regular check. A lost log is no error yet, because it may
-/// still be saved.
+/// Notices what has happened to the files since the last regular check. A lost log only sets `lost_log`, because
+/// close() must still save the database before it reports that.
 Result<void> Member::check_files() {
   const auto report = [this](const Error& error) {
     log_line(options_.log_sink, LogLevel::error, "{}", error.message());

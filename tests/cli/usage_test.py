@@ -28,7 +28,7 @@ class Usage(ProgramCase):
         self.assertEqual(self.program.attempt('put', '--request-id=', '--timeout=1', 't', 'k', 'v').returncode, 64)
         self.assertEqual(self.program.attempt('put', '--request-id', '', 't', 'k', 'v').returncode, 64)
 
-    def test_only_options_without_a_value_are_refused_as_such(self):
+    def test_a_missing_value_is_refused_but_data_with_dashes_is_not(self):
         def is_refused(verb, *words):
             return 'has no value' in self.program.attempt(verb, '--timeout=never', *words).stderr
         self.assertTrue(is_refused('put', '--request-id', '-c127.0.0.1:1', 't', 'k', 'v'))

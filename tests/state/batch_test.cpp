@@ -52,7 +52,7 @@ TEST_CASE("apply() returns after commands that wrote very much, so that a checkp
   CHECK(rig.store().apply(entries).value().size() == 1);
 }
 
-TEST_CASE("apply() returns before the commits for failed commands have written a large session very often") {
+TEST_CASE("many failed commands of a large session do not inflate the file") {
   for (const std::uint64_t each : {1, 2}) {
     Rig rig;
     REQUIRE(rig.session(1, 1, 9));
