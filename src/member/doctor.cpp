@@ -158,6 +158,11 @@ class Examiner {
     found_.database = fmt::format("state.{}", state->number);
     found_.diverged = files_.exists(state::divergence_marker(database())).value_or(false);
     if (found_.live) return true;  // the running member may be using files that look like leftovers
+    const auto first = found_.log && found_.log->blocks > 0 ? std::optional(found_.log->first_index) : std::nullopt;
+    if (auto linked = state::Directory::check_link(dir(), first, files_); !linked) {
+      problem("directory", linked.error());
+      return false;
+    }
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) then("removes {}, which an interrupted change left", name);
     return true;

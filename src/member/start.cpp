@@ -197,6 +197,8 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   if (const auto doubt = doubt_about(started.log->recovered(), options.data_dir)) {
     log_line(options.log_sink, LogLevel::warning, "{}", *doubt);
   }
+  const Index first = started.log->recovered().first_index;
+  if (auto linked = state::Directory::check_link(options.data_dir, first, files); !linked) return fail(linked.error());
   auto directory = state::Directory::open(options.data_dir, true, files);
   if (!directory) return fail(directory.error());
   started.directory = std::make_unique<state::Directory>(std::move(*directory));

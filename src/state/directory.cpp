@@ -63,6 +63,14 @@ Result<void> sweep(files::FileSystem& files, const std::filesystem::path& data_d
   return {};
 }
 
+/// The entry at which a start would find this database, or 0 if it has no sound checkpoint.
+Result<Index> checkpointed(const std::filesystem::path& database, files::FileSystem& files) {
+  const auto checkpoint = read_checkpoint(database, files);
+  if (checkpoint) return checkpoint->index;
+  if (checkpoint.error() == Errc::not_found || checkpoint.error() == Errc::damaged) return Index{};
+  return fail(checkpoint.error());
+}
+
 }  // namespace
 
 std::filesystem::path Directory::numbered(std::uint64_t number) const {
@@ -136,6 +144,32 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
   }
   if (auto swept = sweep(files, data_dir, name_of(found->number)); !swept) return fail(swept.error());
   return Directory(files, data_dir, sync, found->number);
+}
+
+Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
+                                   files::FileSystem& files) {
+  const auto found = look(data_dir, files);
+  if (!found) return fail(found.error());
+  if (std::ranges::none_of(found->leftovers, is_database)) return {};
+  const auto linked = checkpointed(data_dir / link_name, files);
+  if (!linked) return fail(linked.error());
+  // The log only drops what the database in force has. So after an interrupted change, it continues that database.
+  if (first_index && linked->next() >= *first_index) return {};
+  std::pair<Index, std::string> newest;
+  for (const std::string& name : found->leftovers) {
+    if (!is_database(name)) continue;
+    const auto index = checkpointed(data_dir / name, files);
+    if (!index) return fail(index.error());
+    newest = std::max(newest, {*index, name});
+  }
+  if (newest.first <= *linked) return {};
+  return fail(Errc::damaged,
+              fmt::format("the link {0} leads to {1}, which {2}, but {3} has the data up to entry {4}. Both were kept. "
+                          "Use {3} with `ln -sfn {3} {0}`, and repeat this. If {3} does not belong to this member, "
+                          "move it out of the directory instead",
+                          (data_dir / link_name).string(), name_of(found->number),
+                          *linked ? fmt::format("ends at entry {}", linked->value) : "has no usable data",
+                          newest.second, newest.first.value));
 }
 
 Result<void> Directory::check_removable(const std::filesystem::path& data_dir, files::FileSystem& files) {

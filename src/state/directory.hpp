@@ -11,6 +11,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -18,6 +19,7 @@
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/types.hpp"
 
 namespace flotilla::state {
 
@@ -41,6 +43,10 @@ class Directory {
   /// Returns what open() would use and what it would remove. Changes nothing.
   static Result<Found> look(const std::filesystem::path& data_dir,
                             files::FileSystem& files = files::posix_file_system());
+  /// Checks that open() would not remove the current database, as it would after an old link was copied back. The log
+  /// begins at `first_index`, which is nullopt if it cannot be read. Error: damaged, with the command that repairs it.
+  static Result<void> check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
+                                 files::FileSystem& files);
   /// Checks that remove() would delete nothing but what a first start can have left: databases that were never used. Error:
   /// damaged, with the name of anything else.
   static Result<void> check_removable(const std::filesystem::path& data_dir,

@@ -278,6 +278,44 @@ TEST_CASE("after an interrupted snapshot installation, doctor says that the next
   CHECK(started->restored.first_index == checkpoint.index.next());
 }
 
+TEST_CASE("a link to an old database does not cost the current one") {
+  Closed closed;
+  const Path link = closed.directory / "state";
+  std::filesystem::copy(closed.directory / "state.1", closed.dir / "old");
+  closed.options.segment_bytes = 64u << 10;
+  closed.options.trailing_entries = 1;
+  {
+    auto db = DB::open(closed.options, test_commands()).value();
+    REQUIRE(db.compact().get());
+    for (int i = 0; i < 40; ++i) REQUIRE(db.command("put", {"large", std::string(200'000, 'v')}).get());
+    REQUIRE(db.checkpoint().get());
+    eventually([&] { return db.status().first_index > closed.applied.next(); });
+  }
+  const auto current = everything(closed.directory / "state.2");
+  std::filesystem::rename(closed.dir / "old", closed.directory / "state.1");
+  std::filesystem::remove(link);
+  std::filesystem::create_symlink("state.1", link);
+  const std::string repair = "ln -sfn state.2 " + link.string();
+
+  const auto refused = DB::open(closed.options, test_commands());
+  REQUIRE_FALSE(refused);
+  REQUIRE(everything(closed.directory / "state.2") == current);
+  CHECK(refused.error().message().find(repair) != std::string::npos);
+  CHECK(problem_of(examined(closed.directory)).error.message() == refused.error().message());
+  const auto check_no_salvage = [&] {
+    const Ran ran = flotilla_program("recover --salvage --yes " + closed.directory.string());
+    CHECK(ran.status != 0);
+    CHECK_MESSAGE(ran.output.find("ln -sfn") != std::string::npos, ran.output);
+  };
+  check_no_salvage();
+  std::filesystem::rename(closed.directory / "log", closed.dir / "log");
+  check_no_salvage();
+  std::filesystem::rename(closed.dir / "log", closed.directory / "log");
+
+  REQUIRE(run(repair).status == 0);
+  CHECK(DB::open(closed.options, test_commands()));
+}
+
 TEST_CASE("doctor reports that a member was removed from its cluster") {
   Cluster cluster(3);
   const std::size_t gone = cluster.follower();
