@@ -86,6 +86,7 @@ std::string_view role_of(const MemberHealth& member) noexcept {
   if (symptoms::has_full_map(*member.status)) return "map full";
   if (symptoms::has_hanging_disk(*member.status)) return "disk hangs";
   if (!member.works) return member.snapshot_failure.empty() ? "cut off" : "needs data";
+  if (member.status->fenced) return "needs data";
   if (member.info.joining) return "joining";
   if (!member.info.voter) return "learner";
   const Role role = member.status->role;

@@ -86,6 +86,8 @@ TEST_CASE("only a member whose own data differs is reported as such") {
   says(health, "a has compared the members, and reports different data");
   says(health, "b reports different data");
   says(health, "c has fallen behind: it lacks 'pay'");
+  CHECK(role_of(health.members[0]) == "leader");
+  CHECK(role_of(health.members[1]) == "needs data");
 }
 
 TEST_CASE("without a majority, the first problem says how many members are missing, and names the way out") {
