@@ -55,7 +55,9 @@ Result<DB> DB::open(const Options& options, const Commands& commands) {
     if (!impl) return fail(impl.error());
     return DB(std::move(*impl));
   } catch (const std::exception& thrown) {  // for example, there is no memory or no thread left
-    return fail(Errc::io_error, std::string("the database could not be opened: ") + thrown.what());
+    return fail(Errc::io_error,
+                std::string("the database could not be opened: ") + thrown.what() +
+                    ". Check the limits of this process for memory, threads and open files (`ulimit -a`)");
   }
 }
 
