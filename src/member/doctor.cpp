@@ -76,6 +76,10 @@ class Examiner {
       look_at_unfinished();
     } else {
       look_at_member();
+      if (found_.sound()) return;
+      found_.start.clear();
+      Error& first = found_.problems.front().error;
+      first = state::Directory::with_other_database(first, dir(), files_);
     }
   }
 
@@ -128,7 +132,6 @@ class Examiner {
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
       then("fails while {} is on a read-only file system", dir().string());
-    if (!found_.sound()) found_.start.clear();
   }
 
   void look_at_log() {

@@ -211,6 +211,11 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
       !followed) {
     return fail(followed.error());
   }
+  const auto agree = check_against_log(started.store->applied(), started.log->recovered(), terms_of(*started.log));
+  if (!agree) return fail(agree.error());
+  if (!started.store->damage()) {
+    if (auto removed = started.directory->remove_others(); !removed) return fail(removed.error());
+  }
   member::begin_run(started.identity, surroundings.session);
   if (auto written = member::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
     return fail(written.error());
@@ -523,10 +528,6 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   if (!started) return started;
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
-  if (auto agree = check_against_log(started->store->applied(), started->log->recovered(), terms_of(*started->log));
-      !agree) {
-    return fail(agree.error());
-  }
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
@@ -580,13 +581,15 @@ Result<Started> start(const Surroundings& surroundings, const Options& options, 
   auto started = start_with_room(surroundings, options, commands);
   if (started) {
     if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
+    return started;
   }
-  if (!started && started.error() == Errc::map_full) {
+  if (started.error() == Errc::map_full) {
     return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
                                             "Nothing is lost: start again with a larger map_size (--map-size)",
                                             started.error().message()));
   }
-  if (started || started.error() != Errc::disk_full) return started;
+  if (started.error() != Errc::disk_full)
+    return fail(state::Directory::with_other_database(started.error(), options.data_dir, surroundings.files));
   // A lack of file descriptors or memory has the same code.
   const auto room = check_room_to_start(options.data_dir);
   if (room) return started;

@@ -142,8 +142,28 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
   if (sync) {
     if (auto synced = files.sync_directory(data_dir); !synced) return fail(synced.error());
   }
-  if (auto swept = sweep(files, data_dir, name_of(found->number)); !swept) return fail(swept.error());
+  for (const std::string& name : found->leftovers) {
+    if (is_database(name)) continue;
+    if (auto removed = files.remove(data_dir / name); !removed) return fail(removed.error());
+  }
   return Directory(files, data_dir, sync, found->number);
+}
+
+Result<void> Directory::remove_others() const {
+  return sweep(*files_, data_dir_, name_of(number_));
+}
+
+Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
+                                     files::FileSystem& files) {
+  if (error != Errc::damaged || error.message().find("`ln -sfn ") != std::string::npos) return error;
+  const auto target = files.read_link(data_dir / link_name);
+  if (!target) return error;
+  const auto names = others(files, data_dir, *target).value_or(std::vector<std::string>());
+  const auto other = std::ranges::max_element(names, {}, number_of);
+  if (other == names.end() || !is_database(*other)) return error;
+  return {error.code(), fmt::format("the link {0} leads to {1}, but there is also {2}. If {2} is the current database, "
+                                    "select it with `ln -sfn {2} {0}`. With the present link, {3}",
+                                    (data_dir / link_name).string(), *target, *other, error.message())};
 }
 
 Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,

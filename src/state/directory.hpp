@@ -30,8 +30,8 @@ class Directory {
   /// tests of pure logic turn it off. Requires: there is no link.
   static Result<Directory> create(const std::filesystem::path& data_dir, bool sync,
                                   files::FileSystem& files = files::posix_file_system());
-  /// Follows the link, and removes what interrupted changes left. Returns not_found if there is no link, and damaged if
-  /// it leads nowhere.
+  /// Follows the link, and removes the temporary files of interrupted changes. Returns not_found if there is no link,
+  /// and damaged if it leads nowhere.
   static Result<Directory> open(const std::filesystem::path& data_dir, bool sync,
                                 files::FileSystem& files = files::posix_file_system());
   /// Whether `name` has the form state.N.
@@ -40,13 +40,15 @@ class Directory {
     std::uint64_t number = 0;
     std::vector<std::string> leftovers;  ///< names
   };
-  /// Returns what open() would use and what it would remove. Changes nothing.
+  /// Returns what a start would use and what it would remove. Changes nothing.
   static Result<Found> look(const std::filesystem::path& data_dir,
                             files::FileSystem& files = files::posix_file_system());
-  /// Checks that open() would not remove the current database, as it would after an old link was copied back. The log
+  /// Checks that the link does not lead to an outdated database, as it does after an old one was copied back. The log
   /// begins at `first_index`, which is nullopt if it cannot be read. Error: damaged, with the command that repairs it.
   static Result<void> check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
                                  files::FileSystem& files);
+  /// If `error` is about damage, and the link may lead to the wrong database, adds the name of the other one.
+  static Error with_other_database(const Error& error, const std::filesystem::path& data_dir, files::FileSystem& files);
   /// Checks that remove() would delete nothing but what a first start can have left: databases that were never used. Error:
   /// damaged, with the name of anything else.
   static Result<void> check_removable(const std::filesystem::path& data_dir,
@@ -54,6 +56,9 @@ class Directory {
   /// Removes the link and every database. For a first start that did not finish.
   static Result<void> remove(const std::filesystem::path& data_dir,
                              files::FileSystem& files = files::posix_file_system());
+
+  /// Removes the databases that are not in force. Requires: the one in force is sound, and the log continues it.
+  Result<void> remove_others() const;
 
   files::FileSystem& files() const noexcept { return *files_; }
   std::filesystem::path path() const { return numbered(number_); }

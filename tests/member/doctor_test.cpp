@@ -316,6 +316,32 @@ TEST_CASE("a link to an old database does not cost the current one") {
   CHECK(DB::open(closed.options, test_commands()));
 }
 
+TEST_CASE("a start that cannot use the linked database keeps the other one, and names it") {
+  const Closed closed;
+  const Path linked = closed.directory / "state.1";
+  std::filesystem::copy(linked, closed.directory / "state.2");
+  const auto current = everything(closed.directory / "state.2");
+  SUBCASE("without a data file") {
+    std::filesystem::remove(linked / "data.mdb");
+  }
+  SUBCASE("with a short data file") {
+    std::filesystem::resize_file(linked / "data.mdb", 8192);
+  }
+  SUBCASE("without a directory") {
+    std::filesystem::remove_all(linked);
+  }
+  const std::string repair = "ln -sfn state.2 " + (closed.directory / "state").string();
+  CHECK(problem_of(examined(closed.directory)).error.message().find(repair) != std::string::npos);
+  const auto refused = DB::open(closed.options, test_commands());
+  REQUIRE_FALSE(refused);
+  REQUIRE(everything(closed.directory / "state.2") == current);
+  CHECK(refused.error().message().find(repair) != std::string::npos);
+
+  REQUIRE(run(repair).status == 0);
+  CHECK(DB::open(closed.options, test_commands()));
+  CHECK_FALSE(std::filesystem::exists(linked));
+}
+
 TEST_CASE("doctor reports that a member was removed from its cluster") {
   Cluster cluster(3);
   const std::size_t gone = cluster.follower();

@@ -63,6 +63,7 @@ class Target {
   void crash() {
     store_.reset();
     directory_ = Directory::open(dir_.path(), true, files_).value();
+    REQUIRE(directory_.remove_others());
     open();
   }
   Result<Applied> receive(const SnapshotCopy& copy, std::size_t chunk = 1000) {
