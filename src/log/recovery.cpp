@@ -453,6 +453,7 @@ Result<std::optional<std::uint64_t>> next_header(files::FileSystem& files, const
   if (!file) return fail(file.error());
   ReadBuffer buffer(**file, chunk_bytes);
   for (offset += sector_bytes; offset < segment.bytes; offset += sector_bytes) {
+    if (offset >= trusted_holes_from && offset % chunk_bytes == 0 && files::ends_with_hole(**file, offset)) break;
     const Result<std::string_view> head = buffer.view(offset, block_header_bytes);
     if (!head) return fail(head.error());
     BlockHeader header;

@@ -105,6 +105,7 @@ std::uint64_t Segments::bytes_between(std::uint64_t older, std::uint64_t newer) 
 }
 
 bool Segments::has_room(std::uint64_t block_bytes) const {
+  if (offset_ >= options_.segment_bytes) return false;  // even if somebody has extended the file
   const std::uint64_t capacity = segments_.back().bytes;
   // A block that is too large for any segment gets one of its own, which grows to the size of the block.
   return offset_ == 0 || (offset_ <= capacity && block_bytes <= capacity - offset_);

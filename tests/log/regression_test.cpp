@@ -300,6 +300,19 @@ TEST_CASE_FIXTURE(LogOnDisk, "a segment that was extended by a huge hole does no
   log.reset();
   std::filesystem::resize_file(options.directory + "/" + segment_name(1), std::uint64_t{8} << 40);
   CHECK(must_open(posix_file_system(), options)->last_index() == Index{3});
+  const auto file = posix_file_system().open(options.directory + "/" + segment_name(1), FileSystem::Mode::open);
+  REQUIRE(file.value()->write_at(0, "damage"));
+  CHECK(readable_parts(posix_file_system(), options));
+}
+
+TEST_CASE_FIXTURE(LogOnDisk, "a segment that was extended does not keep the log from being trimmed") {
+  REQUIRE(append(*log, entries(1, 1, 1), vote(1)));
+  log.reset();
+  std::filesystem::resize_file(options.directory + "/" + segment_name(1), 1000 * options.segment_bytes);
+  log = must_open(posix_file_system(), options);
+  for (std::uint64_t i = 2; i <= 10; ++i) REQUIRE(append(*log, entries(i, i, 1, options.segment_bytes / 2)));
+  REQUIRE(log->trim(Index{9}));
+  CHECK(log->first_index() > Index{1});
 }
 
 TEST_CASE_FIXTURE(LogOnDisk, "a file `synced` that the log creates again names the newest durable block") {
