@@ -14,6 +14,8 @@ namespace flotilla {
 namespace {
 
 constexpr std::chrono::milliseconds answer_timeout{1500};
+/// Members are compared with each other, so their answers must be about equally old.
+constexpr std::chrono::milliseconds answer_age_max{20};
 
 /// The message of a client names the address before the reason. Here, the address is already known.
 Error shortened(const Error& error, const Address& address) {
@@ -44,6 +46,11 @@ Survey::Result Survey::ask() {
   std::map<Address, Asked> all;
   // The first members that answer may name others.
   while (!wanted.empty()) {
+    if (std::chrono::steady_clock::now() - begun > answer_age_max) {
+      for (const auto& [address, asked] : all) {
+        if (asked.answer.status) wanted.insert(address);
+      }
+    }
     std::vector<std::future<Asked>> answers;
     for (const Address& address : wanted) {
       if (!clients_.contains(address)) {

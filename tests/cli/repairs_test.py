@@ -5,6 +5,7 @@ usage: repairs_test.py PROGRAM [-k PART_OF_A_NAME]
 """
 import contextlib
 import http.client
+import json
 import os
 import re
 import signal
@@ -531,6 +532,18 @@ class Repairs(ProgramCase):
         wait_until('it has begun', said.read_text)
         member.kill()
         wait_until('it says so', lambda: 'gets no news' in said.read_text())
+
+    def test_a_silent_address_does_not_make_a_member_look_behind(self):
+        leader = self.member('leader')
+        follower = self.member('follower', '--join', leader.address)
+        self.wait_for_voters(leader, 2)
+        silent = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+        addresses = f'{follower.address},127.0.0.1:{silent.getsockname()[1]}'
+        with subprocess.Popen([self.program.path, 'status', '--json', '-c', addresses], stdout=subprocess.PIPE) as status:
+            with silent.accept()[0]:
+                self.write(follower, *range(100))
+                members = json.load(status.stdout)['members']
+        self.assertLess(max(one['behind'] for one in members), 50)
 
     def test_log_finds_redis_commands(self):
         member = self.member('redis')
