@@ -73,11 +73,11 @@ std::optional<std::string> find_option_without_value(const CLI::App& app, const 
     const std::string name = words[i].substr(0, words[i].find('='));
     const CLI::Option* const option = find(name);
     if (option == nullptr) continue;
-    if (words[i] == name + "=") return name;
+    if (words[i] == name + "=") return option->get_name();
     if (words[i] != name || option->get_items_expected_min() == 0) continue;
     if (++i == words.size()) break;  // the parser reports that
     const std::string& value = words[i];
-    if (value.empty() || value.starts_with("--") || find(value.substr(0, 2)) != nullptr) return name;
+    if (value.empty() || value.starts_with("--") || find(value.substr(0, 2)) != nullptr) return option->get_name();
   }
   return std::nullopt;
 }

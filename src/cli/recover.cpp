@@ -139,7 +139,7 @@ Error offer_salvage(const member::Examination& found) {
         found.log && found.log->first_index == Index{1}
             ? "` rebuilds the correct data with all commands, unless they have been changed since."
             : " --backup FILE` rebuilds the correct data with all commands, if the log reaches back to the backup. If "
-              "you have none, start a sound member, and make one with `flotilla backup --local`.";
+              "you have none, start a sound member, and make one with `flotilla backup --local -c ADDRESS`.";
     return {
         Errc::damaged,
         fmt::format(

@@ -75,8 +75,9 @@ std::string advice_for_backup(Index needed, const std::vector<Examination>& surv
     return can_start(one) && !needs_repair(one) && one.last && one.last->index >= needed;
   });
   if (source == survivors.end()) return text;
-  return fmt::format("{}. If you have none, start the member of {}, and make one with `flotilla backup --local`", text,
-                     source->directory.string());
+  return fmt::format(
+      "{}. If you have none, start the member of {}, and make one with `flotilla backup --local -c ADDRESS`", text,
+      source->directory.string());
 }
 
 /// Says what to do with a member that has only its log. A replay of it must not replace newer data of another one.

@@ -62,7 +62,8 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
   if (!found.gone && store.file_state() == state::FileState::replaced) {
     found.gone =
         Error(Errc::io_error,
-              fmt::format("{} was replaced by a copy while this member was running. The copy lacks all commands since "
+              fmt::format("the database in {} was replaced by a copy while this member was running. The copy may lack "
+                          "the commands since "
                           "it was made. If the original still exists, move it back before you start the member again",
                           options.data_dir.string()));
   }

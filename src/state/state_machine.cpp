@@ -118,7 +118,9 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (auto aborted = batch.abort(); !aborted) {
       if (ran) return aborted;
       // The code of `ran` would say that the batch can be tried again, which is no longer true.
-      return fail(Error(aborted.error().code(), ran.error().message() + "; " + aborted.error().message()));
+      return fail(Error(aborted.error().code(),
+                        fmt::format("{}; {}. Nothing acknowledged is lost: fix the cause, then restart this member",
+                                    ran.error().message(), aborted.error().message())));
     }
     if (!ran) return fail(ran.error());
     progress = *ran;
