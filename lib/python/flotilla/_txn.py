@@ -215,6 +215,6 @@ class WriteTxn(Txn):
         return self._output(_c.Bytes, library.flotilla_txn_schedule, time_us, _c.text(command), *_c.views(args)).take()
 
     def cancel(self, timer):
-        """Ends a timer. Returns False if its command has run, or if it was cancelled before."""
+        """Ends a timer. Returns False if no waiting timer has this id, for example because it has run or was cancelled."""
         with self._lease as handle:
             return _c.found(library.flotilla_txn_cancel(handle, _c.view(timer)))
