@@ -407,7 +407,7 @@ TEST_CASE("a command that is too large is refused at once, and does not disturb 
 TEST_CASE("a member answers no more than a client takes, and makes one copy at a time") {
   Cluster cluster(1);
   Client client = open(all_of(cluster));
-  for (int i = 0; i < 8; ++i) {
+  for (int i = 0; i < 42; ++i) {  // the backup must not fit into the buffers of TCP, which may grow to 36 MiB
     REQUIRE(client.command("put", {std::to_string(i), std::string(1u << 20, 'x')}).get().has_value());
   }
   // Many requests for pages of 1 MiB, and nobody who reads the answers.
