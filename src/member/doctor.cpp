@@ -15,6 +15,7 @@
 #include "member/replay.hpp"
 #include "member/runs.hpp"
 #include "member/salvage.hpp"
+#include "member/space.hpp"
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
 #include "raft/configuration.hpp"
@@ -167,7 +168,13 @@ class Examiner {
       return false;
     }
     found_.leftovers = std::move(state->leftovers);
-    for (const std::string& name : found_.leftovers) then("removes {}, which an interrupted change left", name);
+    for (const std::string& name : found_.leftovers) {
+      if (found_.log && state::Directory::is_ahead(dir() / name, found_.log->last_index, files_)) {
+        then("warns: {} is not in use, but has entries that the log lacks. Were old files copied back?", name);
+      } else {
+        then("removes {}, which an interrupted change left", name);
+      }
+    }
     return true;
   }
 

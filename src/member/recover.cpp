@@ -83,7 +83,10 @@ std::string advice_for_backup(Index needed, const std::vector<Examination>& surv
 /// Says what to do with a member that has only its log. A replay of it must not replace newer data of another one.
 std::string advice_without_database(const Examination& found, const std::vector<Examination>& survivors) {
   if (const Examination* const newest = &newest_of(survivors); newest != &found) {
-    return fmt::format("The log of {} is at least as new, so leave this directory out", newest->directory.string());
+    const bool reaches_back = lacks_database(*newest) && found.log->first_index < newest->log->first_index;
+    return fmt::format(
+        "The log of {} is at least as new, so leave this directory out{}", newest->directory.string(),
+        reaches_back ? ". But keep it: its log begins earlier, so a replay from an old backup may need it" : "");
   }
   const bool is_complete = found.log->first_index == Index{1};
   return fmt::format(
@@ -368,8 +371,10 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
     if (auto synced = files.sync_directory(database); !synced) return synced;
   }
   Identity identity = *found.identity;
+  const auto run = found.runs.find(identity.node_id);
+  const bool is_old_copy = run != found.runs.end() && run->second.incarnation > identity.incarnation;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.
-  if (!found.lacks_identity && !found.configuration.contains(identity.node_id)) {
+  if (!found.lacks_identity && (is_old_copy || !found.configuration.contains(identity.node_id))) {
     identity.node_id = NodeId{surroundings.random | 1};
     if (auto renamed = write_identity(files, identity_path(found.directory), identity); !renamed) return renamed;
   }

@@ -1,5 +1,7 @@
 #include "member/space.hpp"
 
+#include <sys/statvfs.h>
+
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -42,6 +44,23 @@ std::optional<Error> cannot_examine(const Error& error) {
 
 }  // namespace
 
+Result<void> check_room_to_start(const std::filesystem::path& data_dir) {
+  // Enough for a log segment, which is needed if the member ended while it wrote the last one, and some small files.
+  constexpr std::uint64_t needed = 8u << 20;
+  constexpr std::uint64_t files_needed = 4;
+  struct statvfs disk {};
+  if (::statvfs(data_dir.c_str(), &disk) != 0) return {};
+  const std::uint64_t free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
+  const bool lacks_inodes = disk.f_files > 0 && disk.f_favail < files_needed;
+  if (free >= needed && !lacks_inodes) return {};
+  return fail(Errc::disk_full,
+              fmt::format("the disk of {} is full: {}. Nothing is lost: {}, then start the member", data_dir.string(),
+                          lacks_inodes ? fmt::format("it has inodes for only {} more files", disk.f_favail)
+                                       : fmt::format("{} KiB are free, and a start needs up to {} KiB", free >> 10,
+                                                     needed >> 10),
+                          lacks_inodes ? "remove some other files" : "free some space"));
+}
+
 Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store,
              const Options& options, const std::atomic<bool>& apply_waits)
     : loop_(loop),
@@ -77,8 +96,8 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);
         !room && room.error() == Errc::disk_full) {
       found.disk = Error(Errc::disk_full, room.error().message() +
-                                              " (Options::disk_reserve_bytes). A refused command has no effect. Make "
-                                              "room on the disk, and commands are accepted again");
+                                              " (Options::disk_reserve_bytes). A refused command has no effect. "
+                                              "Commands are accepted again once the disk has room");
     }
   }
   const std::uint64_t file_bytes = store.file_bytes();

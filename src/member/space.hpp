@@ -28,6 +28,9 @@
 
 namespace flotilla::member {
 
+/// Returns `disk_full` if the file system has less free space than a start may need.
+Result<void> check_room_to_start(const std::filesystem::path& data_dir);
+
 /// Thread: loop.
 class Space {
  public:

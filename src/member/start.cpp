@@ -1,6 +1,5 @@
 #include "member/start.hpp"
 
-#include <sys/statvfs.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -19,6 +18,7 @@
 #include "member/formation_guard.hpp"
 #include "member/inherited_files.hpp"
 #include "member/replay.hpp"
+#include "member/space.hpp"
 #include "member/unfinished.hpp"
 #include "net/address.hpp"
 #include "state/environment.hpp"
@@ -213,8 +213,10 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   }
   const auto agree = check_against_log(started.store->applied(), started.log->recovered(), terms_of(*started.log));
   if (!agree) return fail(agree.error());
-  if (!started.store->damage()) {
-    if (auto removed = started.directory->remove_others(); !removed) return fail(removed.error());
+  // An interrupted compaction may have filled the disk. Otherwise, this waits until the start has succeeded.
+  if (!started.store->damage() && !files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes)) {
+    const auto kept = started.directory->remove_others(started.log->last_index());
+    if (!kept) return fail(kept.error());
   }
   member::begin_run(started.identity, surroundings.session);
   if (auto written = member::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
@@ -441,23 +443,6 @@ bool alone(const Started& started) {
   return newest_configuration(started).ids() == std::vector<NodeId>{started.identity.node_id};
 }
 
-Result<void> check_room_to_start(const std::filesystem::path& data_dir) {
-  // Enough for a log segment, which is needed if the member ended while it wrote the last one, and some small files.
-  constexpr std::uint64_t needed = 8u << 20;
-  constexpr std::uint64_t files_needed = 4;
-  struct statvfs disk {};
-  if (::statvfs(data_dir.c_str(), &disk) != 0) return {};
-  const std::uint64_t free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
-  const bool lacks_inodes = disk.f_files > 0 && disk.f_favail < files_needed;
-  if (free >= needed && !lacks_inodes) return {};
-  return fail(Errc::disk_full,
-              fmt::format("the disk of {} is full: {}. Nothing is lost: {}, then start the member", data_dir.string(),
-                          lacks_inodes ? fmt::format("it has inodes for only {} more files", disk.f_favail)
-                                       : fmt::format("{} KiB are free, and a start needs up to {} KiB", free >> 10,
-                                                     needed >> 10),
-                          lacks_inodes ? "remove some other files" : "free some space"));
-}
-
 namespace {
 
 /// Returns whether the member waits for a copy, because its data is damaged or was outvoted. No command may run on it.
@@ -575,12 +560,27 @@ Result<Started> start_with_room(const Surroundings& surroundings, const Options&
   return start_member(surroundings, roomy, commands);
 }
 
+Result<void> remove_other_databases(const Options& options, const Started& started) {
+  const Index reached = started.needs_copy ? started.store->applied_index() : started.log->last_index();
+  const auto kept = started.directory->remove_others(reached);
+  if (!kept) return fail(kept.error());
+  for (const std::string& name : *kept) {
+    log_line(options.log_sink, LogLevel::warning,
+             "{} is not in use, but has entries after {}, which this member lacks. If old files were copied back, move "
+             "it to a safe place now, because it is removed later. Otherwise, it is left from a compaction, and you "
+             "can delete it",
+             (options.data_dir / name).string(), reached.value);
+  }
+  return {};
+}
+
 }  // namespace
 
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   auto started = start_with_room(surroundings, options, commands);
   if (started) {
     if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
+    if (auto tidied = remove_other_databases(options, *started); !tidied) return fail(tidied.error());
     return started;
   }
   if (started.error() == Errc::map_full) {

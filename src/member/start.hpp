@@ -97,8 +97,6 @@ Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recov
 /// Returns `damaged` unless the log continues from the last entry that the database has applied.
 Result<void> check_against_log(const state::Applied& applied, const log::Log::Recovered& recovered,
                                const TermAt& term_at);
-/// Returns `disk_full` if the file system has less free space than a start may need.
-Result<void> check_room_to_start(const std::filesystem::path& data_dir);
 /// Records durably that the directory is an older copy of itself. Every later start then fails with `why`.
 Result<void> keep_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir, const std::string& why);
 /// Returns `rolled_back` if keep_rolled_back() was called for this directory.

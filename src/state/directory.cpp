@@ -54,21 +54,31 @@ Result<std::vector<std::string>> others(files::FileSystem& files, const std::str
   return names;
 }
 
-Result<void> sweep(files::FileSystem& files, const std::filesystem::path& data_dir, std::string_view kept) {
-  const auto names = others(files, data_dir, kept);
-  if (!names) return fail(names.error());
-  for (const std::string& name : *names) {
-    if (auto removed = files.remove(data_dir / name); !removed) return removed;
-  }
-  return {};
-}
-
 /// The entry at which a start would find this database, or 0 if it has no sound checkpoint.
 Result<Index> checkpointed(const std::filesystem::path& database, files::FileSystem& files) {
   const auto checkpoint = read_checkpoint(database, files);
   if (checkpoint) return checkpoint->index;
   if (checkpoint.error() == Errc::not_found || checkpoint.error() == Errc::damaged) return Index{};
   return fail(checkpoint.error());
+}
+
+struct Other {
+  std::string name;
+  Index index;  ///< 0 if there is no such database
+};
+
+/// The database with the newest checkpoint, apart from `linked`.
+Result<Other> newest_other(const std::filesystem::path& data_dir, std::string_view linked, files::FileSystem& files) {
+  const auto names = others(files, data_dir, linked);
+  if (!names) return fail(names.error());
+  Other newest;
+  for (const std::string& name : *names) {
+    if (!number_of(name)) continue;
+    const auto index = checkpointed(data_dir / name, files);
+    if (!index) return fail(index.error());
+    if (*index > newest.index) newest = {name, *index};
+  }
+  return newest;
 }
 
 }  // namespace
@@ -149,21 +159,39 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
   return Directory(files, data_dir, sync, found->number);
 }
 
-Result<void> Directory::remove_others() const {
-  return sweep(*files_, data_dir_, name_of(number_));
+bool Directory::is_ahead(const std::filesystem::path& database, Index reached, files::FileSystem& files) {
+  if (!is_database(database.filename().string())) return false;
+  const auto checkpoint = read_checkpoint(database, files);
+  return checkpoint && !checkpoint->installed && checkpoint->index > reached;
+}
+
+Result<std::vector<std::string>> Directory::remove_others(Index reached) const {
+  const auto names = others(*files_, data_dir_, name_of(number_));
+  if (!names) return names;
+  std::vector<std::string> kept;
+  for (const std::string& name : *names) {
+    if (is_ahead(data_dir_ / name, reached, *files_)) {
+      kept.push_back(name);
+    } else if (auto removed = files_->remove(data_dir_ / name); !removed) {
+      return fail(removed.error());
+    }
+  }
+  return kept;
 }
 
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
                                      files::FileSystem& files) {
-  if (error != Errc::damaged || error.message().find("`ln -sfn ") != std::string::npos) return error;
-  const auto target = files.read_link(data_dir / link_name);
+  const bool is_about_data = error == Errc::damaged || error == Errc::diverged || error == Errc::unknown_command;
+  if (!is_about_data || error.message().find("`ln -sfn ") != std::string::npos) return error;
+  const std::filesystem::path link = data_dir / link_name;
+  const auto target = files.read_link(link);
   if (!target) return error;
-  const auto names = others(files, data_dir, *target).value_or(std::vector<std::string>());
-  const auto other = std::ranges::max_element(names, {}, number_of);
-  if (other == names.end() || !is_database(*other)) return error;
-  return {error.code(), fmt::format("the link {0} leads to {1}, but there is also {2}. If {2} is the current database, "
-                                    "select it with `ln -sfn {2} {0}`. With the present link, {3}",
-                                    (data_dir / link_name).string(), *target, *other, error.message())};
+  const auto other = newest_other(data_dir, *target, files);
+  if (!other || !other->index || other->index < checkpointed(link, files).value_or(Index{})) return error;
+  return {error.code(), fmt::format("the link {0} leads to {1}, but there is also {2}, which ends at entry {3}. If the "
+                                    "link was changed or copied back, "
+                                    "select {2} with `ln -sfn {2} {0}`. Otherwise: {4}",
+                                    link.string(), *target, other->name, other->index.value, error.message())};
 }
 
 Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
@@ -175,21 +203,16 @@ Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::o
   if (!linked) return fail(linked.error());
   // The log only drops what the database in force has. So after an interrupted change, it continues that database.
   if (first_index && linked->next() >= *first_index) return {};
-  std::pair<Index, std::string> newest;
-  for (const std::string& name : found->leftovers) {
-    if (!is_database(name)) continue;
-    const auto index = checkpointed(data_dir / name, files);
-    if (!index) return fail(index.error());
-    newest = std::max(newest, {*index, name});
-  }
-  if (newest.first <= *linked) return {};
+  const auto newest = newest_other(data_dir, name_of(found->number), files);
+  if (!newest) return fail(newest.error());
+  if (newest->index <= *linked) return {};
   return fail(Errc::damaged,
               fmt::format("the link {0} leads to {1}, which {2}, but {3} has the data up to entry {4}. Both were kept. "
                           "Use {3} with `ln -sfn {3} {0}`, and repeat this. If {3} does not belong to this member, "
                           "move it out of the directory instead",
                           (data_dir / link_name).string(), name_of(found->number),
-                          *linked ? fmt::format("ends at entry {}", linked->value) : "has no usable data",
-                          newest.second, newest.first.value));
+                          *linked ? fmt::format("ends at entry {}", linked->value) : "has no usable data", newest->name,
+                          newest->index.value));
 }
 
 Result<void> Directory::check_removable(const std::filesystem::path& data_dir, files::FileSystem& files) {
@@ -225,7 +248,12 @@ Result<void> Directory::check_removable(const std::filesystem::path& data_dir, f
 
 Result<void> Directory::remove(const std::filesystem::path& data_dir, files::FileSystem& files) {
   if (auto removed = files::remove_if_exists(files, data_dir / link_name); !removed) return removed;
-  return sweep(files, data_dir, {});
+  const auto names = others(files, data_dir, {});
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    if (auto removed = files.remove(data_dir / name); !removed) return removed;
+  }
+  return {};
 }
 
 Result<void> Directory::link_to(std::uint64_t number) const {

@@ -47,7 +47,9 @@ class Directory {
   /// begins at `first_index`, which is nullopt if it cannot be read. Error: damaged, with the command that repairs it.
   static Result<void> check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
                                  files::FileSystem& files);
-  /// If `error` is about damage, and the link may lead to the wrong database, adds the name of the other one.
+  /// Whether `database` has entries after `reached` that it did not receive as a snapshot. It may be their only copy.
+  static bool is_ahead(const std::filesystem::path& database, Index reached, files::FileSystem& files);
+  /// If a link to the wrong database may be the cause of `error`, adds the name of the other database.
   static Error with_other_database(const Error& error, const std::filesystem::path& data_dir, files::FileSystem& files);
   /// Checks that remove() would delete nothing but what a first start can have left: databases that were never used. Error:
   /// damaged, with the name of anything else.
@@ -57,8 +59,8 @@ class Directory {
   static Result<void> remove(const std::filesystem::path& data_dir,
                              files::FileSystem& files = files::posix_file_system());
 
-  /// Removes the databases that are not in force. Requires: the one in force is sound, and the log continues it.
-  Result<void> remove_others() const;
+  /// Removes the databases that are not in force, unless they are ahead of `reached`. Returns the names of those.
+  Result<std::vector<std::string>> remove_others(Index reached) const;
 
   files::FileSystem& files() const noexcept { return *files_; }
   std::filesystem::path path() const { return numbered(number_); }

@@ -13,6 +13,7 @@
 #include "log/format.hpp"
 #include "member/start.hpp"
 #include "state/checkpoint.hpp"
+#include "state/environment.hpp"
 #include "support/copy_killed.hpp"
 #include "support/program.hpp"
 
@@ -327,6 +328,9 @@ TEST_CASE("a start that cannot use the linked database keeps the other one, and 
   SUBCASE("with a short data file") {
     std::filesystem::resize_file(linked / "data.mdb", 8192);
   }
+  SUBCASE("with outvoted data") {
+    std::ofstream(state::divergence_marker(linked)).flush();
+  }
   SUBCASE("without a directory") {
     std::filesystem::remove_all(linked);
   }
@@ -340,6 +344,32 @@ TEST_CASE("a start that cannot use the linked database keeps the other one, and 
   REQUIRE(run(repair).status == 0);
   CHECK(DB::open(closed.options, test_commands()));
   CHECK_FALSE(std::filesystem::exists(linked));
+}
+
+TEST_CASE("old files that were copied back do not cost the newer database") {
+  const Closed closed;
+  REQUIRE(run(fmt::format("cp -a {} {}", closed.directory.string(), (closed.dir / "old").string())).status == 0);
+  {
+    auto db = DB::open(closed.options, test_commands()).value();
+    REQUIRE(db.command("put", {"newer", "value"}).get());
+    REQUIRE(db.compact().get());
+  }
+  const auto current = everything(closed.directory / "state.2");
+  REQUIRE(
+      run(fmt::format("cd {} && rm -r log && cp -a ../old/log ../old/node ../old/state.1 .", closed.directory.string()))
+          .status == 0);
+  CHECK(problem_of(examined(closed.directory)).error.message().find("ln -sfn") == std::string::npos);
+  SUBCASE("a salvage gives a member that works") {
+    REQUIRE(flotilla_program("recover --salvage --yes " + closed.directory.string()).status == 0);
+    auto db = DB::open(closed.options, test_commands()).value();
+    CHECK(db.command("put", {"newest", "value"}).get());
+  }
+  SUBCASE("the link is old too") {
+    REQUIRE(run("ln -sfn state.1 " + (closed.directory / "state").string()).status == 0);
+    CHECK(says(examined(closed.directory), "warns: state.2"));
+    CHECK(DB::open(closed.options, test_commands()));
+    CHECK(everything(closed.directory / "state.2") == current);
+  }
 }
 
 TEST_CASE("doctor reports that a member was removed from its cluster") {

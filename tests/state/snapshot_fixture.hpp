@@ -63,7 +63,7 @@ class Target {
   void crash() {
     store_.reset();
     directory_ = Directory::open(dir_.path(), true, files_).value();
-    REQUIRE(directory_.remove_others());
+    REQUIRE(directory_.remove_others(Index{UINT64_MAX}));
     open();
   }
   Result<Applied> receive(const SnapshotCopy& copy, std::size_t chunk = 1000) {
