@@ -131,6 +131,11 @@ asio::awaitable<void> Exchange::send(beast::status status, std::string_view type
 
 asio::awaitable<void> Exchange::send(const Error& error) {
   Reply reply = make_reply(error);
+  if (error == Errc::unknown_command && target.first != "commands") {  // 404 would say that the key does not exist
+    reply =
+        make_reply(Error(error.code(), error.message() + ". Writes to tables need standard_commands() on all voters"));
+    reply.result(beast::status::not_implemented);
+  }
   co_await send(std::move(reply));
 }
 

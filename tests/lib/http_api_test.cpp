@@ -143,3 +143,11 @@ TEST_CASE("`flotilla call` encodes arguments as the command needs them") {
   CHECK(call("nothing").output.empty());
   CHECK(call("cas t k 5").output == "5\n");
 }
+
+TEST_CASE("without the standard commands, a write does not say that the key is missing") {
+  HttpServer server({}, 1u << 20, Commands());
+  CHECK(status_of(server.ask("DELETE", "/tables/t/k")) == 501);
+  CHECK(status_of(server.ask("DELETE", "/tables/t/k", "", "If-Match: *\r\n")) == 501);
+  CHECK(has(server.ask("PUT", "/tables/t/k", "v"), "standard_commands()"));
+  CHECK(status_of(server.ask("POST", "/commands/put", "[]")) == 404);
+}

@@ -38,8 +38,9 @@ inline constexpr Command<void()> nothing{"nothing"};
 
 class HttpServer {
  public:
-  explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20)
-      : db_(open(feed_bytes_max)), address_(db_.status().listen) {
+  explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20,
+                      Commands commands = standard_commands())
+      : db_(open(feed_bytes_max, std::move(commands))), address_(db_.status().listen) {
     REQUIRE(serve_http(db_, std::move(http)).has_value());
     // The leader records its address with a log entry. That entry must not come between those of a test.
     REQUIRE(eventually([&] { return db_.status().members.at(0).address == address_; }));
@@ -97,7 +98,7 @@ class HttpServer {
   }
 
  private:
-  DB open(std::size_t feed_bytes_max) {
+  DB open(std::size_t feed_bytes_max, Commands commands) {
     Options options;
     options.feed_bytes_max = feed_bytes_max;
     options.data_dir = directory_ / "data";
@@ -105,7 +106,6 @@ class HttpServer {
     options.listen = "127.0.0.1:0";
     options.bootstrap = true;
     options.log_sink = [](LogLevel, std::string_view) {};
-    Commands commands = standard_commands();
     commands.add(add, [](WriteTxn&, std::int64_t left, std::int64_t right) { return left + right; });
     commands.add(order, [](WriteTxn&, const Order& what, const std::vector<std::string>& notes) {
       std::map<std::string, bool> known;
