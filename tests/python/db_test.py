@@ -132,6 +132,7 @@ class DbTest(Case):
         @self.commands.add
         def later(txn):
             self.assertTrue(txn.cancel(txn.schedule(txn.time(), "put", "t", "k", "cancelled")))
+            self.assertRaises(TypeError, txn.cancel, "00ff")
             txn.schedule(txn.time() + timedelta(milliseconds=5), "put", "t", "k", "new")
             txn.notify("news", str(txn.index()))
 

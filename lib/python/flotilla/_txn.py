@@ -216,5 +216,7 @@ class WriteTxn(Txn):
 
     def cancel(self, timer):
         """Ends a timer. Returns False if no waiting timer has this id, for example because it has run or was cancelled."""
+        if isinstance(timer, str):
+            raise TypeError("the id of a timer is bytes. If you have stored it with .hex(), use bytes.fromhex()")
         with self._lease as handle:
             return _c.found(library.flotilla_txn_cancel(handle, _c.view(timer)))
