@@ -68,6 +68,9 @@ std::string summary(const Health& health) {
       fmt::format("{} of {} {}", health.working, wording::count(health.voters, "voter", "voters"),
                   health.working == 1 ? "works" : "work");
   if (health.condition == Condition::unavailable) {
+    const auto has_data = [](const MemberHealth& one) { return one.info.voter && one.works && !one.status->fenced; };
+    if (health.working >= health.needed && std::ranges::none_of(health.members, has_data))
+      return "UNAVAILABLE, no working voter has usable data";
     if (health.working >= health.needed) return fmt::format("UNAVAILABLE, although {}", working);
     return fmt::format("UNAVAILABLE, {}, {} needed", working, wording::count(health.needed, "is", "are"));
   }

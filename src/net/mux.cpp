@@ -197,7 +197,8 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
     ++stats.unknown_tag;
     if (first < application_tags_begin) return;  // another member calls while this one starts or stops
     unknown_tags_.write(loop.now(), options.log_sink, LogLevel::info,
-                        "port: closed a connection from {}, because no service has claimed its first byte 0x{:02x}",
+                        "port: closed a connection from {}, because no service has claimed its first byte 0x{:02x}. "
+                        "This is normal while the member starts or stops",
                         connection->remote(), first);
     return;
   }

@@ -424,6 +424,11 @@ TEST_CASE("the summary explains a condition that the number of working voters co
     CHECK(summary(assess(cluster.answers)) ==
           "degraded, the leader hears from a majority, but only 1 of 3 voters works");
   }
+  SUBCASE("all members wait for data") {
+    cluster.lose_leader();
+    cluster[0].fenced = cluster[1].fenced = cluster[2].fenced = true;
+    CHECK(summary(assess(cluster.answers)) == "UNAVAILABLE, no working voter has usable data");
+  }
   SUBCASE("all members work, but none leads") {
     cluster.lose_leader();
     CHECK(summary(assess(cluster.answers)) == "UNAVAILABLE, although 3 of 3 voters work");
