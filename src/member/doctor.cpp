@@ -11,6 +11,7 @@
 
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
+#include "member/other_databases.hpp"
 #include "member/read_only_files.hpp"
 #include "member/replay.hpp"
 #include "member/runs.hpp"
@@ -169,8 +170,9 @@ class Examiner {
     }
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) {
-      if (found_.log && state::Directory::is_ahead(dir() / name, found_.log->last_index, files_)) {
-        then("warns: {} is not in use, but has entries that the log lacks. Were old files copied back?", name);
+      if (const auto kept = found_.log ? name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {
+        then("renames {} to {}, and runs without its entries after {}. Were old files copied back?", name, *kept,
+             found_.log->last_index.value);
       } else {
         then("removes {}, which an interrupted change left", name);
       }

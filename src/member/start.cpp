@@ -17,6 +17,7 @@
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
 #include "member/inherited_files.hpp"
+#include "member/other_databases.hpp"
 #include "member/replay.hpp"
 #include "member/space.hpp"
 #include "member/unfinished.hpp"
@@ -214,9 +215,9 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   const auto agree = check_against_log(started.store->applied(), started.log->recovered(), terms_of(*started.log));
   if (!agree) return fail(agree.error());
   // An interrupted compaction may have filled the disk. Otherwise, this waits until the start has succeeded.
-  if (!started.store->damage() && !files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes)) {
-    const auto kept = started.directory->remove_others(started.log->last_index());
-    if (!kept) return fail(kept.error());
+  if (!check_room_to_start(options.data_dir) ||
+      !files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes)) {
+    if (auto tidied = remove_other_databases(files, options, started); !tidied) return fail(tidied.error());
   }
   member::begin_run(started.identity, surroundings.session);
   if (auto written = member::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
@@ -560,27 +561,14 @@ Result<Started> start_with_room(const Surroundings& surroundings, const Options&
   return start_member(surroundings, roomy, commands);
 }
 
-Result<void> remove_other_databases(const Options& options, const Started& started) {
-  const Index reached = started.needs_copy ? started.store->applied_index() : started.log->last_index();
-  const auto kept = started.directory->remove_others(reached);
-  if (!kept) return fail(kept.error());
-  for (const std::string& name : *kept) {
-    log_line(options.log_sink, LogLevel::warning,
-             "{} is not in use, but has entries after {}, which this member lacks. If old files were copied back, move "
-             "it to a safe place now, because it is removed later. Otherwise, it is left from a compaction, and you "
-             "can delete it",
-             (options.data_dir / name).string(), reached.value);
-  }
-  return {};
-}
-
 }  // namespace
 
 Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   auto started = start_with_room(surroundings, options, commands);
   if (started) {
     if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
-    if (auto tidied = remove_other_databases(options, *started); !tidied) return fail(tidied.error());
+    if (auto tidied = remove_other_databases(surroundings.files, options, *started); !tidied)
+      return fail(tidied.error());
     return started;
   }
   if (started.error() == Errc::map_full) {

@@ -159,26 +159,6 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
   return Directory(files, data_dir, sync, found->number);
 }
 
-bool Directory::is_ahead(const std::filesystem::path& database, Index reached, files::FileSystem& files) {
-  if (!is_database(database.filename().string())) return false;
-  const auto checkpoint = read_checkpoint(database, files);
-  return checkpoint && !checkpoint->installed && checkpoint->index > reached;
-}
-
-Result<std::vector<std::string>> Directory::remove_others(Index reached) const {
-  const auto names = others(*files_, data_dir_, name_of(number_));
-  if (!names) return names;
-  std::vector<std::string> kept;
-  for (const std::string& name : *names) {
-    if (is_ahead(data_dir_ / name, reached, *files_)) {
-      kept.push_back(name);
-    } else if (auto removed = files_->remove(data_dir_ / name); !removed) {
-      return fail(removed.error());
-    }
-  }
-  return kept;
-}
-
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
                                      files::FileSystem& files) {
   const bool is_about_data = error == Errc::damaged || error == Errc::diverged || error == Errc::unknown_command;

@@ -47,8 +47,6 @@ class Directory {
   /// begins at `first_index`, which is nullopt if it cannot be read. Error: damaged, with the command that repairs it.
   static Result<void> check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
                                  files::FileSystem& files);
-  /// Whether `database` has entries after `reached` that it did not receive as a snapshot. It may be their only copy.
-  static bool is_ahead(const std::filesystem::path& database, Index reached, files::FileSystem& files);
   /// If a link to the wrong database may be the cause of `error`, adds the name of the other database.
   static Error with_other_database(const Error& error, const std::filesystem::path& data_dir, files::FileSystem& files);
   /// Checks that remove() would delete nothing but what a first start can have left: databases that were never used. Error:
@@ -58,9 +56,6 @@ class Directory {
   /// Removes the link and every database. For a first start that did not finish.
   static Result<void> remove(const std::filesystem::path& data_dir,
                              files::FileSystem& files = files::posix_file_system());
-
-  /// Removes the databases that are not in force, unless they are ahead of `reached`. Returns the names of those.
-  Result<std::vector<std::string>> remove_others(Index reached) const;
 
   files::FileSystem& files() const noexcept { return *files_; }
   std::filesystem::path path() const { return numbered(number_); }

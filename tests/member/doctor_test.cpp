@@ -318,7 +318,8 @@ TEST_CASE("a link to an old database does not cost the current one") {
 }
 
 TEST_CASE("a start that cannot use the linked database keeps the other one, and names it") {
-  const Closed closed;
+  Closed closed;
+  closed.options.disk_reserve_bytes = std::uint64_t{1} << 40;  // even if the disk is nearly full
   const Path linked = closed.directory / "state.1";
   std::filesystem::copy(linked, closed.directory / "state.2");
   const auto current = everything(closed.directory / "state.2");
@@ -346,6 +347,20 @@ TEST_CASE("a start that cannot use the linked database keeps the other one, and 
   CHECK_FALSE(std::filesystem::exists(linked));
 }
 
+TEST_CASE("a member that waits for the data of others keeps its other database") {
+  Cluster cluster(2);
+  cluster.stop(0);
+  cluster.stop(1);
+  const Path directory = cluster.options(0).data_dir;
+  std::filesystem::copy(directory / "state", directory / "state.9");
+  std::ofstream(state::divergence_marker(directory / "state")).flush();
+  const auto started =
+      member::start({.files = files::posix_file_system(), .random = 1}, cluster.options(0), test_commands());
+  REQUIRE(started);
+  CHECK(started->needs_copy);
+  CHECK(std::filesystem::exists(directory / "state.9" / "data.mdb"));
+}
+
 TEST_CASE("old files that were copied back do not cost the newer database") {
   const Closed closed;
   REQUIRE(run(fmt::format("cp -a {} {}", closed.directory.string(), (closed.dir / "old").string())).status == 0);
@@ -354,7 +369,6 @@ TEST_CASE("old files that were copied back do not cost the newer database") {
     REQUIRE(db.command("put", {"newer", "value"}).get());
     REQUIRE(db.compact().get());
   }
-  const auto current = everything(closed.directory / "state.2");
   REQUIRE(
       run(fmt::format("cd {} && rm -r log && cp -a ../old/log ../old/node ../old/state.1 .", closed.directory.string()))
           .status == 0);
@@ -366,9 +380,16 @@ TEST_CASE("old files that were copied back do not cost the newer database") {
   }
   SUBCASE("the link is old too") {
     REQUIRE(run("ln -sfn state.1 " + (closed.directory / "state").string()).status == 0);
-    CHECK(says(examined(closed.directory), "warns: state.2"));
-    CHECK(DB::open(closed.options, test_commands()));
-    CHECK(everything(closed.directory / "state.2") == current);
+    CHECK(says(examined(closed.directory), "renames state.2 to state.2.kept"));
+    for (int i = 0; i < 3; ++i) CHECK(DB::open(closed.options, test_commands()).value().compact().get());
+    // The steps of docs/recovery.md.
+    const Path rescued = closed.dir / "rescued";
+    REQUIRE(run(fmt::format("mkdir {0} && cp -a {1}/state.2.kept {0}/state.1 && ln -s state.1 {0}/state",
+                            rescued.string(), closed.directory.string()))
+                .status == 0);
+    const Ran ran = flotilla_program("recover --salvage --yes " + rescued.string());
+    REQUIRE_MESSAGE(ran.status == 0, ran.output);
+    CHECK(DB::open(test_options(rescued), test_commands()).value().get("t", "newer").value() == "value");
   }
 }
 

@@ -63,7 +63,11 @@ class Target {
   void crash() {
     store_.reset();
     directory_ = Directory::open(dir_.path(), true, files_).value();
-    REQUIRE(directory_.remove_others(Index{UINT64_MAX}));
+    const auto found = Directory::look(dir_.path(), files_).value();
+    for (const std::string& name : found.leftovers) {
+      REQUIRE(Directory::is_database(name));  // the start of a member removes these
+      Directory::discard(dir_.path() / name, files_);
+    }
     open();
   }
   Result<Applied> receive(const SnapshotCopy& copy, std::size_t chunk = 1000) {

@@ -1,0 +1,25 @@
+// The databases state.N to which the link does not lead. Usually, an interrupted compaction or snapshot has left them. But
+// after damage, or after somebody has copied old files back, one of them may be the only good copy of the data.
+#pragma once
+
+#include <filesystem>
+#include <optional>
+#include <string>
+
+#include "files/file.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "member/start.hpp"
+
+namespace flotilla::member {
+
+/// Returns the name under which a start keeps `leftover` for good, or nullopt if it may be removed. A database is kept if
+/// it has entries after `last_index` of the log that it did not receive as a snapshot.
+std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
+                                        Index last_index);
+
+/// Removes or renames them. While the linked database has wrong data, none is removed. Requires: the log continues it.
+[[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,
+                                                  const Started& started);
+
+}  // namespace flotilla::member
