@@ -130,8 +130,8 @@ Result<std::optional<Error>> find_lost_database(files::FileSystem& files, const 
   const state::FileState state = store.file_state();
   if (state == state::FileState::replaced) return std::nullopt;
   const auto has_checkpoint = files.exists(state_path(options.data_dir) + "/checkpoint");  // through the link
-  if (!has_checkpoint) return fail(has_checkpoint.error());
-  if (*has_checkpoint && state == state::FileState::in_place) {
+  if (state == state::FileState::in_place && !has_checkpoint) return fail(has_checkpoint.error());
+  if (state == state::FileState::in_place && *has_checkpoint) {
     const auto lacks = lacks_copy(files, store, options);
     if (!lacks) return fail(lacks.error());
     if (!*lacks) return std::nullopt;

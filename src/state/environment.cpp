@@ -13,6 +13,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "files/inode.hpp"
 #include "flotilla/txn.hpp"
 #include "state/content.hpp"
 #include "state/lock_file.hpp"
@@ -136,7 +137,7 @@ std::filesystem::path divergence_marker(const std::filesystem::path& directory) 
 std::optional<std::uint64_t> inode_of(const std::filesystem::path& path) {
   struct stat named {};
   if (::stat(path.c_str(), &named) == 0) return named.st_ino;
-  return errno == ENOENT ? std::optional<std::uint64_t>(0) : std::nullopt;
+  return files::means_missing(errno) ? std::optional<std::uint64_t>(0) : std::nullopt;
 }
 
 Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {

@@ -499,9 +499,10 @@ FileState Store::file_state() const {
   if (!opened) return FileState::in_place;
   FileState state = FileState::in_place;
   const auto directory = inode_of(env.directory());
-  if (directory && *directory != 0 && *directory != env.directory_inode()) {
+  const std::uint64_t named = inode_of(env.directory() / "data.mdb").value_or(opened->st_ino);
+  if (named != 0 && directory && *directory != 0 && *directory != env.directory_inode()) {
     state = FileState::replaced;
-  } else if (inode_of(env.directory() / "data.mdb").value_or(opened->st_ino) != opened->st_ino) {
+  } else if (named != opened->st_ino) {
     state = FileState::lost;
   }
   // A compaction or a snapshot may just have replaced the database and removed its directory.

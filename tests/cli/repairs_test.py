@@ -265,7 +265,7 @@ class Repairs(ProgramCase):
     def test_a_member_whose_files_are_deleted_stops_and_writes_them_again(self):
         member = self.member('robbed')
         thefts = ('rm state/data.mdb', 'rm state/checkpoint', 'rm state/*', 'rm -r state.1', 'rm state', 'rm node',
-                  'touch other; mv other state/data.mdb')
+                  'touch other; mv other state/data.mdb', 'mkdir empty; rm -r state.1; mv -T empty state.1 || true')
         for theft, closes in (*((theft, False) for theft in thefts), (thefts[0], True)):
             with self.subTest(theft=theft, closes=closes):
                 member.run('put', 't', 'key', f'{theft} {closes}')

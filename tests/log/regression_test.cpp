@@ -295,6 +295,15 @@ TEST_CASE("a segment that was emptied before its first block is still checked af
   CHECK_FALSE(log->check_files());
 }
 
+TEST_CASE_FIXTURE(LogOnDisk, "the log notices that its directory was replaced by a file") {
+  REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
+  std::filesystem::remove_all(options.directory);
+  REQUIRE(posix_file_system().open(options.directory, FileSystem::Mode::create));
+  const auto checked = log->check_files();
+  REQUIRE_FALSE(checked);
+  CHECK(checked.error() == Errc::not_found);
+}
+
 TEST_CASE_FIXTURE(LogOnDisk, "a segment that was extended by a huge hole does not hold up the start") {
   REQUIRE(append(*log, entries(1, 3, 1), vote(1)));
   log.reset();
