@@ -20,7 +20,7 @@ Reply make_reply(beast::status status, std::string_view type, std::string body) 
 
 beast::status status_of(const Error& error) {
   if (error == Errc::invalid_argument) return beast::status::bad_request;
-  if (error == Errc::not_found || error == Errc::unknown_command) return beast::status::not_found;
+  if (error == Errc::not_found) return beast::status::not_found;
   if (error == Errc::entry_too_large) return beast::status::payload_too_large;
   if (error == Errc::command_failed || error == Errc::too_many_tables) return beast::status::unprocessable_entity;
   if (error == Errc::disk_full || error == Errc::map_full) return beast::status::insufficient_storage;
@@ -30,7 +30,10 @@ beast::status status_of(const Error& error) {
 }
 
 Reply make_reply(const Error& error) {
-  return make_reply(status_of(error), "application/json", fmt::format("{{\"error\":{}}}\n", json(error.message())));
+  Reply reply =
+      make_reply(status_of(error), "application/json", fmt::format("{{\"error\":{}}}\n", json(error.message())));
+  reply.set("Flotilla-Error", std::string(to_string(static_cast<Errc>(error.code().value()))));
+  return reply;
 }
 
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
@@ -131,10 +134,14 @@ asio::awaitable<void> Exchange::send(beast::status status, std::string_view type
 
 asio::awaitable<void> Exchange::send(const Error& error) {
   Reply reply = make_reply(error);
-  if (error == Errc::unknown_command && target.first != "commands") {  // 404 would say that the key does not exist
-    reply =
-        make_reply(Error(error.code(), error.message() + ". Writes to tables need standard_commands() on all voters"));
-    reply.result(beast::status::not_implemented);
+  // On other paths, 404 would say that the key does not exist.
+  if (error == Errc::unknown_command && !reads()) {
+    if (target.first == "commands") {
+      reply.result(beast::status::not_found);
+    } else if (error.message().find("is registered") != std::string::npos) {
+      reply = make_reply(Error(error.code(), error.message() + ". Writes to tables need standard_commands()"));
+      reply.result(beast::status::not_implemented);
+    }
   }
   co_await send(std::move(reply));
 }

@@ -150,4 +150,6 @@ TEST_CASE("without the standard commands, a write does not say that the key is m
   CHECK(status_of(server.ask("DELETE", "/tables/t/k", "", "If-Match: *\r\n")) == 501);
   CHECK(has(server.ask("PUT", "/tables/t/k", "v"), "standard_commands()"));
   CHECK(status_of(server.ask("POST", "/commands/put", "[]")) == 404);
+  CHECK(header_of(server.ask("POST", "/commands/put", "[]"), "Flotilla-Error") == "unknown_command");
+  CHECK(header_of(server.ask("GET", "/tables/t/k"), "Flotilla-Error") == "not_found");
 }
