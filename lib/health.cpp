@@ -467,7 +467,7 @@ class Assessment {
     if (is_in_another_cluster(other)) {
       return report(
           fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
-          "If somebody made that cluster with `flotilla recover` or `flotilla restore` to replace this one, stop the "
+          "If somebody made that cluster with `flotilla recover`, `restore` or `replay` to replace this one, stop the "
           "members of this one and keep their directories. If you are not sure, ask that member for its status and "
           "look at its data. Otherwise, move the data directory of that member away, and start it again with an empty "
           "one and with --join or --cluster (Options::join, Options::cluster).");

@@ -104,10 +104,12 @@ int run_put(const DataWords& words) {
 
 int missing(const DataWords& words) {
   const bool is_number = words.key.find_first_not_of("-0123456789") == std::string::npos;
-  return refuse(Error(
-      Errc::not_found,
-      fmt::format("the table {} has no key {}{}", words.table, in_quotes(words.key),
-                  is_number ? ". A typed table encodes numbers as bytes. `flotilla ls --typed` shows its rows" : "")));
+  return refuse(
+      Error(Errc::not_found,
+            fmt::format("the table {} has no key {}{}", words.table, in_quotes(words.key),
+                        is_number || words.typed
+                            ? ". A typed table encodes keys that are not strings. `flotilla ls --typed` shows its rows"
+                            : "")));
 }
 
 int run_get(const DataWords& words) {
