@@ -301,7 +301,7 @@ TlsConnection::TlsConnection(Loop& loop, std::unique_ptr<Connection> inner, Cred
 TlsConnection::~TlsConnection() {
   if (shakes_late_) --late_handshakes;
   if (state_ != State::open || !loop_->is_current()) return;  // if its loop has stopped, another thread destroys it
-  SSL_shutdown(ssl_.get());
+  if (!write_failed_) SSL_shutdown(ssl_.get());
   flush();
 }
 
@@ -397,6 +397,8 @@ void TlsConnection::on_data(std::string_view bytes) {
 
 /// Reads what has arrived, until there is no more or the owner wants none.
 void TlsConnection::advance(std::string_view bytes) {
+  if (write_failed_ && handler_ != nullptr)
+    return fail(Error(Errc::io_error, "TLS could not encrypt a message. This process may have too little memory"));
   const std::weak_ptr<const bool> alive = alive_;
   const std::string held = held_.empty() ? std::string() : std::exchange(held_, {}).append(bytes);
   arrived_ = held.empty() ? bytes : held;
@@ -495,10 +497,14 @@ void TlsConnection::send(std::vector<SharedBytes> parts) {
 }
 
 void TlsConnection::write(std::string_view bytes) {
-  while (!bytes.empty()) {
+  while (!bytes.empty() && !write_failed_) {
     const auto most = std::min<std::size_t>(bytes.size(), std::numeric_limits<int>::max());
     const int count = SSL_write(ssl_.get(), bytes.data(), static_cast<int>(most));
-    if (count <= 0) return;  // the connection has failed; the next event says so
+    if (count <= 0) {
+      // The other side may never send anything, so no other event would report this.
+      write_failed_ = (SSL_get_shutdown(ssl_.get()) & SSL_SENT_SHUTDOWN) == 0;
+      return advance_later();
+    }
     bytes.remove_prefix(static_cast<std::size_t>(count));
   }
 }
@@ -510,7 +516,7 @@ void TlsConnection::flush() {
 void TlsConnection::finish() {
   finishes_ = state_ == State::handshake && !early_.empty();
   if (finishes_) return;
-  if (state_ == State::open) {
+  if (state_ == State::open && !write_failed_) {
     SSL_shutdown(ssl_.get());
     flush();
   }
@@ -529,7 +535,7 @@ void TlsConnection::on_closed(const Error& error) {
 }
 
 void TlsConnection::on_drained() {
-  if (handler_ != nullptr && early_.empty()) handler_->on_drained();
+  if (handler_ != nullptr && early_.empty() && !write_failed_) handler_->on_drained();
 }
 
 }  // namespace flotilla::net

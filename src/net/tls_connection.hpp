@@ -89,8 +89,9 @@ class TlsConnection final : public Connection, private ConnectionHandler {
   std::function<void(Result<void>)> shaken_;
   bool started_ = false;  ///< events of inner_ arrive
   bool paused_ = false;
-  bool advancing_ = false;    ///< advance() is queued
-  bool inner_ended_ = false;  ///< no more bytes will arrive
+  bool write_failed_ = false;  ///< bytes are missing, so nothing more may be sent
+  bool advancing_ = false;     ///< advance() is queued
+  bool inner_ended_ = false;   ///< no more bytes will arrive
   bool told_end_ = false;
   bool moved_ = false;            ///< a service has it
   bool shakes_late_ = false;      ///< its handshake began after that, and has not succeeded

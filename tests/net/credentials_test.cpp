@@ -15,6 +15,12 @@ using namespace flotilla;
 using namespace flotilla::test;
 using net::SecretFile;
 
+thread_local bool encryption_fails = false;
+extern "C" int __real_SSL_write(void* ssl, const void* bytes, int count);
+extern "C" int __wrap_SSL_write(void* ssl, const void* bytes, int count) {
+  return encryption_fails ? -1 : __real_SSL_write(ssl, bytes, count);
+}
+
 TEST_SUITE_BEGIN("net.credentials");
 
 TEST_CASE("an expired certificate does not replace a valid one") {
@@ -109,6 +115,39 @@ TEST_CASE("an encrypted connection can be destroyed after its loop has stopped")
   auto connection = dialed.get_future().get().value();
   port->stop();
   CHECK_NOTHROW(connection.reset());
+}
+
+TEST_CASE("a connection ends if a message cannot be encrypted") {
+  struct Handler final : net::ConnectionHandler {
+    void on_data(std::string_view) override {}
+    void on_end() override {}
+    void on_closed(const Error& error) override { closed.set_value(error.message()); }
+    std::promise<std::string> closed;
+  } handler;
+  auto closed = handler.closed.get_future();
+  const TempDir directory;
+  const auto file = SecretFile::open(Authority(directory.path(), "authority").sign("member", true)).value();
+  const auto port = net::Port::start(
+      {}, [](const Error& error) { FAIL_CHECK(error.message()); }, file, 0);
+  std::unique_ptr<net::Connection> connection;
+  std::shared_ptr<void> dial;
+  port->run_and_wait([&] {
+    CHECK(port->mux().listen("127.0.0.1:0"));
+    dial = port->transport().dial(port->mux().address(), std::chrono::seconds(60), [&](auto dialed) {
+      connection = std::move(dialed.value());
+      connection->start(handler);
+      encryption_fails = true;
+      connection->send(SharedBytes(std::string("lost")));
+      encryption_fails = false;
+    });
+  });
+  const bool has_ended = closed.wait_for(std::chrono::seconds(30)) == std::future_status::ready;
+  port->run_and_wait([&] {
+    dial.reset();
+    connection.reset();
+  });
+  REQUIRE(has_ended);
+  CHECK(closed.get().starts_with("TLS could not encrypt"));
 }
 
 TEST_CASE("the key of a certificate is refused if other users may read it") {
