@@ -168,6 +168,7 @@ class Examiner {
       problem("directory", linked.error());
       return false;
     }
+    for (const std::string& warning : warnings_about_kept(files_, dir())) then("warns: {}", warning);
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) {
       if (const auto kept = found_.log ? name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {

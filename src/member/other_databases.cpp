@@ -18,9 +18,22 @@ std::optional<std::string> name_to_keep(files::FileSystem& files, const std::fil
   return name;
 }
 
+std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  std::vector<std::string> warnings;
+  for (const std::string& name : files.list(data_dir).value_or(std::vector<std::string>())) {
+    if (!name.starts_with("state.") || !name.ends_with(".kept")) continue;
+    warnings.push_back(fmt::format(
+        "{} may have data that this member lacks. See \"After old files were copied back\" in docs/recovery.md",
+        (data_dir / name).string()));
+  }
+  return warnings;
+}
+
 Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
   const auto found = state::Directory::look(options.data_dir, files);
   if (!found) return fail(found.error());
+  for (const std::string& warning : warnings_about_kept(files, options.data_dir))
+    log_line(options.log_sink, LogLevel::warning, "{}", warning);
   if (found->leftovers.empty()) return {};
   const bool is_wrong = started.needs_copy || started.store->damage() ||
                         files.exists(state::divergence_marker(started.directory->path())).value_or(true);

@@ -5,6 +5,7 @@
 #include <filesystem>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
@@ -17,6 +18,9 @@ namespace flotilla::member {
 /// it has entries after `last_index` of the log that it did not receive as a snapshot.
 std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
                                         Index last_index);
+
+/// Returns a warning for each database that an earlier start has renamed.
+std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir);
 
 /// Removes or renames them. While the linked database has wrong data, none is removed. Requires: the log continues it.
 [[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,

@@ -248,6 +248,8 @@ Result<void> Directory::link_to(std::uint64_t number) const {
 }
 
 Result<Directory::Staged> Directory::stage(const std::filesystem::path& made) {
+  // The start may have kept another database, and told the operator its name.
+  while (files_->exists(numbered(staged_ + 1)).value_or(false)) ++staged_;
   const Staged staged{staged_ + 1, numbered(staged_ + 1)};
   auto names = files_->open(data_dir_, files::FileSystem::Mode::directory);
   if (!names) return fail(names.error());

@@ -6,6 +6,7 @@
 #include <map>
 
 #include <doctest/doctest.h>
+#include <fmt/format.h>
 
 #include "base/codec.hpp"
 #include "cli/doctor_report.hpp"
@@ -352,13 +353,15 @@ TEST_CASE("a member that waits for the data of others keeps its other database")
   cluster.stop(0);
   cluster.stop(1);
   const Path directory = cluster.options(0).data_dir;
-  std::filesystem::copy(directory / "state", directory / "state.9");
+  std::filesystem::copy(directory / "state", directory / "state.2");
   std::ofstream(state::divergence_marker(directory / "state")).flush();
   const auto started =
       member::start({.files = files::posix_file_system(), .random = 1}, cluster.options(0), test_commands());
   REQUIRE(started);
   CHECK(started->needs_copy);
-  CHECK(std::filesystem::exists(directory / "state.9" / "data.mdb"));
+  std::filesystem::create_directory(started->directory->incoming());
+  CHECK(started->directory->stage(started->directory->incoming()).value().number == 3);
+  CHECK(std::filesystem::exists(directory / "state.2" / "data.mdb"));
 }
 
 TEST_CASE("old files that were copied back do not cost the newer database") {
@@ -382,6 +385,7 @@ TEST_CASE("old files that were copied back do not cost the newer database") {
     REQUIRE(run("ln -sfn state.1 " + (closed.directory / "state").string()).status == 0);
     CHECK(says(examined(closed.directory), "renames state.2 to state.2.kept"));
     for (int i = 0; i < 3; ++i) CHECK(DB::open(closed.options, test_commands()).value().compact().get());
+    CHECK(says(examined(closed.directory), "state.2.kept may have data"));
     // The steps of docs/recovery.md.
     const Path rescued = closed.dir / "rescued";
     REQUIRE(run(fmt::format("mkdir {0} && cp -a {1}/state.2.kept {0}/state.1 && ln -s state.1 {0}/state",
