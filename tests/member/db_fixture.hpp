@@ -75,7 +75,9 @@ inline void short_log(Options& options) {
 
 /// Waits until `condition` returns true. Fails the test if that takes longer than `limit`.
 template <class F>
-void eventually(F&& condition, std::chrono::seconds limit = std::chrono::seconds(30)) {
+void eventually(F&& condition, std::chrono::seconds limit = std::chrono::seconds(30),
+                const char* file = __builtin_FILE(), int line = __builtin_LINE()) {
+  INFO("waiting at ", std::string_view(file), ":", line);
   const auto end = std::chrono::steady_clock::now() + limit;
   while (!condition()) {
     REQUIRE(std::chrono::steady_clock::now() < end);

@@ -123,15 +123,14 @@ class Subject {
     ++last_;
     return done;
   }
-  /// Puts until one fails.
+  /// Puts until one is refused. A missed deadline proves nothing, because a slow sync causes one too.
   void put_until_full() {
-    for (int i = 0; i < 20'000; ++i) {
-      if (auto done = put(300ms); !done) {
-        const Error& error = done.error();
-        INFO(error.message());
-        CHECK((error == Errc::disk_full || error == Errc::outcome_unknown || error == Errc::timeout));
-        return;
-      }
+    for (int i = 0, late = 0; i < 20'000 && late < 100; ++i) {
+      const auto done = put(300ms);
+      if (done) continue;
+      if (done.error() == Errc::disk_full) return;
+      CHECK_MESSAGE((done.error() == Errc::outcome_unknown || done.error() == Errc::timeout), done.error().message());
+      ++late;
     }
     FAIL("the disk does not fill");
   }
