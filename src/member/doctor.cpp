@@ -171,7 +171,10 @@ class Examiner {
     for (const std::string& warning : warnings_about_kept(files_, dir())) then("warns: {}", warning);
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) {
-      if (const auto kept = found_.log ? name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {
+      const auto examined = name_to_keep(files_, dir() / name, found_.log ? found_.log->last_index : Index{UINT64_MAX});
+      if (!examined) {
+        then("keeps {}, which is not in use and cannot be examined ({})", name, examined.error().message());
+      } else if (const auto& kept = *examined) {
         then("renames {} to {}, and runs without its entries after {}. Were old files copied back?", name, *kept,
              found_.log->last_index.value);
       } else {
@@ -339,6 +342,11 @@ class Examiner {
     const NodeId id = found_.identity->node_id;
     if (removed_ || (found_.content && found_.content->removed.contains(id)))
       return problem("directory", removed(dir()));
+    if (found_.has_old_identity()) {
+      return then(
+          "stops with rolled_back, because the file `node` is older than the data. If a majority of the voters works, "
+          "move the directory away, and start with an empty one. Otherwise, keep it, and run `flotilla recover`");
+    }
     then("raises the incarnation to {}", found_.identity->incarnation + 1);
     if (!found_.content) return;  // only the content says which members the cluster has
     if (!found_.identity->cluster_id) {

@@ -88,9 +88,16 @@ struct Examination {
   }
   /// Whether a table does not match its checksum. With ExamineOptions::for_recovery, this is not among the problems.
   bool has_damaged_tables() const { return content && !content->damaged_tables.empty(); }
+  /// Whether the data records a start of this member that its file `node` lacks.
+  bool has_old_identity() const {
+    const auto run = identity ? runs.find(identity->node_id) : runs.end();
+    return run != runs.end() && run->second.incarnation > identity->incarnation;
+  }
   /// Whether a recovery from this directory has to accept damage.
   bool is_damaged() const { return needs_salvage || has_damaged_tables() || diverged; }
   bool sound() const { return problems.empty(); }
+  /// Whether the member would also keep running after its start.
+  bool is_fit() const { return sound() && (live || !has_old_identity()); }
   /// Whether a start would fail.
   bool refused() const {
     return std::any_of(problems.begin(), problems.end(), [](const Problem& problem) { return problem.refused; });

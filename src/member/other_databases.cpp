@@ -8,14 +8,16 @@
 
 namespace flotilla::member {
 
-std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
-                                        Index last_index) {
-  if (!state::Directory::is_database(leftover.filename().string())) return std::nullopt;
+Result<std::optional<std::string>> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
+                                                Index last_index) {
+  const std::optional<std::string> none;
+  if (!state::Directory::is_database(leftover.filename().string())) return none;
   const auto checkpoint = state::read_checkpoint(leftover, files);
-  if (!checkpoint || checkpoint->installed || checkpoint->index <= last_index) return std::nullopt;
+  if (!checkpoint && checkpoint.error() != Errc::not_found) return fail(checkpoint.error());
+  if (!checkpoint || checkpoint->installed || checkpoint->index <= last_index) return none;
   std::string name = fmt::format("{}.kept", leftover.filename().string());
   while (files.exists(leftover.parent_path() / name).value_or(false)) name += ".kept";
-  return name;
+  return std::optional(name);
 }
 
 std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir) {
@@ -30,33 +32,36 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
 }
 
 Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
-  const auto found = state::Directory::look(options.data_dir, files);
-  if (!found) return fail(found.error());
-  for (const std::string& warning : warnings_about_kept(files, options.data_dir))
-    log_line(options.log_sink, LogLevel::warning, "{}", warning);
-  if (found->leftovers.empty()) return {};
+  const auto others = started.directory->unused();
+  if (others.empty()) return {};
   const bool is_wrong = started.needs_copy || started.store->damage() ||
                         files.exists(state::divergence_marker(started.directory->path())).value_or(true);
-  for (const std::string& name : found->leftovers) {
-    const std::filesystem::path path = options.data_dir / name;
-    if (const auto kept = name_to_keep(files, path, started.log->last_index())) {
+  for (const std::filesystem::path& path : others) {
+    const auto examined = name_to_keep(files, path, started.log->last_index());
+    if (!examined) continue;
+    if (const auto& kept = *examined) {
       if (auto renamed = files.rename(path, options.data_dir / *kept); !renamed) return renamed;
       if (auto synced = files.sync_directory(options.data_dir); !synced) return synced;
       log_line(options.log_sink, LogLevel::warning,
-               "{} has entries that the log lacks, so it was renamed to {}. The member runs without them. See \"After "
-               "old files were copied back\" in docs/recovery.md",
+               "{} has entries that the log lacks, so it was renamed to {}. The member runs without them",
                path.string(), *kept);
-    } else if (is_wrong) {
-      log_line(options.log_sink, LogLevel::warning,
-               "{} is not in use, but was kept, because it may be sound. If another member has the right data, you can "
-               "delete it",
-               path.string());
-    } else {
+    } else if (!is_wrong) {
       if (auto removed = files.remove(path); !removed) return removed;
       log_line(options.log_sink, LogLevel::info, "removed {}, which was not in use", path.string());
     }
   }
   return {};
+}
+
+void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
+  for (const std::string& warning : warnings_about_kept(files, options.data_dir))
+    log_line(options.log_sink, LogLevel::warning, "{}", warning);
+  for (const std::filesystem::path& path : started.directory->unused()) {
+    log_line(options.log_sink, LogLevel::warning,
+             "{} is not in use, but was kept, because it may have data that this member lacks. If the cluster has all "
+             "data, you can delete it",
+             path.string());
+  }
 }
 
 }  // namespace flotilla::member

@@ -15,9 +15,10 @@
 namespace flotilla::member {
 
 /// Returns the name under which a start keeps `leftover` for good, or nullopt if it may be removed. A database is kept if
-/// it has entries after `last_index` of the log that it did not receive as a snapshot.
-std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
-                                        Index last_index);
+/// it has entries after `last_index` of the log that it did not receive as a snapshot. Fails if its checkpoint cannot
+/// be read. A start then leaves it alone.
+Result<std::optional<std::string>> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
+                                                Index last_index);
 
 /// Returns a warning for each database that an earlier start has renamed.
 std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir);
@@ -25,5 +26,8 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
 /// Removes or renames them. While the linked database has wrong data, none is removed. Requires: the log continues it.
 [[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,
                                                   const Started& started);
+
+/// Logs a warning for each one that is still there.
+void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started);
 
 }  // namespace flotilla::member

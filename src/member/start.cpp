@@ -569,6 +569,7 @@ Result<Started> start(const Surroundings& surroundings, const Options& options, 
     if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
     if (auto tidied = remove_other_databases(surroundings.files, options, *started); !tidied)
       return fail(tidied.error());
+    warn_about_other_databases(surroundings.files, options, *started);
     return started;
   }
   if (started.error() == Errc::map_full) {

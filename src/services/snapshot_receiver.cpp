@@ -15,6 +15,16 @@ namespace {
 /// minutes.
 constexpr Duration keep_alive_interval = std::chrono::seconds(10);
 
+Result<state::SnapshotWriter> create_writer(const state::SnapshotWriter::Options& wanted,
+                                            const state::Directory& directory) {
+  auto writer = state::SnapshotWriter::create(wanted);
+  if (writer || writer.error() != Errc::disk_full) return writer;
+  std::string text = writer.error().message();
+  for (const auto& path : directory.unused())
+    text += fmt::format(". To make room, you can delete {}, which is not in use", path.string());
+  return fail(Errc::disk_full, text);
+}
+
 }  // namespace
 
 struct SnapshotReceiver::Arriving {
@@ -120,8 +130,8 @@ void SnapshotReceiver::begin(ConnectionId connection, std::string_view body) {
   complete_.reset();
   arriving->answered_at = loop_.now();
   arriving_ = arriving;
-  worker_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_] {
-    auto writer = state::SnapshotWriter::create(arriving->wanted);
+  worker_.post([this, arriving, alive = std::weak_ptr(alive_), &loop = loop_, &directory = directory_] {
+    auto writer = create_writer(arriving->wanted, directory);
     if (writer) arriving->writer.emplace(std::move(*writer));
     loop.post([this, arriving, alive, created = std::move(writer).map([](auto&&) { return std::uint64_t{0}; })] {
       if (!alive.expired()) written(arriving, created);

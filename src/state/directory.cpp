@@ -31,7 +31,7 @@ std::optional<std::uint64_t> number_of(std::string_view name) {
   name.remove_prefix(prefix.size());
   std::uint64_t number = 0;
   const auto [end, code] = std::from_chars(name.data(), name.data() + name.size(), number);
-  if (code != std::errc() || end != name.data() + name.size() || number == 0) return std::nullopt;
+  if (code != std::errc() || end != name.data() + name.size() || name.front() == '0') return std::nullopt;
   return number;
 }
 
@@ -152,11 +152,21 @@ Result<Directory> Directory::open(const std::filesystem::path& data_dir, bool sy
   if (sync) {
     if (auto synced = files.sync_directory(data_dir); !synced) return fail(synced.error());
   }
+  Directory directory(files, data_dir, sync, found->number);
   for (const std::string& name : found->leftovers) {
+    if (const auto number = number_of(name)) directory.unused_.push_back(*number);
     if (is_database(name)) continue;
     if (auto removed = files.remove(data_dir / name); !removed) return fail(removed.error());
   }
-  return Directory(files, data_dir, sync, found->number);
+  return directory;
+}
+
+std::vector<std::filesystem::path> Directory::unused() const {
+  std::vector<std::filesystem::path> paths;
+  for (const std::uint64_t number : unused_) {
+    if (files_->exists(numbered(number)).value_or(true)) paths.push_back(numbered(number));
+  }
+  return paths;
 }
 
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
@@ -248,8 +258,9 @@ Result<void> Directory::link_to(std::uint64_t number) const {
 }
 
 Result<Directory::Staged> Directory::stage(const std::filesystem::path& made) {
-  // The start may have kept another database, and told the operator its name.
-  while (files_->exists(numbered(staged_ + 1)).value_or(false)) ++staged_;
+  // The operator may have been told that these can be deleted.
+  while (std::ranges::count(unused_, staged_ + 1) > 0 || files_->exists(numbered(staged_ + 1)).value_or(false))
+    ++staged_;
   const Staged staged{staged_ + 1, numbered(staged_ + 1)};
   auto names = files_->open(data_dir_, files::FileSystem::Mode::directory);
   if (!names) return fail(names.error());

@@ -59,6 +59,8 @@ class Directory {
 
   files::FileSystem& files() const noexcept { return *files_; }
   std::filesystem::path path() const { return numbered(number_); }
+  /// The other databases that open() found, as far as they still exist. None of them is ever put in force. Thread: any.
+  std::vector<std::filesystem::path> unused() const;
   /// Where a snapshot is received.
   std::filesystem::path incoming() const;
   /// Where a copy to be sent is made. Each copy has a `number` of its own.
@@ -109,6 +111,7 @@ class Directory {
   std::uint64_t number_;        ///< in force
   std::uint64_t staged_;        ///< the newest one; numbers are not used again
   std::uint64_t replaced_ = 0;  ///< was in force before
+  std::vector<std::uint64_t> unused_;
 };
 
 }  // namespace flotilla::state

@@ -126,12 +126,15 @@ TEST_CASE("a member that has no room for the snapshot that it needs says so in i
   cluster.stop(1);
   write_past(cluster[0], had + 1);
   cluster.options(1).disk_reserve_bytes = std::uint64_t{1} << 50;
+  const auto kept = cluster.options(1).data_dir / "state.77";
+  std::filesystem::create_directories(kept / "checkpoint");
   cluster.start(1);
   eventually([&] {
     const auto why = cluster[1].status().refusing;
     return why && why->message().find("snapshot that this member needs cannot be written") != std::string::npos;
   });
   CHECK(cluster[1].status().unwritten == Unwritten::snapshot);
+  CHECK(cluster[1].status().refusing.value().message().find(kept.string()) != std::string::npos);
 }
 
 TEST_CASE("a new member receives a snapshot and becomes a voter") {

@@ -257,4 +257,39 @@ TEST_CASE("a start applies no uncommitted entries if the log adds a second voter
   CHECK(again.store->applied_index() < changed);
 }
 
+TEST_CASE("a start removes an unused database only if it can tell where that ends") {
+  const TempDir directory;
+  Options options = written(directory / "member", 1);
+  const auto other = options.data_dir / "state.2";
+  std::filesystem::copy(options.data_dir / "state.1", other);
+  std::filesystem::rename(other / "checkpoint", directory / "checkpoint");
+  SUBCASE("the checkpoint cannot be read") {
+    std::filesystem::create_directory(other / "checkpoint");
+  }
+  SUBCASE("it is damaged, and the disk is nearly full") {
+    std::ofstream(other / "checkpoint") << "damaged";
+    options.disk_reserve_bytes = std::uint64_t{1} << 50;
+  }
+  std::atomic<int> warnings = 0;
+  options.log_sink = [&](LogLevel level, std::string_view line) {
+    warnings += level == LogLevel::warning && line.starts_with(other.string());
+  };
+  CHECK(DB::open(options, test_commands()));
+  REQUIRE(std::filesystem::exists(other / "data.mdb"));
+  CHECK(warnings == 1);
+
+  std::filesystem::remove(other / "checkpoint");
+  std::filesystem::rename(directory / "checkpoint", other / "checkpoint");
+  CHECK(DB::open(options, test_commands()));
+  CHECK_FALSE(std::filesystem::exists(other));
+}
+
+TEST_CASE("a directory state.01 is the user's own, and is not taken for state.1") {
+  const TempDir directory;
+  const Options options = written(directory / "member", 1);
+  std::filesystem::copy(options.data_dir / "state.1", options.data_dir / "state.01");
+  CHECK(DB::open(options, test_commands()));
+  for (const char* name : {"state.1", "state.01"}) CHECK(std::filesystem::exists(options.data_dir / name / "data.mdb"));
+}
+
 TEST_SUITE_END();
