@@ -30,7 +30,7 @@ struct DoctorWords {
 int run_doctor(const DoctorWords& words) {
   const member::Examination found = member::examine(words.directory, {.content = !words.no_content});
   print(stdout, words.json ? doctor_json(found) : doctor_text(found));
-  return found.sound() ? Exit::done : Exit::refused;
+  return found.is_fit() ? Exit::done : Exit::refused;
 }
 
 }  // namespace

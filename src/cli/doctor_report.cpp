@@ -89,6 +89,8 @@ void add_versions(Lines& lines, const member::Examination& found) {
 
 std::string_view verdict(const member::Examination& found) {
   if (found.sound() && found.live) return "nothing wrong was seen, but only a stopped member can be verified";
+  if (found.sound() && found.has_old_identity())
+    return "the member would stop right after its start; nothing was changed";
   if (found.sound() && found.log && found.log->garbled_synced)
     return "a start would succeed, but the log may have lost its end";
   if (found.sound()) return "sound";
@@ -132,7 +134,7 @@ std::string doctor_json(const member::Examination& found) {
   const auto print = [](const auto& value) { return json(value); };
   const std::string live = object({{"process", fmt::to_string(found.holder)}});
   return object({{"directory", json_text(found.directory.string())},
-                 {"sound", json(found.sound())},
+                 {"sound", json(found.is_fit())},
                  {"live", found.live ? live : "null"},
                  {"locked", json(found.locked)},
                  {"identity", or_null(found.identity, print)},

@@ -548,7 +548,7 @@ void Assembly::rolled_back(const Error& why) {
   if (stopped_) return;
   const std::string reason = fmt::format(
       "the data directory of this member is an older or incomplete copy of itself, or a copy of it runs elsewhere "
-      "({}). It lacks entries that this member acknowledged, so it can no longer take part. If a majority of the "
+      "({}). It may lack entries that this member acknowledged, so it can no longer take part. If a majority of the "
       "voters works, move the directory away and start again with an empty one: the member then joins as a new one. "
       "If the majority is lost for good, keep the directory and read `flotilla recover --help`",
       why.message());

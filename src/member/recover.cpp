@@ -33,7 +33,7 @@ bool is_interrupted(const Examination& found) {
 
 /// Whether the member can start and vote, which damaged tables do not prevent. Requires: check_survivor() accepts it.
 bool can_start(const Examination& found) {
-  return found.sound() && !found.lacks_synced && !found.lacks_identity && !found.needs_salvage;
+  return found.is_fit() && !found.lacks_synced && !found.lacks_identity && !found.needs_salvage;
 }
 
 /// Whether the member may start beside the others. `configuration` is the newest one.
@@ -371,10 +371,8 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
     if (auto synced = files.sync_directory(database); !synced) return synced;
   }
   Identity identity = *found.identity;
-  const auto run = found.runs.find(identity.node_id);
-  const bool is_old_copy = run != found.runs.end() && run->second.incarnation > identity.incarnation;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.
-  if (!found.lacks_identity && (is_old_copy || !found.configuration.contains(identity.node_id))) {
+  if (!found.lacks_identity && (found.has_old_identity() || !found.configuration.contains(identity.node_id))) {
     identity.node_id = NodeId{surroundings.random | 1};
     if (auto renamed = write_identity(files, identity_path(found.directory), identity); !renamed) return renamed;
   }

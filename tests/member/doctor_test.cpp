@@ -397,6 +397,20 @@ TEST_CASE("old files that were copied back do not cost the newer database") {
   }
 }
 
+TEST_CASE("doctor notices an old copy of the file `node`") {
+  const Closed closed;
+  std::filesystem::copy(closed.directory / "node", closed.dir / "node");
+  REQUIRE(DB::open(closed.options, test_commands()).value().command("put", {"newer", "value"}).get());
+  CHECK(examined(closed.directory).is_fit());
+  std::filesystem::rename(closed.dir / "node", closed.directory / "node");
+  CHECK(says(examined(closed.directory), "older than the data"));
+  CHECK(flotilla_program("doctor " + closed.directory.string()).status != 0);
+  REQUIRE(flotilla_program("recover --yes " + closed.directory.string()).status == 0);
+  auto db = DB::open(closed.options, test_commands()).value();
+  CHECK(db.command("put", {"newest", "value"}).get());
+  CHECK(get(db, "newer") == "value");
+}
+
 TEST_CASE("doctor reports that a member was removed from its cluster") {
   Cluster cluster(3);
   const std::size_t gone = cluster.follower();
