@@ -76,7 +76,8 @@ bool Quorum::can_elect(const Health& health, NodeId gone) const {
 std::string Quorum::text() const {
   if (voters == 0) return "no voter";
   const std::string all = fmt::format("{} {}", voters, voters == 1 ? "voter" : "voters");
-  if (working < needed()) return fmt::format("{}, but only {} of the {} that it needs", all, working, needed());
+  if (working < needed())
+    return fmt::format("{}. It needs {} of them to work, but has only {}", all, needed(), working);
   return fmt::format("{}, and {} may fail", all, may_fail() == 0 ? "none" : fmt::to_string(may_fail()));
 }
 
