@@ -10,6 +10,7 @@
 #include "base/printable.hpp"
 #include "cli/bytes.hpp"
 #include "cli/connection.hpp"
+#include "cli/key_type.hpp"
 #include "cli/report.hpp"
 #include "flotilla/call_json.hpp"
 
@@ -22,6 +23,12 @@ In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
 '[1,2]'. What is no JSON is text, so a text that looks like a number needs quotes: '"5"'.
+
+A typed table encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
+Use u8 for a bool, and the underlying integer for an enumeration, a time or a duration. A key of several parts is a JSON array:
+
+  flotilla get --key-type u64 orders 7
+  flotilla ls --key-type string,i64 visits '["alice"]'
 
 Exit status: 0 done; 1 failed, or the key does not exist; 64 wrong usage.)";
 
@@ -37,8 +44,10 @@ struct DataWords {
   bool json = false;
   bool raw = false;
   bool typed = false;
+  std::optional<KeyType> key_type;
 
   Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
+  Result<Bytes> stored_key(bool is_prefix) const { return key_type ? key_type->encode(key, is_prefix) : key; }
 };
 
 /// Runs a command, and words its error for the command line.
@@ -107,15 +116,17 @@ int missing(const DataWords& words) {
   return refuse(
       Error(Errc::not_found,
             fmt::format("the table {} has no key {}{}", words.table, in_quotes(words.key),
-                        is_number || words.typed
-                            ? ". A typed table encodes keys that are not strings. `flotilla ls --typed` shows its rows"
-                            : "")));
+                        words.key_type             ? " of this type"
+                        : is_number || words.typed ? ". If it is a typed table, see --key-type in `flotilla get --help`"
+                                                   : "")));
 }
 
 int run_get(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
-  const auto value = client->get(words.table, words.key, words.consistency());
+  const auto key = words.stored_key(false);
+  if (!key) return refuse(key.error());
+  const auto value = client->get(words.table, *key, words.consistency());
   if (!value) return refuse(value.error());
   if (!*value) return missing(words);
   print_value(words, **value);
@@ -144,14 +155,18 @@ int run_ls(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
   if (words.table.empty()) return list_tables(words, *client);
-  Rows rows{.low = words.key, .high = end_of_prefix(words.key), .consistency = words.consistency()};
+  const auto prefix = words.stored_key(true);
+  if (!prefix) return refuse(prefix.error());
+  Rows rows{.low = *prefix, .high = end_of_prefix(*prefix), .consistency = words.consistency()};
   for (std::size_t left = words.count_max;;) {
     rows.count_max = std::min<std::size_t>(left, 1000);
     const auto page = client->read(words.table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      print(stdout, words.json ? object({{"key", json_bytes(key)}, {"value", json_of(words, value)}}) + "\n"
-                               : fmt::format("{}  {}\n", in_quotes(key),
+      const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
+      if (!shown) return refuse(shown.error());
+      print(stdout, words.json ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"
+                               : fmt::format("{}  {}\n", text_or_escaped(*shown),
                                              words.typed ? json_of(words, value) : in_quotes(value)));
     }
     left -= std::min(left, page->rows.size());
@@ -196,6 +211,15 @@ void add_data(Program& program) {
                        "read what the member knows, which may be old. This works without a majority");
   };
   const auto add_typed = [](const Part& part) {
+    const auto set_type = [part](const std::string& names) {
+      const auto type = KeyType::parse(names);
+      if (!type) throw CLI::ValidationError("--key-type", type.error().message());
+      part.words.key_type = *type;
+    };
+    part.verb
+        .add_option_function<std::string>("--key-type", set_type,
+                                          "the parts of the key of a TableOf: string, i8 to i64, or u8 to u64")
+        ->option_text("TYPE,...");
     return part.verb.add_flag("--typed", part.words.typed,
                               "print the values of a TableOf as JSON. Not for strings, which are stored as they are");
   };

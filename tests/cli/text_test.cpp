@@ -5,8 +5,10 @@
 #include <doctest/doctest.h>
 
 #include "cli/bytes.hpp"
+#include "cli/key_type.hpp"
 #include "cli/report.hpp"
 #include "cli/table.hpp"
+#include "flotilla/keys.hpp"
 
 using namespace flotilla::cli;
 using namespace std::chrono_literals;
@@ -18,6 +20,22 @@ TEST_CASE("a value is printed as it is only if it is text") {
   CHECK(text_or_escaped("\xcc\xc8") == R"(\xcc\xc8)");
   CHECK(text_or_escaped("\xc2\x9bJ") == R"(\xc2\x9bJ)");  // valid UTF-8, but it clears a terminal
   CHECK(text_or_escaped(std::string("\0\x1b[J\"", 5)) == R"(\x00\x1b[J\")");
+}
+
+TEST_CASE("--key-type reads and writes the keys of a typed table") {
+  const KeyType type = KeyType::parse("string,i8,u64,string").value();
+  const auto key =
+      flotilla::encode_key(std::tuple(std::string("a\0", 2), std::int8_t{-128}, ~std::uint64_t{0}, std::string("z")));
+  const std::string text = R"(["a\u0000",-128,18446744073709551615,"z"])";
+  CHECK(type.encode(text, false).value() == key);
+  CHECK(type.decode(key).value() == text);
+  CHECK(key.starts_with(type.encode(R"(["a\u0000",-128])", true).value()));
+  CHECK_FALSE(key.starts_with(type.encode(R"(["a"])", true).value()));
+  for (const char* wrong :
+       {"a", R"(["a"])", R"(["a",128,1,"z"])", R"(["a",1,-1,"z"])", R"(["a",1.5,1,"z"])", R"(["a",1,1,"z",1])"})
+    CHECK_FALSE(type.encode(wrong, false));
+  for (const char* wrong : {"", "i64,", "int"}) CHECK_FALSE(KeyType::parse(wrong));
+  for (const char* wrong : {"a", "abc"}) CHECK_FALSE(KeyType::parse("u16")->decode(wrong));
 }
 
 TEST_CASE("a prefix ends before the next key that does not begin with it") {

@@ -107,6 +107,15 @@ class Usage(ProgramCase):
         self.assertIn('the database is full', self.refusal('bench', '--seconds', '20', '-c', member.address))
         self.assertNotIn('MDB_MAP_FULL', self.program.attempt('status', '-c', member.address).stdout)
 
+    def test_typed_keys_are_found_by_their_value(self):
+        member = self.member('data')
+        def output(verb, *words):
+            return self.program.attempt(verb, '-c', member.address, *words).stdout
+        output('put', 'typed', 'AB', 'first')
+        output('put', 'typed', 'CD', 'second')
+        self.assertEqual(output('get', '--key-type', 'u16', 'typed', str(0x4142)), 'first\n')
+        self.assertEqual(output('ls', '--key-type', 'u8,string', 'typed', '[67]'), '[67,"D"]  "second"\n')
+
     def test_the_log_says_when_it_leaves_calls_out(self):
         member = self.member('data')
         self.write(member, *range(101))
