@@ -40,7 +40,8 @@ void add_doctor(Program& program) {
       "doctor", "examine the data directory of a member, and say what a start would do", doctor_details, run_doctor);
   add_path(verb, "DIR", words.directory, "the data directory");
   verb.add_flag("--json", words.json, "print one JSON object; src/cli/doctor_report.hpp describes it");
-  verb.add_flag("--no-content", words.no_content, "do not read the database, only its checkpoint");
+  verb.add_flag("--no-content", words.no_content,
+                "do not read the database, only its checkpoint. This also misses an old file `node`");
 }
 
 }  // namespace flotilla::cli

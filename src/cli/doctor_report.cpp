@@ -96,6 +96,7 @@ std::string_view verdict(const member::Examination& found) {
   if (found.sound()) return "sound";
   if (!found.identity && found.problems.front().error == Errc::not_found) return "there is nothing to examine";
   if (found.refused()) return "a start would fail, see PROBLEM; nothing was changed";
+  if (found.has_old_identity()) return "damaged, and the file `node` is older than the data. Do not start this member";
   if (found.repairs_itself) return "damaged. Start the member: it gets the data of a sound voter, if there is one";
   return "damaged, but a start would not notice, because it checks no database file that is larger than "
          "Options::verify_bytes_max (by default 1 GiB). Do not start this member; nothing was changed";

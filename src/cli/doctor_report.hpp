@@ -4,7 +4,7 @@
 // names, but never give one another meaning.
 //
 //   directory     the argument of the command
-//   sound         true if there are no problems
+//   sound         true if there are no problems, and `start` does not say that the member stops
 //   live          null, or {process}: this process has the directory open. Then log is null, start is empty, and
 //                 content describes the newest transaction, without pages and hash
 //   locked        true if data/LOCK was held during the examination, so that no member could start
@@ -13,7 +13,7 @@
 //   log           {first_index, last_index, last_term, term, vote, commit_index, blocks, torn_tail}; vote is a node id
 //                 or null, blocks the number of the newest block, torn_tail null or {segment, offset}
 //   database      "state.N"
-//   leftovers     [name]: files of interrupted changes, which a start removes
+//   leftovers     [name]: files of interrupted changes, which a start usually removes
 //   checkpoint    {index, term, transaction, installed}
 //   content       {index, term, transaction, members, tables, pages, hash}, all as of the checkpoint
 //                 members: [{node_id, address, voter}]

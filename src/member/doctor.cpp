@@ -171,11 +171,8 @@ class Examiner {
     for (const std::string& warning : warnings_about_kept(files_, dir())) then("warns: {}", warning);
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) {
-      const auto examined = name_to_keep(files_, dir() / name, found_.log ? found_.log->last_index : Index{UINT64_MAX});
-      if (!examined) {
-        then("keeps {}, which is not in use and cannot be examined ({})", name, examined.error().message());
-      } else if (const auto& kept = *examined) {
-        then("renames {} to {}, and runs without its entries after {}. Were old files copied back?", name, *kept,
+      if (const auto kept = found_.log ? name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {
+        then("renames {} to {}, and runs without any of its entries after {}. Were old files copied back?", name, *kept,
              found_.log->last_index.value);
       } else {
         then("removes {}, which an interrupted change left", name);

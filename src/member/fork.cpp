@@ -18,6 +18,14 @@ std::optional<NodeId> find_unknown_member(const Examination& newest, const Exami
   return std::nullopt;
 }
 
+/// Whether the data of `newest` has the last start of its member that `other` knows, or a later one, and only `node` lacks it.
+bool only_identity_is_old(const Examination& newest, const Examination& other) {
+  if (!newest.has_old_identity()) return false;
+  const state::Run& own = newest.runs.at(newest.identity->node_id);
+  const state::Run& known = other.runs.at(newest.identity->node_id);
+  return own == known || (own.incarnation > known.incarnation && known.incarnation > newest.identity->incarnation);
+}
+
 }  // namespace
 
 Index known_committed(const Examination& found) {
@@ -49,7 +57,8 @@ std::optional<std::string> find_missing(const Examination& newest, const Examina
   // A damaged log may know of committed entries that it has lost itself.
   const Index committed = std::min(known_committed(other), other.last->index);
   if (committed > newest.last->index) return fmt::format("the committed entry {}", committed.value);
-  if (lacks_start(newest, other)) return fmt::format("a start of member {:016x}", newest.identity->node_id.value);
+  if (lacks_start(newest, other) && !only_identity_is_old(newest, other))
+    return fmt::format("a start of member {:016x}", newest.identity->node_id.value);
   if (!other.content) return std::nullopt;
   for (const NodeId id : newest.configuration.ids()) {
     if (other.content->removed.contains(id)) return fmt::format("the removal of member {:016x}", id.value);

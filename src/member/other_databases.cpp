@@ -8,25 +8,24 @@
 
 namespace flotilla::member {
 
-Result<std::optional<std::string>> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
-                                                Index last_index) {
-  const std::optional<std::string> none;
-  if (!state::Directory::is_database(leftover.filename().string())) return none;
+std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
+                                        Index last_index) {
+  if (!state::Directory::is_database(leftover.filename().string())) return std::nullopt;
   const auto checkpoint = state::read_checkpoint(leftover, files);
-  if (!checkpoint && checkpoint.error() != Errc::not_found) return fail(checkpoint.error());
-  if (!checkpoint || checkpoint->installed || checkpoint->index <= last_index) return none;
+  // An interrupted removal leaves a database without a checkpoint.
+  if (!checkpoint && checkpoint.error() == Errc::not_found) return std::nullopt;
+  if (checkpoint && (checkpoint->installed || checkpoint->index <= last_index)) return std::nullopt;
   std::string name = fmt::format("{}.kept", leftover.filename().string());
   while (files.exists(leftover.parent_path() / name).value_or(false)) name += ".kept";
-  return std::optional(name);
+  return name;
 }
 
 std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir) {
   std::vector<std::string> warnings;
-  for (const std::string& name : files.list(data_dir).value_or(std::vector<std::string>())) {
-    if (!name.starts_with("state.") || !name.ends_with(".kept")) continue;
+  for (const auto& path : state::Directory::kept(data_dir, files)) {
     warnings.push_back(fmt::format(
         "{} may have data that this member lacks. See \"After old files were copied back\" in docs/recovery.md",
-        (data_dir / name).string()));
+        path.string()));
   }
   return warnings;
 }
@@ -37,13 +36,11 @@ Result<void> remove_other_databases(files::FileSystem& files, const Options& opt
   const bool is_wrong = started.needs_copy || started.store->damage() ||
                         files.exists(state::divergence_marker(started.directory->path())).value_or(true);
   for (const std::filesystem::path& path : others) {
-    const auto examined = name_to_keep(files, path, started.log->last_index());
-    if (!examined) continue;
-    if (const auto& kept = *examined) {
+    if (const auto kept = name_to_keep(files, path, started.log->last_index())) {
       if (auto renamed = files.rename(path, options.data_dir / *kept); !renamed) return renamed;
       if (auto synced = files.sync_directory(options.data_dir); !synced) return synced;
       log_line(options.log_sink, LogLevel::warning,
-               "{} has entries that the log lacks, so it was renamed to {}. The member runs without them",
+               "{} may have entries that the log lacks, so it was renamed to {}. The member runs without them",
                path.string(), *kept);
     } else if (!is_wrong) {
       if (auto removed = files.remove(path); !removed) return removed;

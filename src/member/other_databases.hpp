@@ -15,10 +15,9 @@
 namespace flotilla::member {
 
 /// Returns the name under which a start keeps `leftover` for good, or nullopt if it may be removed. A database is kept if
-/// it has entries after `last_index` of the log that it did not receive as a snapshot. Fails if its checkpoint cannot
-/// be read. A start then leaves it alone.
-Result<std::optional<std::string>> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
-                                                Index last_index);
+/// it has entries after `last_index` of the log that it did not receive as a snapshot, or if its checkpoint is unreadable.
+std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
+                                        Index last_index);
 
 /// Returns a warning for each database that an earlier start has renamed.
 std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std::filesystem::path& data_dir);

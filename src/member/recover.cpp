@@ -219,7 +219,7 @@ bool can_repair(const std::vector<Examination>& survivors, const Examination& lo
 
 auto rank_of(const Examination& found) {
   return std::tuple(found.last->term, found.last->index, !found.diverged, !found.has_damaged_tables(),
-                    !found.needs_salvage, !found.lacks_identity);
+                    !found.needs_salvage, !found.lacks_identity && !found.has_old_identity());
 }
 
 /// Says how a cluster that has not lost its majority continues.

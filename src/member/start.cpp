@@ -582,7 +582,8 @@ Result<Started> start(const Surroundings& surroundings, const Options& options, 
   // A lack of file descriptors or memory has the same code.
   const auto room = check_room_to_start(options.data_dir);
   if (room) return started;
-  return fail(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()));
+  const Error full(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()));
+  return fail(state::Directory::with_unused(full, {}, options.data_dir, surroundings.files));
 }
 
 }  // namespace flotilla::member

@@ -19,10 +19,8 @@ Result<state::SnapshotWriter> create_writer(const state::SnapshotWriter::Options
                                             const state::Directory& directory) {
   auto writer = state::SnapshotWriter::create(wanted);
   if (writer || writer.error() != Errc::disk_full) return writer;
-  std::string text = writer.error().message();
-  for (const auto& path : directory.unused())
-    text += fmt::format(". To make room, you can delete {}, which is not in use", path.string());
-  return fail(Errc::disk_full, text);
+  return fail(state::Directory::with_unused(writer.error(), directory.unused(), wanted.directory.parent_path(),
+                                            directory.files()));
 }
 
 }  // namespace

@@ -169,6 +169,23 @@ std::vector<std::filesystem::path> Directory::unused() const {
   return paths;
 }
 
+std::vector<std::filesystem::path> Directory::kept(const std::filesystem::path& data_dir, files::FileSystem& files) {
+  std::vector<std::filesystem::path> paths;
+  for (const std::string& name : files.list(data_dir).value_or(std::vector<std::string>())) {
+    if (name.starts_with(prefix) && name.ends_with(".kept")) paths.push_back(data_dir / name);
+  }
+  return paths;
+}
+
+Error Directory::with_unused(const Error& error, std::vector<std::filesystem::path> unused,
+                             const std::filesystem::path& data_dir, files::FileSystem& files) {
+  for (const auto& path : kept(data_dir, files)) unused.push_back(path);
+  std::string text = error.message();
+  for (const auto& path : unused)
+    text += fmt::format(". {} is not in use. If you need its space, move it to another disk", path.string());
+  return {error.code(), text};
+}
+
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
                                      files::FileSystem& files) {
   const bool is_about_data = error == Errc::damaged || error == Errc::diverged || error == Errc::unknown_command;

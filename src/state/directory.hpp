@@ -43,6 +43,11 @@ class Directory {
   /// Returns what a start would use and what it would remove. Changes nothing.
   static Result<Found> look(const std::filesystem::path& data_dir,
                             files::FileSystem& files = files::posix_file_system());
+  /// The databases that a start has renamed to state.N.kept. They are never removed.
+  static std::vector<std::filesystem::path> kept(const std::filesystem::path& data_dir, files::FileSystem& files);
+  /// Adds to an error about a full disk that the `unused` and the kept databases take room.
+  static Error with_unused(const Error& error, std::vector<std::filesystem::path> unused,
+                           const std::filesystem::path& data_dir, files::FileSystem& files);
   /// Checks that the link does not lead to an outdated database, as it does after an old one was copied back. The log
   /// begins at `first_index`, which is nullopt if it cannot be read. Error: damaged, with the command that repairs it.
   static Result<void> check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,

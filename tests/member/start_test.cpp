@@ -272,15 +272,19 @@ TEST_CASE("a start removes an unused database only if it can tell where that end
   }
   std::atomic<int> warnings = 0;
   options.log_sink = [&](LogLevel level, std::string_view line) {
-    warnings += level == LogLevel::warning && line.starts_with(other.string());
+    warnings += level == LogLevel::warning && line.starts_with(other.string() + ".kept");
   };
   CHECK(DB::open(options, test_commands()));
-  REQUIRE(std::filesystem::exists(other / "data.mdb"));
+  const auto kept = options.data_dir / "state.2.kept";
+  REQUIRE(std::filesystem::exists(kept / "data.mdb"));
   CHECK(warnings == 1);
 
-  std::filesystem::remove(other / "checkpoint");
-  std::filesystem::rename(directory / "checkpoint", other / "checkpoint");
+  // By now, the log may have other entries at the same indexes.
+  std::filesystem::remove(kept / "checkpoint");
+  std::filesystem::rename(directory / "checkpoint", kept / "checkpoint");
+  std::filesystem::copy(kept, other);
   CHECK(DB::open(options, test_commands()));
+  CHECK(std::filesystem::exists(kept / "data.mdb"));
   CHECK_FALSE(std::filesystem::exists(other));
 }
 

@@ -80,6 +80,19 @@ TEST_CASE("a recovery does not choose a directory that lacks what another one kn
   CHECK(chosen.error().message().find("have different histories") != std::string::npos);
 }
 
+TEST_CASE("an old file `node` is not a different history") {
+  Examination old = survivor(1, 4, 10);
+  Examination other = survivor(2, 4, 10);
+  old.identity->incarnation = 1;
+  old.identity->sessions = {11};
+  old.runs[NodeId{1}] = other.runs[NodeId{1}] = {2, 22};
+  CHECK(member::choose_survivor({old, other}) == std::size_t{1});
+  old.last->index = Index{11};
+  CHECK(member::choose_survivor({old, other}) == std::size_t{0});
+  other.runs[NodeId{1}] = {2, 77};
+  CHECK_FALSE(member::choose_survivor({old, other}));
+}
+
 TEST_CASE("a recovery prefers a member whose data has not diverged") {
   Examination diverged = survivor(1, 4, 10);
   diverged.diverged = true;
