@@ -27,6 +27,7 @@ Json describe(Json call, const CommandInfo& command) {
   post["operationId"] = "command_" + command.name;
   post["summary"] = "Runs the command " + command.name + ".";
   if (!command.types) return call;
+  post["requestBody"]["required"] = !command.types->parameters.empty();
   post["requestBody"]["content"]["application/json"]["schema"] = list_of(command.types->parameters);
   post["responses"]["200"]["content"]["application/json"]["schema"]["properties"]["result"] =
       Json::parse(command.types->result);

@@ -187,7 +187,13 @@ asio::awaitable<void> watch(Exchange& exchange) {
   wanted.table = exchange.target.second;
   wanted.prefix = exchange.target.value("prefix").value_or(exchange.target.rest);
   std::string from = exchange.header("Last-Event-ID");
-  if (from.empty()) from = exchange.target.value("from").value_or("");
+  if (from.empty()) {
+    from = exchange.target.value("from").value_or("");
+    if (!from.empty() && from != "reset" && !parse_id(from)) {
+      co_return co_await exchange.send(
+          Error(Errc::invalid_argument, "with `watch`, `from` is the id of an event. To select keys, use `prefix`"));
+    }
+  }
   wanted.from = parse_id(from);
   // A member that is behind, or has just lost its disk, must not call its old table complete.
   {

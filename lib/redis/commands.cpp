@@ -211,6 +211,8 @@ flotilla::Commands Commands::for_database() const {
         return run_entry(*table, txn, args);
       } catch (const Exceeded& exceeded) {
         return tl::unexpected(Error(Errc::command_failed, exceeded.what()));
+      } catch (const std::length_error& limit) {
+        return tl::unexpected(Error(Errc::command_failed, limit.what()));
       }
     };
   };

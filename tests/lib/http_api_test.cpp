@@ -80,6 +80,7 @@ TEST_CASE("each request that the member describes exists, and has the answer tha
   REQUIRE(server.db().command("put", {"t", "k", "v"}).get().has_value());
   const Json document = Json::parse(body_of(server.ask("GET", "/openapi.json")));
   CHECK(document["openapi"] == "3.1.0");
+  CHECK(document["paths"]["/commands/add"]["post"]["requestBody"]["required"] == true);
   const Json id = Json::parse(body_of(server.ask("GET", "/members")))[0]["id"];
   const auto all = examples(Json({{"id", id}, {"address", server.address()}}).dump());
   std::size_t asked = 0;

@@ -479,6 +479,7 @@ TEST_CASE("an empty key or a second prefix does not reveal other rows") {
   Server server;
   CHECK(status_of(server.ask("GET", "/tables/t/")) == 400);
   CHECK(status_of(server.ask("GET", "/tables/t/a?watch&prefix=z")) == 400);
+  CHECK(status_of(server.ask("GET", "/tables/t?watch&from=m")) == 400);
 }
 
 TEST_CASE("a database without a port serves no HTTP") {

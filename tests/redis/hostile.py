@@ -103,6 +103,7 @@ def an_entry_that_needs_too_much_takes_no_effect(ours):
     for command in (['SUNIONSTORE', 'to', *['wide'] * 1000], ['SORT', 'many', 'BY', '*', 'ALPHA', 'STORE', 'to'],
                     ['ZINTERSTORE', 'to', 1000, *['wide'] * 1000], ['SORT', 'many', 'ALPHA', *['GET', '#'] * 10_000, 'STORE', 'to']):
         reply = [ours.ask(*words) for words in (['MULTI'], ['SET', 'to', 1], command, ['EXEC'])][-1]
+        assert b'exception' not in reply, reply
         assert b'at most 1 GiB' in reply and ours.ask('EXISTS', 'to') == b':0', (command[0], reply)
     ours.ask('SET', 'huge', '1.1e4932')
     reply = [ours.ask(*words) for words in (['MULTI'], *[['INCRBYFLOAT', 'huge', 1]] * 1000, ['EXEC'])][-1]
