@@ -22,14 +22,7 @@ using namespace wording;
 constexpr seconds stall_max{10};
 /// A voter that is further behind delays commands when they need its vote.
 constexpr std::uint64_t behind_max = 10'000;
-constexpr seconds time_ahead_max{1};
 constexpr seconds timer_delay_max{10};
-/// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
-constexpr seconds clock_error_max{60};
-/// With less free space, a member will soon refuse commands.
-constexpr std::uint64_t free_disk_min = std::uint64_t{512} << 20;
-/// The operator should have time to react. With a later end, the measured rate says too little.
-constexpr std::chrono::hours disk_full_soon{12};
 
 /// Returns the answer that knows most about the cluster of the first member that belongs to one, or nullptr if none does.
 /// A leader that was cut off may still believe that it leads, but its term is older.
@@ -438,28 +431,7 @@ class Assessment {
       report(fmt::format("{} is joining, and receives the data.", name),
              "Do not restart another member until it is a voter.");
     }
-    // Right after its start, a member reports 0 because it has not looked yet. On a disk that is really full, it refuses
-    // commands, which is reported above. A copy of the database has at most its size.
-    if (status.free_disk_bytes > 0 && status.free_disk_bytes < std::max(free_disk_min, status.state_bytes)) {
-      report(fmt::format("The disk of {} has {} MiB left, and its database has {} MiB.", name,
-                         status.free_disk_bytes >> 20, status.state_bytes >> 20),
-             fmt::format("Keep at least {} MiB free, for the log and for a copy of the database.",
-                         std::max(free_disk_min, status.state_bytes) >> 20));
-    } else if (status.disk_full_in.count() > 0 && status.disk_full_in < disk_full_soon) {
-      report(fmt::format("The disk of {} is full in about {} at this rate.", name, about(status.disk_full_in)),
-             "Find out what fills it, or make room. A member whose disk is full refuses commands.");
-    }
-    if (std::chrono::abs(status.clock_ahead) > clock_error_max) {
-      report(fmt::format("The clock of {} is {} {} the clocks of the other members.", name,
-                         about(std::chrono::abs(status.clock_ahead)),
-                         status.clock_ahead.count() > 0 ? "ahead of" : "behind"),
-             "Correct the clock that is wrong. Reads of Redis clients use it to decide which keys have expired.");
-    }
-    if (leads(status) && status.time_ahead > time_ahead_max) {
-      report(fmt::format("The time that commands see is {} s ahead, because the clock of an earlier leader was wrong.",
-                         std::chrono::duration_cast<seconds>(status.time_ahead).count()),
-             "Check the clocks of all members. The time is right again when the clocks have caught up.");
-    }
+    for (const Problem& one : problems_of_machine(name, status)) health_.problems.push_back(one);
   }
 
   void judge_lost(const MemberInfo& info, bool available) {

@@ -1,6 +1,7 @@
 # Ready-made parts: written on the public headers alone, linked into the one library for convenience.
 lib_include = include_directories('.')
-standard_lib = static_library('standard', 'access.cpp', 'health.cpp', 'health_voters.cpp', 'http/etag.cpp', 'standard.cpp', 'standard_db.cpp', 'survey.cpp',
+standard_lib = static_library('standard', 'access.cpp', 'health.cpp', 'health_machine.cpp', 'health_voters.cpp', 'http/etag.cpp', 'standard.cpp', 'standard_db.cpp', 'survey.cpp',
+  override_options: ['unity_size=16'],  # Meson 1.0 cannot reuse the objects if the sources fill their last unit exactly
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, openssl_dep])
 # The status page is served as one file: its style sheet and its script replace the comments that name them.
 page_text = import('fs').read('http/page.html')

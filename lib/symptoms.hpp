@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -115,5 +116,8 @@ inline bool reports_dispute(const MemberHealth& member) {
   return member.status && member.status->diverged &&
          member.status->diverged->message().find("no majority of the voters agrees") != std::string::npos;
 }
+
+/// What needs attention on the disk and the clock of the member that people know as `name`.
+std::vector<Problem> problems_of_machine(std::string_view name, const Status& status);
 
 }  // namespace flotilla::symptoms

@@ -64,6 +64,13 @@ groups:
         annotations:
           summary: The disk of {{ $labels.instance }} has less than 512 MiB free, or will be full within half a day.
           description: A member whose disk is full refuses commands. Find out what fills it, or make room.
+      - alert: FlotillaCheckpointsFail
+        expr: flotilla_cannot_checkpoint == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Checkpoints fail on {{ $labels.instance }}.
+          description: It lacks disk space, inodes, memory or file descriptors. `flotilla status` says which.
       - alert: FlotillaCredentialsAtRisk
         expr: flotilla_credentials_at_risk == 1
         for: 5m

@@ -130,6 +130,9 @@ struct Status {
   std::vector<NodeId> unreachable;
   /// * Set if this member knows a leader, but cannot connect to it to pass on commands. Its calls then time out.
   std::optional<Error> cannot_forward;
+  /// * Why the last checkpoint failed, if a shortage was the cause. The member tries again every five seconds. Until that
+  /// succeeds, its log grows, and it may be unable to start again.
+  std::optional<Error> cannot_checkpoint;
   /// Why the changed files with the secret or the certificates cannot be used. The member still uses their previous
   /// contents, but could not start again.
   std::optional<Error> bad_credentials;

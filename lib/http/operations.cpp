@@ -59,6 +59,8 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_has_leader", "Whether this member knows a leader.", status.leader.has_value());
   out.gauge("flotilla_cannot_forward", "Whether this member cannot pass calls on to the leader.",
             status.cannot_forward.has_value());
+  out.gauge("flotilla_cannot_checkpoint", "Whether a shortage has made the last checkpoint fail.",
+            status.cannot_checkpoint.has_value());
   out.gauge("flotilla_stopped", "Whether this member has stopped because of a fault.", status.fault.has_value());
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",

@@ -74,6 +74,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("silent_voters", status.silent_voters);
   visit("unreachable", status.unreachable);
   visit("cannot_forward", status.cannot_forward);
+  visit("cannot_checkpoint", status.cannot_checkpoint);
   visit("bad_credentials", status.bad_credentials);
   visit("expiring_certificate", status.expiring_certificate);
   visit("commands_without_version", status.commands_without_version);

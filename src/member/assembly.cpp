@@ -406,7 +406,7 @@ void Assembly::publish_slowly() {
     status.commands_without_version = leadership_.commands_without_version();
     timekeeper_.report(status);
     status.command_running = slow_command_.running();
-    status.checkpoint_index = checkpoints_.index();
+    checkpoints_.report(status);
     status.compacting = compaction_.running();
     status.timers_overdue = std::min(timers_.overdue(), status.leader_known_for);
     status.log_waiting = std::chrono::duration_cast<std::chrono::milliseconds>(driver_.write_waiting());

@@ -77,7 +77,7 @@ bool Checkpoints::due() const {
   if (running_ || loop_.now() < not_before_) return false;
   if (store_.applied_index() <= index()) return hastened_;
   // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
-  const bool is_old = loop_.now() - last_at_ >= options_.checkpoint_interval && !store_.damage();
+  const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.damage();
   // The log of a small database stays small, too.
   return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
          is_old || store_.grown_bytes() >= growth_bytes_;
@@ -89,6 +89,14 @@ void Checkpoints::tick() {
   if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
   if (due()) return begin();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
+}
+
+void Checkpoints::report(Status& status) const {
+  FLOTILLA_ASSERT_ON(loop_);
+  status.checkpoint_index = index();
+  // Without another attempt, nothing would show that the shortage has ended.
+  const bool tries_again = shortage_ && !store_.fenced() && !store_.damage() && store_.applied_index() > index();
+  status.cannot_checkpoint = tries_again ? shortage_ : std::nullopt;
 }
 
 void Checkpoints::take(Done done) {

@@ -19,6 +19,7 @@
 #include "base/rare_line.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
+#include "flotilla/status.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {
@@ -39,6 +40,7 @@ class Checkpoints {
   /// Counts applied log entries towards the next checkpoint.
   void applied(std::uint64_t bytes) { log_bytes_ += bytes; }
   void tick();
+  void report(Status& status) const;
   /// Whether a checkpoint is being written, or a caller waits for one.
   bool is_busy() const { return running_ || !waiting_.empty(); }
   using Done = std::function<void(Result<void>)>;

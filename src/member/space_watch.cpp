@@ -48,9 +48,9 @@ void SpaceWatch::tell(MemberEvent event, bool logs) {
 
 /// Tells the operator as well, because an application may not show what its calls return.
 void SpaceWatch::report_refusal(Duration now) {
+  const bool leads = parts_.driver.core().role() == Role::leader;
   if (const auto& refusal = parts_.space.refusal()) {
     refused_at_ = now;
-    const bool leads = parts_.driver.core().role() == Role::leader;
     if (reported_ == refusal->code() && (reported_as_leader_ || !leads)) return;
     reported_as_leader_ = leads;
     refuses(
@@ -62,8 +62,8 @@ void SpaceWatch::report_refusal(Duration now) {
   } else if (reported_ && now - refused_at_ >= refusal_end) {
     reported_.reset();
     tell({.kind = MemberEvent::Kind::accepting,
-          .text =
-              reported_as_leader_ ? "new commands are accepted again" : "this member has space for new commands again"},
+          .text = reported_as_leader_ && leads ? "new commands are accepted again"
+                                               : "this member has space for new commands again"},
          std::exchange(is_logged_, false));
   }
 }

@@ -547,3 +547,10 @@ TEST_CASE("a dispute about the data comes before the advice to start a member") 
   cluster[1].diverged = Error(Errc::diverged, "no majority of the voters agrees");
   CHECK(assess(cluster.answers).problems.front().next.starts_with("Before you start, restart or empty any member"));
 }
+
+TEST_CASE("a cluster is not healthy while checkpoints fail") {
+  Cluster cluster;
+  cluster[1].cannot_checkpoint = Error(Errc::disk_full, "no inodes are free");
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  says(assess(cluster.answers), "b cannot take a checkpoint: no inodes are free.");
+}

@@ -242,10 +242,12 @@ TEST_CASE("a start that fails on a full disk says how much space it needs, and s
   options.disk_reserve_bytes = 0;  // the default is more than the whole disk has
   REQUIRE(DB::open(options, test_commands())->command("put", {"k", "v"}).get());
   const Ballast ballast(dir / "disk");
+  std::filesystem::create_directories(options.data_dir / "state.2" / "checkpoint");
   ballast.fill();
   const auto refused = DB::open(options, test_commands());
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::disk_full);
+  CHECK(refused.error().message().find("state.2.kept is not in use") != std::string::npos);
   const auto found = member::examine(options.data_dir, {});
   CHECK(found.sound());
   for (const std::string& text : {refused.error().message(), found.start.back()}) {
@@ -294,6 +296,23 @@ TEST_CASE("commands are refused while they would wait for a checkpoint that cann
   for (int i = 0; i < 64; ++i) std::filesystem::remove(dir / "data" / std::to_string(i));
   subject.check_resumes();
   subject.check_contents();
+}
+
+TEST_CASE("the status shows a failed checkpoint until the member has made up for it") {
+  const TempDir dir;
+  const Mount data("-t tmpfs -o size=64m,nr_inodes=64 none", dir / "data");
+  REQUIRE(data.mounted());
+  Options options = test_options(dir / "data");
+  options.disk_reserve_bytes = 0;
+  options.checkpoint_interval = 1h;
+  auto db = DB::open(options, test_commands()).value();
+  REQUIRE(db.checkpoint().get());
+  REQUIRE(db.command("put", {"k", "v"}).get());
+  for (int i = 0; i < 64; ++i) write_file((dir / "data" / std::to_string(i)).c_str(), "");
+  REQUIRE_FALSE(db.checkpoint().get());
+  eventually([&] { return db.status().cannot_checkpoint.has_value(); });
+  for (int i = 0; i < 64; ++i) std::filesystem::remove(dir / "data" / std::to_string(i));
+  eventually([&] { return !db.status().cannot_checkpoint; });
 }
 
 TEST_CASE("a database that is deleted from a full disk is saved as a backup among the temporary files") {
