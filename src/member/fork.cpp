@@ -18,12 +18,11 @@ std::optional<NodeId> find_unknown_member(const Examination& newest, const Exami
   return std::nullopt;
 }
 
-/// Whether the data of `newest` has the last start of its member that `other` knows, or a later one, and only `node` lacks it.
+/// Whether both have recorded the same last start of the member of `newest`, and only its file `node` lacks it. A later
+/// start would prove nothing, because it may belong to another history.
 bool only_identity_is_old(const Examination& newest, const Examination& other) {
-  if (!newest.has_old_identity()) return false;
-  const state::Run& own = newest.runs.at(newest.identity->node_id);
-  const state::Run& known = other.runs.at(newest.identity->node_id);
-  return own == known || (own.incarnation > known.incarnation && known.incarnation > newest.identity->incarnation);
+  const NodeId id = newest.identity->node_id;
+  return newest.has_old_identity() && newest.runs.at(id) == other.runs.at(id);
 }
 
 }  // namespace

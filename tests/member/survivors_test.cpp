@@ -91,6 +91,8 @@ TEST_CASE("an old file `node` is not a different history") {
   CHECK(member::choose_survivor({old, other}) == std::size_t{0});
   other.runs[NodeId{1}] = {2, 77};
   CHECK_FALSE(member::choose_survivor({old, other}));
+  old.runs[NodeId{1}] = {3, 33};
+  CHECK_FALSE(member::choose_survivor({old, other}));
 }
 
 TEST_CASE("a recovery prefers a member whose data has not diverged") {
