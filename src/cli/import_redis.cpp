@@ -25,7 +25,8 @@ change there in the meantime may be copied before or after the change. So copy o
 again with --delete: then both have the same data.
 
 Keys that exist here are replaced. An interrupted copy begins again, unless you use --continue. A copy with --delete
-always reads all keys. Connections are not encrypted.
+always reads all keys. Only such a copy removes a half-copied key that the source no longer has.
+Connections are not encrypted.
 Function libraries are copied too, but ACL users and cached scripts are not.
 Streams need Redis 6 or newer. Keys of the types that modules add are left out, and counted at the end.
 
@@ -448,9 +449,11 @@ Result<std::string> import_all(const ImportWords& words) {
   Import import(*source, *target, words.source, *id);
   if (const auto begun = words.goes_on ? Result<void>() : import.forget_places(); !begun) return fail(begun.error());
   std::uint64_t more = 0;
+  bool has_skipped = false;
   for (const auto& [database, keys] : *all) {
     const auto place = words.goes_on ? import.place(database) : Result<std::string>("0");
     if (!place) return fail(place.error());
+    has_skipped = has_skipped || *place != "0";
     if (*place == "done") continue;
     const auto done = import.copy_database(database, keys, *place);
     if (::isatty(STDERR_FILENO) != 0) print(stderr, "\n");
@@ -470,7 +473,7 @@ Result<std::string> import_all(const ImportWords& words) {
     more += *compared;
   }
   std::string said = fmt::format("Keys copied from {}: {}.\n", words.source, import.total() - import.left_out());
-  if (words.goes_on) said += "Keys that were copied before the interruption were not read again.\n";
+  if (has_skipped) said += "Keys that were copied before the interruption were not read again.\n";
   if (field_of(*source, "master_link_status:") == "down")
     said += "That server is a replica that has lost its master, so it may lack recent writes.\n";
   if (is_shard) said += "That server is part of a Redis Cluster. The keys of the other servers were not copied.\n";

@@ -70,6 +70,7 @@ Result<RedisClient> RedisClient::connect(std::string name, const std::string& ad
 Result<void> RedisClient::send(std::string_view bytes) {
   while (!bytes.empty()) {
     const ssize_t sent = ::send(descriptor_, bytes.data(), bytes.size(), MSG_NOSIGNAL);
+    if (sent < 0 && errno == EINTR) continue;  // the process was suspended
     if (sent <= 0) return lost(system_error());
     bytes.remove_prefix(static_cast<std::size_t>(sent));
   }
@@ -81,6 +82,7 @@ Result<void> RedisClient::receive(std::size_t bytes) {
   char part[65536];
   while (in_.size() - at_ < bytes) {
     const ssize_t got = ::recv(descriptor_, part, sizeof part, 0);
+    if (got < 0 && errno == EINTR) continue;
     if (got <= 0) return lost(got < 0 ? system_error() : "");
     in_.append(part, static_cast<std::size_t>(got));
   }

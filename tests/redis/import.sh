@@ -36,6 +36,14 @@ PYTHON
 import() { "$flotilla" import-redis 127.0.0.1:$from -c 127.0.0.1:$to "$@"; }
 timeout -s KILL 0.15 "$flotilla" import-redis 127.0.0.1:$from -c 127.0.0.1:$to >/dev/null 2>&1 || true
 import --continue
+# After a complete copy, there is nothing to skip. A copy also survives Ctrl-Z.
+"$flotilla" import-redis 127.0.0.1:$from -c 127.0.0.1:$to --continue >"$directory/said" &
+for _ in $(seq 20); do
+  sleep 0.01
+  { kill -STOP $! && sleep 0.01 && kill -CONT $!; } 2>/dev/null || break
+done
+wait $!
+grep -q 'not read again' "$directory/said" && exit 1
 redis-cli -p $to rpush more a >/dev/null
 redis-cli -p $from config set proto-max-bulk-len 20mb >/dev/null
 redis-cli -p $from setrange long 9000000 end >/dev/null
