@@ -165,9 +165,9 @@ int run_ls(const DataWords& words) {
     for (const auto& [key, value] : page->rows) {
       const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
       if (!shown) return refuse(shown.error());
-      print(stdout, words.json ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"
-                               : fmt::format("{}  {}\n", text_or_escaped(*shown),
-                                             words.typed ? json_of(words, value) : in_quotes(value)));
+      print(stdout, words.json
+                        ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"
+                        : fmt::format("{}  {}\n", *shown, words.typed ? json_of(words, value) : in_quotes(value)));
     }
     left -= std::min(left, page->rows.size());
     if (!page->more || page->rows.empty()) return Exit::done;

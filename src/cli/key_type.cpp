@@ -21,6 +21,18 @@ struct KeyType::Part {
 
 namespace {
 
+/// JSON allows U+007F to U+009F in a string, but a terminal may act on them.
+std::string without_controls(std::string_view json) {
+  std::string safe;
+  for (const char byte : json) {
+    const auto code = static_cast<unsigned char>(byte);
+    const bool ends_pair = safe.ends_with('\xc2') && code < 0xa0;
+    if (ends_pair) safe.pop_back();
+    safe += ends_pair || code == 0x7f ? fmt::format("\\u{:04x}", code) : std::string(1, byte);
+  }
+  return safe;
+}
+
 template <class T>
 bool write_part(KeyWriter& out, std::string_view text, bool last) {
   T value{};
@@ -41,7 +53,7 @@ bool read_part(KeyReader& in, std::string& json, bool last) {
   if constexpr (std::is_integral_v<T>) {
     json = std::to_string(value);
   } else {
-    json = json_result(value, false);
+    json = without_controls(json_result(value, false));
   }
   return true;
 }

@@ -29,6 +29,7 @@ TEST_CASE("--key-type reads and writes the keys of a typed table") {
   const std::string text = R"(["a\u0000",-128,18446744073709551615,"z"])";
   CHECK(type.encode(text, false).value() == key);
   CHECK(type.decode(key).value() == text);
+  CHECK(KeyType::parse("string")->decode("\x7f\xc2\x9b\xc2\xa3").value() == "\"\\u007f\\u009b\xc2\xa3\"");
   CHECK(key.starts_with(type.encode(R"(["a\u0000",-128])", true).value()));
   CHECK_FALSE(key.starts_with(type.encode(R"(["a"])", true).value()));
   for (const char* wrong :
