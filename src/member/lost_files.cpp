@@ -115,7 +115,7 @@ Error log_fault(const Error& error) {
   return {Errc::damaged,
           fmt::format(
               "the log has lost a file while this member was running: {}. The database still has all applied commands. "
-              "If the file was moved, move it back. If it is gone, {}",
+              "If the file was moved within its file system, move it back. Otherwise, {}",
               error.message(), replace_directory)};
 }
 

@@ -50,6 +50,14 @@ Result<void> remove_other_databases(files::FileSystem& files, const Options& opt
   return {};
 }
 
+Error with_room_of_others(const Error& full, files::FileSystem& files, const std::filesystem::path& data_dir) {
+  const auto found = state::Directory::look(data_dir, files);
+  if (!found) return full;
+  std::vector<std::filesystem::path> unused;
+  for (const std::string& name : found->leftovers) unused.push_back(data_dir / name);
+  return state::Directory::with_unused(full, unused, data_dir, files);
+}
+
 void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
   for (const std::string& warning : warnings_about_kept(files, options.data_dir))
     log_line(options.log_sink, LogLevel::warning, "{}", warning);

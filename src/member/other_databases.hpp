@@ -26,6 +26,9 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
 [[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,
                                                   const Started& started);
 
+/// Names them in the error of a start that has failed on a full disk.
+Error with_room_of_others(const Error& full, files::FileSystem& files, const std::filesystem::path& data_dir);
+
 /// Logs a warning for each one that is still there.
 void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started);
 

@@ -70,7 +70,8 @@ const Examination& newest_of(const std::vector<Examination>& survivors) {
 }
 
 std::string advice_for_backup(Index needed, const std::vector<Examination>& survivors) {
-  std::string text = fmt::format(", with a backup that reaches entry {}", needed.value);
+  std::string text = fmt::format(
+      ", with a backup of this cluster (not the one that it was restored from) that reaches entry {}", needed.value);
   const auto source = std::ranges::find_if(survivors, [&](const Examination& one) {
     return can_start(one) && !needs_repair(one) && one.last && one.last->index >= needed;
   });

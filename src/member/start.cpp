@@ -583,7 +583,7 @@ Result<Started> start(const Surroundings& surroundings, const Options& options, 
   const auto room = check_room_to_start(options.data_dir);
   if (room) return started;
   const Error full(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()));
-  return fail(state::Directory::with_unused(full, {}, options.data_dir, surroundings.files));
+  return fail(with_room_of_others(full, surroundings.files, options.data_dir));
 }
 
 }  // namespace flotilla::member

@@ -322,7 +322,7 @@ class LinkServer::Impl final : public ChannelOwner {
     if (remote.node_id && remote.node_id == local.node_id) {
       return Error(Errc::wrong_cluster,
                    remote.session == local.session
-                       ? "the member dialled itself"
+                       ? "this member has dialled its own address, which is normal while it joins"
                        : "this member runs a copy of the caller's directory, and so forms another cluster");
     }
     // A second connection of the same run is harmless, because each connection has an id. One of an earlier run comes

@@ -298,6 +298,21 @@ TEST_CASE("commands are refused while they would wait for a checkpoint that cann
   subject.check_contents();
 }
 
+TEST_CASE("a start on a full disk names the database that a member with wrong data keeps") {
+  const TempDir dir;
+  const Mount disk("-t tmpfs -o size=32m none", dir / "disk");
+  REQUIRE(disk.mounted());
+  const Options options = test_options(dir / "disk");
+  REQUIRE(DB::open(options, test_commands()));
+  REQUIRE(write_file((dir / "disk" / "state" / "diverged").c_str(), ""));
+  std::filesystem::create_directory(dir / "disk" / "state.9");
+  const Ballast ballast(dir / "disk" / "state.9");
+  ballast.fill();
+  const auto refused = DB::open(options, test_commands());
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error().message().find("state.9 is not in use") != std::string::npos);
+}
+
 TEST_CASE("the status shows a failed checkpoint until the member has made up for it") {
   const TempDir dir;
   const Mount data("-t tmpfs -o size=64m,nr_inodes=64 none", dir / "data");
