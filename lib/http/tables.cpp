@@ -117,7 +117,8 @@ asio::awaitable<void> change_if(Exchange& exchange, const std::string& match, co
     return exchange.request.count(name) > 0 && !is_tag_list(etags);
   };
   if (is_wrong(beast::field::if_match, match) || is_wrong(beast::field::if_none_match, no_match)) {
-    co_return co_await exchange.send(Error(Errc::invalid_argument, "an ETag stands in quotes: If-Match: \"...\""));
+    co_return co_await exchange.send(
+        Error(Errc::invalid_argument, "If-Match and If-None-Match take ETags in quotes, or * alone"));
   }
   const Batch steps = conditional_change(exchange, match, no_match);
   Call call(steps.command());
