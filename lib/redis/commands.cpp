@@ -7,6 +7,7 @@
 #include "redis/call.hpp"
 #include "redis/channels.hpp"
 #include "redis/entry.hpp"
+#include "redis/limit.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
 #include "redis/user.hpp"
@@ -211,7 +212,7 @@ flotilla::Commands Commands::for_database() const {
         return run_entry(*table, txn, args);
       } catch (const Exceeded& exceeded) {
         return tl::unexpected(Error(Errc::command_failed, exceeded.what()));
-      } catch (const std::length_error& limit) {
+      } catch (const LimitReached& limit) {
         return tl::unexpected(Error(Errc::command_failed, limit.what()));
       }
     };

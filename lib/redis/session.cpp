@@ -8,6 +8,7 @@
 
 #include "access.hpp"
 #include "redis/catalogue.hpp"
+#include "redis/limit.hpp"
 #include "redis/scripts.hpp"
 #include "redis/text.hpp"
 
@@ -73,13 +74,20 @@ auto async_run(DB& db, std::string_view name, std::span<const std::string_view> 
 void run_read(const Command& command, Call& call) {
   const std::size_t begin = call.out.size();
   const unsigned database = call.space.selected();
-  const auto threw = [&](std::string_view what) {
+  const auto stop = [&](std::string_view why) {
     call.space.select(database);  // a script may have selected another one
     call.out.cut(begin);
-    call.out.error(fmt::format("ERR the command {} threw an exception: {}", command.name, what));
+    call.out.error(fmt::format("ERR {}", why));
+  };
+  const auto threw = [&](std::string_view what) {
+    stop(fmt::format("the command {} threw an exception: {}", command.name, what));
   };
   try {
     run(command, call);
+  } catch (const LimitReached& limit) {
+    stop(limit.what());
+  } catch (const Exceeded& exceeded) {
+    stop(exceeded.what());
   } catch (const std::exception& thrown) {
     threw(thrown.what());
   } catch (...) {

@@ -9,6 +9,7 @@
 #include <fmt/core.h>
 
 #include "redis/channels.hpp"
+#include "redis/limit.hpp"
 #include "redis/text.hpp"
 #include "sha.hpp"
 
@@ -118,9 +119,9 @@ void Space::spend(std::uint64_t bytes) {
   if (write_ == nullptr) {
     extra_ = 1024 * (rows().size() + elements().size());
     if (spent_ <= spent_bytes_max + extra_) return;
-    throw std::length_error("the command was stopped because it reads more than 1 GiB. Do it in smaller parts");
+    throw LimitReached("the command was stopped because it reads more than 1 GiB. Do it in smaller parts");
   }
-  throw std::length_error(
+  throw LimitReached(
       "a write, transaction or script may read at most 1 GiB. This one took no effect; do it in smaller parts");
 }
 
@@ -169,8 +170,7 @@ std::string Space::table_name() const {
 
 std::uint64_t Space::new_id() {
   // Further ids belong to the next entry.
-  if (ids_ == 1u << 20)
-    throw std::length_error("a write or transaction may create at most 1,048,576 large collections");
+  if (ids_ == 1u << 20) throw LimitReached("a write or transaction may create at most 1,048,576 large collections");
   return (write_->index().value << 20) + ids_++;
 }
 

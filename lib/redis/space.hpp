@@ -63,7 +63,7 @@ class Space {
   void ignore_expiry() { now_ = 0; }
 
   /// Charges one step that handles so many bytes. A log entry that has spent 1 GiB fails as a whole, with
-  /// std::length_error. Without this limit, a short entry could take all memory or time of all members, and again after
+  /// LimitReached. Without this limit, a short entry could take all memory or time of all members, and again after
   /// each restart. A read may spend 1 KiB more for each key and element, so that it can visit all of them.
   void spend(std::uint64_t bytes);
   std::uint64_t spent() const { return spent_; }

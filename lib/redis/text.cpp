@@ -4,9 +4,10 @@
 #include <bit>
 #include <charconv>
 #include <cmath>
-#include <stdexcept>
 
 #include <fmt/core.h>
+
+#include "redis/limit.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -164,7 +165,7 @@ std::optional<bool> Matcher::try_match(std::string_view pattern, std::string_vie
 
 bool Matcher::matches(std::string_view pattern, std::string_view text, bool any_case) {
   if (const auto found = try_match(pattern, text, any_case)) return *found;
-  throw std::length_error("the command was stopped because its pattern takes too long to match. Use a simpler one");
+  throw LimitReached("the command was stopped because its pattern takes too long to match. Use a simpler one");
 }
 
 void Matcher::reserve(std::uint64_t steps) {

@@ -36,7 +36,7 @@ class Matcher {
 
   /// Returns nullopt if the steps do not suffice.
   std::optional<bool> try_match(std::string_view pattern, std::string_view text, bool any_case = false);
-  /// Throws std::length_error if the steps do not suffice.
+  /// Throws LimitReached if the steps do not suffice.
   bool matches(std::string_view pattern, std::string_view text, bool any_case = false);
   /// Makes sure that so many steps are left, whatever earlier matches have used.
   void reserve(std::uint64_t steps);

@@ -7,6 +7,7 @@
 
 #include <fmt/core.h>
 
+#include "redis/limit.hpp"
 #include "redis/text.hpp"
 
 namespace flotilla::redis {
@@ -31,7 +32,7 @@ std::int64_t count_of(std::string_view digits) {
 
 void Writer::expect(std::size_t bytes) const {
   if (text_.size() + bytes > limit_)
-    throw std::length_error(fmt::format("the reply would have more than {} MiB", limit_ >> 20));
+    throw LimitReached(fmt::format("the reply would have more than {} MiB", limit_ >> 20));
 }
 
 void Writer::line(char type, std::string_view text) {

@@ -23,7 +23,7 @@ class Writer {
  public:
   static constexpr std::size_t bytes_max = std::size_t{512} << 20;
 
-  /// Throws std::length_error if the replies become larger than `limit`.
+  /// Throws LimitReached if the replies become larger than `limit`.
   explicit Writer(std::size_t limit = bytes_max) : limit_(limit) {}
   std::size_t limit() const { return limit_; }
   void status(std::string_view text) { text_line('+', text); }

@@ -105,6 +105,7 @@ def an_entry_that_needs_too_much_takes_no_effect(ours):
         reply = [ours.ask(*words) for words in (['MULTI'], ['SET', 'to', 1], command, ['EXEC'])][-1]
         assert b'exception' not in reply, reply
         assert b'at most 1 GiB' in reply and ours.ask('EXISTS', 'to') == b':0', (command[0], reply)
+    assert ours.ask('SINTER', *['wide'] * 1000).startswith(b'-ERR the command was stopped')
     ours.ask('SET', 'huge', '1.1e4932')
     reply = [ours.ask(*words) for words in (['MULTI'], *[['INCRBYFLOAT', 'huge', 1]] * 1000, ['EXEC'])][-1]
     assert b'at most 1 GiB' in reply, reply[:100]

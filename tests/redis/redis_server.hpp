@@ -111,7 +111,7 @@ inline redis::Commands redis_test_commands() {
   commands.write("visit", 1, [](WriteTxn& txn, const Args& args) {
     WriteTable visits = txn.table("visits");
     const long count = std::stol(std::string(visits.get(args[0]).value_or("0"))) + 1;
-    if (args[0] == "nobody") throw std::runtime_error("nobody visits");
+    if (args[0] == "nobody") throw std::length_error("nobody visits");
     visits.put(args[0], std::to_string(count));
     return redis::Reply::integer(count);
   });

@@ -172,7 +172,7 @@ TEST_CASE("an application's own commands can be called, and a failure undoes not
   client.send(RedisClient::encode({"VISIT", "alice"}) + RedisClient::encode({"VISIT", "nobody"}) +
               RedisClient::encode({"visit", "alice"}));
   CHECK(client.read() == "1");
-  CHECK(client.read().starts_with("-ERR"));
+  CHECK(client.read() == "-ERR the command redis:visit threw an exception: nobody visits");
   CHECK(client.read() == "2");
   CHECK(client.ask({"visits", "alice"}) == "2");
   CHECK(client.ask({"visits"}) == "-ERR wrong number of arguments for 'visits' command");
