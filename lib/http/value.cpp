@@ -39,11 +39,13 @@ class Builder final : public Json::json_sax_t {
   bool end_array() override { return leave(); }
   bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
   bool key(std::string& name) override {
+    repeats_field_ = repeats_field_ || open_.back()->contains(name);
     next_ = &(*open_.back())[name];
     dismantle(*next_);
     bytes_ += node_bytes;
     return true;
   }
+  bool repeats_field() const { return repeats_field_; }
 
  private:
   bool add(Json value) {
@@ -66,6 +68,7 @@ class Builder final : public Json::json_sax_t {
   Json* next_;
   std::vector<Json*> open_;
   std::size_t bytes_ = 0;
+  bool repeats_field_ = false;
   const std::size_t depth_max_;
   const std::size_t bytes_max_;
 };
@@ -77,6 +80,7 @@ std::optional<Document> Document::parse(std::string_view input, Json::input_form
   Document document;
   Builder builder(document.root_, depth_max, bytes_max);
   if (!Json::sax_parse(input, &builder, format)) return std::nullopt;
+  document.repeats_field_ = builder.repeats_field();
   return document;
 }
 

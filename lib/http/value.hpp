@@ -22,6 +22,8 @@ class Document {
   ~Document();
 
   Json& root() { return root_; }
+  /// Whether an object has the same field twice. The last one counts.
+  bool repeats_field() const { return repeats_field_; }
 
  private:
   Document() = default;
@@ -29,6 +31,7 @@ class Document {
                                        std::size_t bytes_max);
 
   Json root_;
+  bool repeats_field_ = false;
 };
 
 /// Replaces {"base64": "..."} by the bytes, also within lists and objects. Returns false if one is no valid base64.
