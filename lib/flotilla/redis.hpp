@@ -103,7 +103,8 @@ struct Arguments {
 /// DB::command(), timers (WriteTxn::schedule()), `flotilla call` and the library for tests can run them. There, an error
 /// undoes what the command wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
 /// Add that version with write() too, and with the same Arguments. Redis clients never run one that you add in another way.
-/// Only Redis clients can call the commands that you add with read().
+/// Other callers get a single value as text, and a list in the encoding of RESP2. Only Redis clients can call the commands
+/// that you add with read(). They get your commands only from serve(), and not from `--redis` of run_command_line().
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
 /// write. A transaction (MULTI) can have any commands of Redis, but only one kind of those that you add with write(),

@@ -225,6 +225,11 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     };
     const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password, .on_hidden = warn});
     if (!redis) return refuse(redis.error());
+    if (std::ranges::any_of(commands.all(), [](const auto& one) { return one.first.starts_with("redis:"); })) {
+      log_to_stderr(LogLevel::warning,
+                    "--redis serves only the built-in Redis commands. Those that this program adds with "
+                    "redis::Commands::write() or read() need redis::serve(). See docs/redis.md");
+    }
   }
   if (options.cluster.size() == 1) wait_for_own_cluster(*db);
   const Status status = db->status();
