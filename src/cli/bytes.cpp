@@ -23,6 +23,17 @@ std::string text_or_escaped(std::string_view bytes) {
   return quoted.substr(1, quoted.size() - 2);
 }
 
+std::string without_controls(std::string_view json) {
+  std::string safe;
+  for (const char byte : json) {
+    const auto code = static_cast<unsigned char>(byte);
+    const bool ends_pair = safe.ends_with('\xc2') && code < 0xa0;
+    if (ends_pair) safe.pop_back();
+    safe += ends_pair || code == 0x7f ? fmt::format("\\u{:04x}", code) : std::string(1, byte);
+  }
+  return safe;
+}
+
 bool is_typed(const Commands& commands, std::string_view label) {
   const auto [name, version] = parse_label(label);
   const auto found = commands.all().find(name);

@@ -17,6 +17,9 @@ inline constexpr std::size_t shown_bytes_max = 100;
 /// Returns a text as it is, and other bytes as \xHH.
 std::string text_or_escaped(std::string_view bytes);
 
+/// Escapes U+007F to U+009F. JSON allows them in a string, but a terminal may act on them.
+std::string without_controls(std::string_view json);
+
 /// Whether this program has a typed command with this label.
 bool is_typed(const Commands& commands, std::string_view label);
 

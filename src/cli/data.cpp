@@ -65,7 +65,7 @@ Result<Bytes> run_command(Client& client, const DataWords& words, std::string_vi
 }
 
 std::string json_of(const DataWords& words, std::string_view value) {
-  return words.typed ? json_result(Bytes(value), true) : json_bytes(value);
+  return without_controls(words.typed ? json_result(Bytes(value), true) : json_bytes(value));
 }
 
 void print_value(const DataWords& words, std::string_view value) {
@@ -97,7 +97,7 @@ int run_call(const DataWords& words) {
     return exit;
   }
   if (typed && !words.raw && !result->empty()) {
-    print(stdout, json_result(*result, true) + "\n");
+    print(stdout, without_controls(json_result(*result, true)) + "\n");
   } else if (!result->empty() || words.json) {
     print_value(words, *result);
   }
@@ -163,7 +163,9 @@ int run_ls(const DataWords& words) {
     const auto page = client->read(words.table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
+      const auto shown = words.key_type ? words.key_type->decode(key)
+                         : words.json   ? without_controls(json_bytes(key))
+                                        : in_quotes(key);
       if (!shown) return refuse(shown.error());
       print(stdout, words.json
                         ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"

@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "cli/bytes.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/keys.hpp"
 
@@ -20,18 +21,6 @@ struct KeyType::Part {
 };
 
 namespace {
-
-/// JSON allows U+007F to U+009F in a string, but a terminal may act on them.
-std::string without_controls(std::string_view json) {
-  std::string safe;
-  for (const char byte : json) {
-    const auto code = static_cast<unsigned char>(byte);
-    const bool ends_pair = safe.ends_with('\xc2') && code < 0xa0;
-    if (ends_pair) safe.pop_back();
-    safe += ends_pair || code == 0x7f ? fmt::format("\\u{:04x}", code) : std::string(1, byte);
-  }
-  return safe;
-}
 
 template <class T>
 bool write_part(KeyWriter& out, std::string_view text, bool last) {

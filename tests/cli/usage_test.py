@@ -115,6 +115,8 @@ class Usage(ProgramCase):
         output('put', 'typed', 'CD', 'second')
         self.assertEqual(output('get', '--key-type', 'u16', 'typed', str(0x4142)), 'first\n')
         self.assertEqual(output('ls', '--key-type', 'u8,string', 'typed', '[67]'), '[67,"D"]  "second"\n')
+        output('put', 'controls', '\x7f', '\x7f')
+        self.assertEqual(output('ls', '--json', 'controls').count('\\u007f'), 2)
 
     def test_the_log_says_when_it_leaves_calls_out(self):
         member = self.member('data')
