@@ -57,7 +57,9 @@ std::optional<std::string> find_missing(const Examination& newest, const Examina
   const Index committed = std::min(known_committed(other), other.last->index);
   if (committed > newest.last->index) return fmt::format("the committed entry {}", committed.value);
   if (lacks_start(newest, other) && !only_identity_is_old(newest, other))
-    return fmt::format("a start of member {:016x}", newest.identity->node_id.value);
+    return fmt::format(
+        "a start of member {:016x}{}", newest.identity->node_id.value,
+        newest.has_old_identity() ? " (this is not certain, because the first one has an old file `node`)" : "");
   if (!other.content) return std::nullopt;
   for (const NodeId id : newest.configuration.ids()) {
     if (other.content->removed.contains(id)) return fmt::format("the removal of member {:016x}", id.value);
