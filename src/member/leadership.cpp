@@ -105,6 +105,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
   parts_.driver.schedule();
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
+  if (!asked_ticks_) asked_commit_ = parts_.driver.core().commit_index();
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
                                                          .store = parts_.store,
                                                          .applied_index = parts_.store.applied_index(),
@@ -113,6 +114,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .patience_ticks = election_ticks(options_),
                                                          .agreement = &parts_.agreement,
                                                          .asked_ticks = asked_ticks_.value_or(0),
+                                                         .asked_commit = asked_commit_,
                                                          .transfers = &transfers_,
                                                          .lacks_space = parts_.lacks_space});
   const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;

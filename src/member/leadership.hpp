@@ -78,6 +78,7 @@ class Leadership {
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView
+  Index asked_commit_;
 };
 
 }  // namespace flotilla::member

@@ -208,26 +208,32 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view,
   return preparation;
 }
 
-/// Whether `goal` removes a voter before a majority of the remaining voters has answered. The core accepts any answer
-/// from the last election timeout, so it misses a member that has just died.
-bool removes_too_early(const LeaderView& view, const std::vector<MemberInfo>& goal) {
-  const std::vector<MemberInfo>& members = view.core.configuration().members;
-  const bool removes = std::any_of(members.begin(), members.end(), [&](const MemberInfo& member) {
+/// Returns why `goal` must not remove a voter yet. Commands stop unless a majority of the remaining voters stores them. The
+/// core accepts any answer from the last election timeout, so it misses a member that has just died or stores nothing.
+std::optional<std::string> why_too_early(const LeaderView& view, const std::vector<MemberInfo>& goal) {
+  const raft::Core& core = view.core;
+  const bool removes = std::ranges::any_of(core.configuration().members, [&](const MemberInfo& member) {
     const MemberInfo* const stays = find(goal, member.id);
     return member.voter && (stays == nullptr || !stays->voter);
   });
-  const auto has_answered = [&](NodeId id) -> std::optional<bool> {
-    const raft::Progress* const member = view.core.progress(id);
-    return id == view.core.id() || (member != nullptr && member->silent_ticks < view.asked_ticks);
+  if (!removes) return std::nullopt;
+  const auto has_majority = [&](Index stored) {
+    const auto counts = [&](NodeId id) -> std::optional<bool> {
+      const raft::Progress* const member = core.progress(id);
+      return id == core.id() ||
+             (member != nullptr && member->silent_ticks < view.asked_ticks && member->match_index() >= stored);
+    };
+    return raft::quorum_vote(raft::Configuration{goal, {}}, counts) == raft::VoteResult::won;
   };
-  return removes && raft::quorum_vote(raft::Configuration{goal, {}}, has_answered) != raft::VoteResult::won;
+  if (has_majority(view.asked_commit)) return std::nullopt;
+  return has_majority(Index{})
+             ? "too few of the wanted voters have caught up. Nothing was changed. Check their disks and the network"
+             : "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them "
+               "first";
 }
 
 ChangeAnswer propose(const LeaderView& view, std::vector<MemberInfo> members) {
-  if (removes_too_early(view, members)) {
-    return later(
-        "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them first");
-  }
+  if (auto why = why_too_early(view, members)) return later(std::move(*why));
   auto position = view.core.propose_configuration(raft::Configuration{std::move(members), {}}, view.time);
   if (position)
     return {Verdict::appended, *position, Error(Errc::overloaded, "the change is not yet durable on a majority")};
