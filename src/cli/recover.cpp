@@ -59,7 +59,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
     }
     if (!found.last && member::lacks_database(found))
       lines.add("", "last entry {} (term {})", found.log->last_index.value, found.log->last_term.value);
-    if (found.log && found.checkpoint) {
+    if (found.log && found.checkpoint && (found.log->commit_index || found.checkpoint->index)) {
       lines.add("", "at least the entries up to {} are committed",
                 std::max(found.log->commit_index, found.checkpoint->index).value);
     }

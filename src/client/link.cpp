@@ -141,11 +141,12 @@ std::string Link::reasons() const {
   for (const Address& address : addresses_) {
     const auto found = reasons_.find(address);
     const bool present = frames_ && address == addresses_[next_];
-    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
-                        present && state_ == State::up && !has_leader_ ? "is connected, but " + obstacle_
-                        : present                                      ? "it has accepted the connection, but is silent"
-                        : found == reasons_.end()                      ? "not tried yet"
-                                                                       : found->second);
+    text +=
+        fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
+                    present && state_ == State::up && !has_leader_ ? "it has accepted the connection, but " + obstacle_
+                    : present                                      ? "it has accepted the connection, but is silent"
+                    : found == reasons_.end()                      ? "not tried yet"
+                                                                   : found->second);
   }
   return text;
 }
