@@ -105,7 +105,6 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
   parts_.driver.schedule();
   using enum Change::Kind;
   const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
-  if (!asked_ticks_) asked_commit_ = parts_.driver.core().commit_index();
   const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
                                                          .store = parts_.store,
                                                          .applied_index = parts_.store.applied_index(),
@@ -114,12 +113,21 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .patience_ticks = election_ticks(options_),
                                                          .agreement = &parts_.agreement,
                                                          .asked_ticks = asked_ticks_.value_or(0),
-                                                         .asked_commit = asked_commit_,
+                                                         .asked_index = asked_index_,
                                                          .transfers = &transfers_,
                                                          .lacks_space = parts_.lacks_space});
   const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
+  if (may_remove && asks_again && !asked_ticks_) asked_index_ = probe_voters();
   if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;
   return answer;
+}
+
+/// Returns an entry that shows which voters can still store. An idle cluster needs a new one for that.
+Index Leadership::probe_voters() {
+  raft::Core& core = parts_.driver.core();
+  if (core.role() == Role::leader && core.commit_index() == core.last_index() && !parts_.space.shortage().disk)
+    static_cast<void>(core.propose(raft::EntryType::noop, {}, parts_.timekeeper.log_time()));
+  return core.last_index();
 }
 
 std::vector<std::string> Leadership::commands_without_version() {

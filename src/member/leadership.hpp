@@ -68,6 +68,7 @@ class Leadership {
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
   void update_command_sets();
   void sweep();
+  Index probe_voters();
 
   const Parts parts_;
   const Options& options_;
@@ -78,7 +79,7 @@ class Leadership {
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView
-  Index asked_commit_;
+  Index asked_index_;
 };
 
 }  // namespace flotilla::member

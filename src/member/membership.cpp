@@ -225,7 +225,7 @@ std::optional<std::string> why_too_early(const LeaderView& view, const std::vect
     };
     return raft::quorum_vote(raft::Configuration{goal, {}}, counts) == raft::VoteResult::won;
   };
-  if (has_majority(view.asked_commit)) return std::nullopt;
+  if (has_majority(view.asked_index)) return std::nullopt;
   return has_majority(Index{})
              ? "too few of the wanted voters have caught up. Nothing was changed. Check their disks and the network"
              : "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them "

@@ -41,7 +41,7 @@ struct LeaderView {
   const Agreement* agreement = nullptr;  ///< a voter whose data is wrong does not get it either
   /// For how long this leader has been asked to remove a voter. Only answers from this time show who is still there.
   unsigned asked_ticks = ~0u;
-  Index asked_commit = {};  ///< the commit index at the beginning of that time
+  Index asked_index = {};  ///< the last entry at the beginning of that time
   Transfers* transfers = nullptr;
   /// Whether a voter would refuse commands for lack of space. It gets the leadership only if no other voter can.
   std::function<bool(NodeId)> lacks_space = [](NodeId) { return false; };

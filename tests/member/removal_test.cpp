@@ -171,14 +171,13 @@ TEST_CASE("a removal waits while a voter that is then needed answers, but stores
       std::ranges::find_if(members.all, [&](const auto& one) { return one.get() != leader && one.get() != stalled; });
   members.scheduler.run_for(2s);
   stalled->pause_disk(members.scheduler.now() + 12s);
-  leader->append("list", false, 1s);
-  members.scheduler.run_for(100ms);
   leader->change(Change::remove((*sound)->id()), 30s);
+  members.scheduler.run_for(1s);  // no command has shown the stall yet
   for (int i = 0; i < 10; ++i) {
     leader->append("list", false, 1s);
     members.scheduler.run_for(1s);
   }
-  CHECK(members.history.succeeded() == 11);
+  CHECK(members.history.succeeded() == 10);
   CHECK(members.scheduler.run_until([&] { return leader->status().members.size() == 2; }, 10s));
 }
 
