@@ -104,7 +104,10 @@ struct Arguments {
 /// undoes what the command wrote. As with all commands, a changed function must be a new version: see flotilla::Commands.
 /// Add that version with write() too, and with the same Arguments. Redis clients never run one that you add in another way.
 /// Other callers get a single value as text, and a list in the encoding of RESP2. Only Redis clients can call the commands
-/// that you add with read(). They get your commands only from serve(), and not from `--redis` of run_command_line().
+/// that you add with read().
+///
+/// Pass these commands to serve(). With `--redis` of run_command_line(), nothing is replaced and a read() is unknown.
+/// Clients can still call a write(), but as an ordinary command of the database: it answers with a string, and fails in MULTI.
 ///
 /// They use the tables of the application. Those of Redis keys are in another format, which Redis' own commands read and
 /// write. A transaction (MULTI) can have any commands of Redis, but only one kind of those that you add with write(),

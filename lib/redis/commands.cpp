@@ -151,8 +151,11 @@ Result<Bytes> plain_result(std::string_view replies) {
     case ':':
     case ',': return Bytes(line);
     case '$': return line == "-1" ? Bytes() : Bytes(replies.substr(line.size() + 4, replies.size() - line.size() - 6));
-    default: return Bytes(replies.substr(1));
+    default: break;
   }
+  Bytes whole;
+  convert(replies, 2, whole);
+  return whole;
 }
 
 void flush_tables(Call& call, const std::string& command, std::initializer_list<std::string_view> tables) {

@@ -227,8 +227,8 @@ int run_serve(const ServeWords& words, const Commands& commands) {
     if (!redis) return refuse(redis.error());
     if (std::ranges::any_of(commands.all(), [](const auto& one) { return one.first.starts_with("redis:"); })) {
       log_to_stderr(LogLevel::warning,
-                    "--redis serves only the built-in Redis commands. Those that this program adds with "
-                    "redis::Commands::write() or read() need redis::serve(). See docs/redis.md");
+                    "with --redis, the Redis commands that this program adds work only in part, and replace no "
+                    "built-in ones. Call redis::serve() instead, as docs/redis.md describes");
     }
   }
   if (options.cluster.size() == 1) wait_for_own_cluster(*db);

@@ -17,6 +17,14 @@ TEST_CASE("a logged command of Redis has the same effect in a program that repla
   }
 }
 
+TEST_CASE("callers other than Redis clients get a list as RESP2, and not in its internal form") {
+  const auto mine = [](WriteTxn&, const Args&) {
+    return redis::Reply::list({redis::Reply::number(1.5), redis::Reply::map({})});
+  };
+  testing::Scratch scratch(redis::Commands().write("mine", 0, mine).for_database());
+  CHECK(scratch.command("mine", {}).value() == "*2\r\n$3\r\n1.5\r\n*0\r\n");
+}
+
 TEST_CASE("a read command of the application never gets into the log") {
   const test::RedisServer server;
   test::RedisClient client = server.client();
