@@ -86,12 +86,14 @@ std::optional<NodeId> parse_node_id(std::string_view text) {
 
 std::optional<MemberInfo> parse_member(std::string_view body) {
   auto member = Document::from_json(body);
-  return member ? member_of(member->root()) : std::nullopt;
+  return member && !member->repeats_field() ? member_of(member->root()) : std::nullopt;
 }
 
 Result<std::vector<MemberInfo>> parse_members(std::string_view body) {
   auto list = Document::from_json(body);
   if (!list || !list->root().is_array()) return fail(Errc::invalid_argument, "the body is a JSON array of members");
+  if (list->repeats_field())
+    return fail(Errc::invalid_argument, "a member has the same field twice. Nothing was changed");
   std::vector<MemberInfo> members;
   for (const Json& one : list->root()) {
     const auto member = member_of(one);
