@@ -65,7 +65,7 @@ Result<Bytes> run_command(Client& client, const DataWords& words, std::string_vi
 }
 
 std::string json_of(const DataWords& words, std::string_view value) {
-  return without_controls(words.typed ? json_result(Bytes(value), true) : json_bytes(value));
+  return words.typed ? without_controls(json_result(Bytes(value), true)) : json_bytes(value);
 }
 
 void print_value(const DataWords& words, std::string_view value) {
@@ -163,9 +163,7 @@ int run_ls(const DataWords& words) {
     const auto page = client->read(words.table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      const auto shown = words.key_type ? words.key_type->decode(key)
-                         : words.json   ? without_controls(json_bytes(key))
-                                        : in_quotes(key);
+      const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
       if (!shown) return refuse(shown.error());
       print(stdout, words.json
                         ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"

@@ -3,6 +3,7 @@
 #include <ctime>
 
 #include "base/printable.hpp"
+#include "cli/bytes.hpp"
 #include "client/json.hpp"
 #include "flotilla/call_json.hpp"
 
@@ -74,11 +75,11 @@ std::string exact_time_text(LogTime time) {
 }
 
 std::string json_bytes(std::string_view bytes) {
-  return json_result(Bytes(bytes), false);
+  return without_controls(json_result(Bytes(bytes), false));
 }
 
 bool is_utf8(std::string_view bytes) {
-  return json_bytes(bytes).starts_with('"');
+  return json_result(Bytes(bytes), false).starts_with('"');
 }
 
 std::string json_text(std::string_view text) {
