@@ -52,7 +52,7 @@ std::vector<Problem> problems_of_machine(std::string_view name, const Status& st
            "Correct the clock that is wrong. Reads of Redis clients use it to decide which keys have expired.");
   }
   if (leads(status) && status.time_ahead > time_ahead_max) {
-    report(fmt::format("The time that commands see is {} s ahead, because the clock of an earlier leader was wrong.",
+    report(fmt::format("The time that commands see is {} s ahead, because a clock is or was wrong.",
                        std::chrono::duration_cast<seconds>(status.time_ahead).count()),
            "Check the clocks of all members. The time is right again when the clocks have caught up.");
   }

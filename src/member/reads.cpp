@@ -85,7 +85,8 @@ void Reads::tick(Duration now, bool leader_known, std::string_view why_no_leader
     }
     Barrier late = std::move(at->second);
     at = waiting_.erase(at);
-    end(late, fail(Errc::timeout, "this member did not apply the index in time; it may be far behind"));
+    end(late,
+        fail(Errc::timeout, "this member did not apply the index in time; it may be far behind, or wait for a repair"));
   }
   std::move(unanswered_.begin(), unanswered_.end(), std::back_inserter(gathering_));
   unanswered_.clear();

@@ -166,7 +166,10 @@ class Txn:
         self._lease = lease
 
     def table(self, name, *, duplicates=False):
-        """Returns a table. The first write creates it. With `duplicates`, each key has a sorted set of values."""
+        """Returns a table. The first write creates it. With `duplicates`, each key has a sorted set of values.
+
+        A command must pass `duplicates=True` each time it opens such a table, even to read.
+        """
         return Table(self._lease, self._output(_c.Handle, library.flotilla_txn_table, _c.text(name), bool(duplicates)))
 
     def index(self):
