@@ -219,9 +219,9 @@ std::optional<std::string> why_too_early(const LeaderView& view, const std::vect
   if (!removes) return std::nullopt;
   const auto has_majority = [&](Index stored) {
     const auto counts = [&](NodeId id) -> std::optional<bool> {
+      if (id == core.id()) return view.asked_ticks > 0 && core.facts().stable_index >= stored;
       const raft::Progress* const member = core.progress(id);
-      return id == core.id() ||
-             (member != nullptr && member->silent_ticks < view.asked_ticks && member->match_index() >= stored);
+      return member != nullptr && member->silent_ticks < view.asked_ticks && member->match_index() >= stored;
     };
     return raft::quorum_vote(raft::Configuration{goal, {}}, counts) == raft::VoteResult::won;
   };

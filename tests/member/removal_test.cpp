@@ -181,4 +181,18 @@ TEST_CASE("a removal waits while a voter that is then needed answers, but stores
   CHECK(members.scheduler.run_until([&] { return leader->status().members.size() == 2; }, 10s));
 }
 
+TEST_CASE("a leader whose own disk has stalled removes no voter that is then needed") {
+  Members members;
+  SimMember* const leader = members.leader();
+  SimMember* const follower = members.follower();
+  REQUIRE(leader != nullptr);
+  members.scheduler.run_for(2s);
+  leader->pause_disk(members.scheduler.now() + 60s);
+  follower->change(Change::remove(follower->id()), 30s);
+  members.scheduler.run_for(15s);
+  follower->append("list", false, 5s);
+  members.scheduler.run_for(5s);
+  CHECK(members.history.succeeded() == 1);
+}
+
 TEST_SUITE_END();
