@@ -227,6 +227,17 @@ class Assessment {
     return false;
   }
 
+  /// Whether the leader has begun a change whose voters have no majority that works.
+  bool waits_for_next_voters() const {
+    if (!leads(best_) || best_.next_members.empty()) return false;
+    const auto helps = [&](const MemberInfo& next) {
+      const auto works = [&](const MemberHealth& one) { return one.info.id == next.id && one.works; };
+      return next.voter && (leader_hears(next) || std::ranges::any_of(health_.members, works));
+    };
+    return 2 * std::ranges::count_if(best_.next_members, helps) <=
+           std::ranges::count_if(best_.next_members, &MemberInfo::voter);
+  }
+
   /// Returns whether commands succeed.
   bool judge_cluster() {
     if (leads(best_) && best_.refusing) {
@@ -250,6 +261,10 @@ class Assessment {
                          health_.needed, health_.voters,
                          health_.working == 0 ? "none works" : "only " + count(health_.working, "works", "work")),
              what_restores_a_majority());
+      return false;
+    }
+    if (waits_for_next_voters()) {
+      report("Commands wait, because too few of the voters after the change work.");
       return false;
     }
     // After a quick restart, the others may still name their former leader.
@@ -429,7 +444,7 @@ class Assessment {
              "It catches up by itself. Do not restart another member until then.");
     } else if (member.info.joining) {
       report(fmt::format("{} is joining, and receives the data.", name),
-             "Do not restart another member until it is a voter.");
+             "Do not stop another member until it is a voter.");
     }
     for (const Problem& one : problems_of_machine(name, status)) health_.problems.push_back(one);
   }

@@ -187,7 +187,7 @@ TEST_CASE("a member with an empty directory takes its old place, and no other ma
   CHECK(health.condition == Condition::degraded);
   CHECK(health.may_fail == 0);
   CHECK(health.problems.size() == 1);
-  says(health, "c is joining, and receives the data. Do not restart another member until it is a voter.");
+  says(health, "c is joining, and receives the data. Do not stop another member until it is a voter.");
 }
 
 TEST_CASE("an empty member that was ready to form a cluster does not count as a member of another one") {
@@ -532,6 +532,15 @@ TEST_CASE("an unfinished change is named, because the cluster may need its new v
   says(assess(cluster.answers), "If it takes effect, the voters are a, b, d.");
   cluster[2].commit_index = Index{200};  // the first member is out of date
   CHECK_FALSE(unfinished_change(assess(cluster.answers).members));
+}
+
+TEST_CASE("a cluster is unavailable while a change waits for a voter that stores nothing") {
+  Cluster cluster;
+  cluster[0].progress[0].stalled = 20s;
+  cluster[0].next_members = {cluster.members[0], cluster.members[2]};
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+  cluster[0].next_members = {cluster.members[0], cluster.members[1]};
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
 }
 
 TEST_CASE("advice names a member by its id if another one has the same address") {
