@@ -92,8 +92,7 @@ std::optional<MemberInfo> parse_member(std::string_view body) {
 Result<std::vector<MemberInfo>> parse_members(std::string_view body) {
   auto list = Document::from_json(body);
   if (!list || !list->root().is_array()) return fail(Errc::invalid_argument, "the body is a JSON array of members");
-  if (list->repeats_field())
-    return fail(Errc::invalid_argument, "a member has the same field twice. Nothing was changed");
+  if (list->repeats_field()) return fail(Errc::invalid_argument, "a member has the same field twice");
   std::vector<MemberInfo> members;
   for (const Json& one : list->root()) {
     const auto member = member_of(one);
