@@ -103,6 +103,9 @@ class Assessment {
     const MemberProgress* known = progress(info.id);
     return info.id == best_.node_id || (known != nullptr && known->silent < silence_max && known->stalled < stall_max);
   }
+  bool helps_leader(const MemberHealth& member) const {
+    return leader_hears(member.info) && !(member.status && has_hanging_disk(*member.status));
+  }
 
   /// Returns why a member that answers this program does not help the leader; empty if it helps.
   std::string cut_off(const Status& member) const {
@@ -156,7 +159,7 @@ class Assessment {
     if (info.voter) {
       ++health_.voters;
       health_.working += member.works ? 1 : 0;
-      heard_ += leader_hears(info) && !(member.status && has_hanging_disk(*member.status)) ? 1 : 0;
+      heard_ += helps_leader(member) ? 1 : 0;
       lost_ += member.lost ? 1 : 0;
     }
     health_.members.push_back(std::move(member));
@@ -227,12 +230,13 @@ class Assessment {
     return false;
   }
 
-  /// Whether the leader has begun a change whose voters have no majority that works.
+  /// Whether the leader has begun a change, and too few of the future voters work.
   bool waits_for_next_voters() const {
     if (!leads(best_) || best_.next_members.empty()) return false;
     const auto helps = [&](const MemberInfo& next) {
-      const auto works = [&](const MemberHealth& one) { return one.info.id == next.id && one.works; };
-      return next.voter && (leader_hears(next) || std::ranges::any_of(health_.members, works));
+      const auto known =
+          std::ranges::find(health_.members, next.id, [](const MemberHealth& one) { return one.info.id; });
+      return next.voter && (known == health_.members.end() ? leader_hears(next) : known->works || helps_leader(*known));
     };
     return 2 * std::ranges::count_if(best_.next_members, helps) <=
            std::ranges::count_if(best_.next_members, &MemberInfo::voter);
@@ -264,7 +268,7 @@ class Assessment {
       return false;
     }
     if (waits_for_next_voters()) {
-      report("Commands wait, because too few of the voters after the change work.");
+      report("Commands wait, because too few of the future voters work.");
       return false;
     }
     // After a quick restart, the others may still name their former leader.

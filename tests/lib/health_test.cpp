@@ -543,6 +543,13 @@ TEST_CASE("a cluster is unavailable while a change waits for a voter that stores
   CHECK(assess(cluster.answers).condition == Condition::unavailable);
 }
 
+TEST_CASE("a cluster is unavailable while a change waits for a leader whose disk hangs") {
+  Cluster cluster;
+  cluster[0].log_waiting = 20s;
+  cluster[0].next_members = {cluster.members[0]};
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
 TEST_CASE("advice names a member by its id if another one has the same address") {
   Cluster cluster;
   cluster[0].members.push_back({NodeId{4}, "c", false, true});
