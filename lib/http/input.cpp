@@ -64,7 +64,7 @@ Result<Steps> parse_batch(std::string_view body) {
     return fail(Errc::invalid_argument,
                 R"(the body is a JSON array of steps, such as [{"op":"put","table":"t","key":"k","value":"v"}])");
   }
-  // Two steps that have run together would lose the first one, which may be a condition.
+  // A missing "},{" merges two steps. That would drop the first one, which may be a condition.
   if (steps->repeats_field())
     return fail(Errc::invalid_argument, "a step has the same field twice. Nothing was changed");
   Steps call;

@@ -39,8 +39,9 @@ class Builder final : public Json::json_sax_t {
   bool end_array() override { return leave(); }
   bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
   bool key(std::string& name) override {
-    repeats_field_ = repeats_field_ || open_.back()->contains(name);
-    next_ = &(*open_.back())[name];
+    const auto [field, is_new] = open_.back()->emplace(name, nullptr);
+    repeats_field_ = repeats_field_ || !is_new;
+    next_ = &*field;
     dismantle(*next_);
     bytes_ += node_bytes;
     return true;

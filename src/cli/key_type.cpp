@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
-#include "cli/bytes.hpp"
+#include "cli/report.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/keys.hpp"
 
@@ -42,7 +42,7 @@ bool read_part(KeyReader& in, std::string& json, bool last) {
   if constexpr (std::is_integral_v<T>) {
     json = std::to_string(value);
   } else {
-    json = without_controls(json_result(value, false));
+    json = json_bytes(value);
   }
   return true;
 }
@@ -66,7 +66,7 @@ Result<KeyType> KeyType::parse(std::string_view names) {
     const auto part = std::ranges::find(key_parts, name, &Part::name);
     if (part == key_parts.end()) {
       return fail(Errc::invalid_argument,
-                  fmt::format("{} is not a type of a key. Use string, i8 to i64, or u8 to u64", in_quotes(name)));
+                  fmt::format("{} is not a key type. Use string, i8 to i64, or u8 to u64", in_quotes(name)));
     }
     type.parts_.push_back(&*part);
     begin += name.size() + 1;
