@@ -162,7 +162,7 @@ TEST_CASE("a voter is not removed if another one has just died and the rest woul
   CHECK(members.leader() != nullptr);
 }
 
-TEST_CASE("a removal waits while a voter that is then needed answers, but stores nothing") {
+TEST_CASE("a removal waits while a remaining voter answers, but stores nothing") {
   Members members;
   SimMember* const leader = members.leader();
   SimMember* const stalled = members.follower();
@@ -171,13 +171,20 @@ TEST_CASE("a removal waits while a voter that is then needed answers, but stores
       std::ranges::find_if(members.all, [&](const auto& one) { return one.get() != leader && one.get() != stalled; });
   members.scheduler.run_for(2s);
   stalled->pause_disk(members.scheduler.now() + 12s);
+  unsigned earlier = 0;
+  SUBCASE("in an idle cluster") {}
+  SUBCASE("after a command that the voter lacks") {
+    leader->append("list", false, 1s);
+    members.scheduler.run_for(100ms);
+    earlier = 1;
+  }
   leader->change(Change::remove((*sound)->id()), 30s);
-  members.scheduler.run_for(1s);  // no command has shown the stall yet
+  members.scheduler.run_for(1s);
   for (int i = 0; i < 10; ++i) {
     leader->append("list", false, 1s);
     members.scheduler.run_for(1s);
   }
-  CHECK(members.history.succeeded() == 10);
+  CHECK(members.history.succeeded() == earlier + 10);
   CHECK(members.scheduler.run_until([&] { return leader->status().members.size() == 2; }, 10s));
 }
 
