@@ -296,7 +296,9 @@ class Assessment {
       return one.status && one.status->leader && !one.status->cannot_forward;
     };
     if (leads(best_) || std::ranges::any_of(health_.members, forwards)) return true;
-    report("The leader does not answer, and no member that answers can pass calls on to it.");
+    report("The leader does not answer, and no member that answers can pass calls on to it.",
+           "If this lasts, check the leader's network, its MTU and its credentials. If the other voters are a "
+           "majority, you can also stop the leader, so that they elect a new one.");
     return false;
   }
 

@@ -139,6 +139,10 @@ void Forwarding::link_changed(std::optional<Error> failure) {
   if (!failure_) failing_since_ = context_.loop.now();
   if (failure && !failure_) breaks_ = {recent_breaks() + 1, context_.loop.now(), failure->message()};
   failure_ = std::move(failure);
+  if (const auto why = failure_ ? trouble() : std::nullopt) {
+    troubles_.write(context_.loop.now(), context_.log_sink, LogLevel::warning, "calls may not reach {}: {}",
+                    leader_address_, why->message());
+  }
   events_.link(!failure_);
 }
 
@@ -154,7 +158,7 @@ std::optional<Error> Forwarding::trouble() const {
     return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
   if (recent_breaks() < breaks_max) return std::nullopt;
   return Error(Errc::no_leader,
-               fmt::format("its connection to the leader keeps breaking ({}). Check the network between "
+               fmt::format("the connection to the leader keeps breaking ({}). Check the network between "
                            "them, and whether it drops large packets (MTU)",
                            breaks_.reason));
 }

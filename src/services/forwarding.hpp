@@ -82,6 +82,7 @@ class Forwarding final : public Service {
   } breaks_;
   std::unordered_map<net::LinkServer::ConnectionId, net::Hello> senders_;
   RareLine malformed_;
+  RareLine troubles_;
   net::LinkServer server_;
 };
 

@@ -384,6 +384,7 @@ TEST_CASE("a cluster is unavailable if its leader is silent, and no other member
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
   says(health, "no member that answers can pass calls on to it");
+  says(health, "stop the leader");
 }
 
 TEST_CASE("a member that has moved while the majority is down is named with both addresses") {

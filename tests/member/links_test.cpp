@@ -40,7 +40,10 @@ TEST_CASE("a follower catches up within 4 s after a network outage, although TCP
 }
 
 TEST_CASE("a follower reports a connection to the leader that breaks again and again, but not a single break") {
-  Members members;
+  std::size_t warnings = 0;
+  Members members([&](MemberOptions& options) {
+    options.log_sink = [&](LogLevel, std::string_view line) { warnings += line.starts_with("calls may not reach"); };
+  });
   SimMember* const leader = members.leader();
   SimMember* const follower = members.follower();
   REQUIRE(leader != nullptr);
@@ -53,7 +56,9 @@ TEST_CASE("a follower reports a connection to the leader that breaks again and a
     break_after(20s);
     CHECK_FALSE(follower->status().cannot_forward);
   }
+  CHECK(warnings == 0);
   for (int frequent = 0; frequent < 2; ++frequent) break_after(2s);
+  CHECK(warnings == 1);
   REQUIRE(follower->status().cannot_forward);
   CHECK(follower->status().cannot_forward->message().find("keeps breaking") != std::string::npos);
   members.scheduler.run_for(15s);
