@@ -12,6 +12,19 @@ bool ClientMemory::is_exceeded() const {
   return bytes_ > bytes_max || stranger_bytes_ > std::max(bytes_max / 4, stranger_bytes_min);
 }
 
+void ClientMemory::warn(const LogSink& sink) try {
+  std::unique_lock lock(mutex_);
+  const auto end =
+      expulsions_.next(std::chrono::duration_cast<Duration>(std::chrono::steady_clock::now().time_since_epoch()));
+  lock.unlock();
+  if (!end) return;
+  log_line(sink, LogLevel::warning,
+           "disconnected a client, because unfinished requests and unread replies take too much memory. See "
+           "Options::client_memory_bytes_max{}",
+           *end);
+} catch (const std::bad_alloc&) {  // the line is not worth stopping the member
+}
+
 MemoryAccount::MemoryAccount(std::shared_ptr<ClientMemory> all, std::function<void()> expel)
     : all_(std::move(all)), expel_(std::move(expel)) {
   const std::lock_guard lock(all_->mutex_);

@@ -9,6 +9,7 @@
 #include <mutex>
 #include <unordered_set>
 
+#include "base/rare_line.hpp"
 #include "flotilla/stream_limits.hpp"
 
 namespace flotilla::detail {
@@ -17,6 +18,9 @@ namespace flotilla::detail {
 class ClientMemory {
  public:
   std::atomic<std::size_t> bytes_max = SIZE_MAX;
+
+  /// Logs that a client was expelled, unless a recent line has said so.
+  void warn(const LogSink& sink);
 
  private:
   friend class MemoryAccount;
@@ -29,6 +33,7 @@ class ClientMemory {
   std::size_t bytes_ = 0;                        ///< of these accounts
   std::size_t stranger_bytes_ = 0;               ///< of the strangers among them
   std::size_t leaving_bytes_ = 0;                ///< that expelled clients have not freed yet
+  RareLine expulsions_;
 };
 
 /// One client's part of the ClientMemory. Thread: any.

@@ -176,7 +176,11 @@ void StreamImpl::drop() {
 std::shared_ptr<MemoryAccount> StreamImpl::account() {
   const Lock lock(mutex_);
   std::shared_ptr<MemoryAccount>& account = read_ahead_memory_.account_;
-  if (!account) account = std::make_shared<MemoryAccount>(client_memory_, expulsion());
+  if (account) return account;
+  account = std::make_shared<MemoryAccount>(client_memory_, [expel = expulsion(), gate = gate_, all = client_memory_] {
+    expel();
+    gate->post_or_drop([gate, all] { all->warn(gate->log_sink); });
+  });
   return account;
 }
 

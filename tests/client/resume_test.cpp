@@ -32,6 +32,19 @@ TEST_CASE("a client catches up with more changes than fit into the memory for cl
   test::eventually([&] { return events == 40; });
 }
 
+TEST_CASE("a member logs that it disconnects a client for lack of memory") {
+  std::atomic<bool> warned = false;
+  test::Cluster cluster(1, [&](Options& options) {
+    options.client_memory_bytes_max = 2u << 20;
+    options.log_sink = [&](LogLevel, std::string_view line) {
+      if (line.starts_with("disconnected a client")) warned = true;
+    };
+  });
+  Client client = Client::open(cluster[0].client_options()).value();
+  const auto call = client.command("put", {"a", std::string(4u << 20, 'x')});
+  test::eventually([&] { return warned.load(); });
+}
+
 TEST_CASE("the first news of a subscription to a prefix have only the keys with that prefix") {
   test::Cluster cluster(1);
   for (const char* const key : {"ann", "bob", "cid"}) REQUIRE(cluster[0].command("put", {key, "1"}).get());
