@@ -148,8 +148,8 @@ struct Status {
   Index first_index;       ///< oldest entry in this member's log
   Index checkpoint_index;  ///< * a restart applies the entries after this one again
 
-  /// * On the leader: how far WriteTxn::time() is ahead of the members' clocks, because the clock of an earlier leader
-  /// was wrong. Until the clocks have caught up, WriteTxn::time() advances at a thousandth of its normal speed.
+  /// * On the leader: how far WriteTxn::time() is ahead of the members' clocks, because a leader's clock was
+  /// ahead earlier. Until the clocks have caught up, WriteTxn::time() advances at a thousandth of its normal speed.
   std::chrono::milliseconds time_ahead{0};
   /// * How far the clock of this machine is ahead of the median of the members' clocks. Negative if it is behind.
   std::chrono::milliseconds clock_ahead{0};

@@ -41,7 +41,7 @@ class RareLine {
     written_ = now;
     pause_ = std::clamp(2 * pause_, first_pause, longest_pause);
     const unsigned others = std::exchange(left_out_, 0);
-    return others == 0 ? std::string() : fmt::format(" ({} others before)", others);
+    return others == 0 ? std::string() : fmt::format(" ({} more since the last such line)", others);
   }
 
  private:

@@ -102,7 +102,7 @@ TEST_CASE("strangers cannot fill the log") {
   CHECK(lines.size() == 1);
   come(1);
   REQUIRE(lines.size() == 2);
-  CHECK(lines[1].find("99 others before") != std::string::npos);
+  CHECK(lines[1].find("99 more since") != std::string::npos);
 }
 
 TEST_CASE("silent connections from one address take at most the places of that address (H6)") {
