@@ -10,21 +10,21 @@ namespace {
 
 constexpr Duration look_interval = std::chrono::seconds(10);
 /// Shortest time between two compactions, even if the first one failed.
-constexpr Duration pause = std::chrono::minutes(10);
+constexpr Duration compaction_pause = std::chrono::minutes(10);
 constexpr Duration short_pause = std::chrono::minutes(1);
 /// A member is idle if it has applied at most this many entries since the last look.
 constexpr std::uint64_t quiet_entries = 1000;
 /// Smaller files are not worth the work.
 constexpr std::uint64_t file_bytes_min = 24u << 20;
 /// Within this time, a checkpoint usually makes room in a full map.
-constexpr Duration patience = std::chrono::seconds(2);
+constexpr Duration compaction_patience = std::chrono::seconds(2);
 
 }  // namespace
 
 /// A large value needs adjacent pages, so a map can be full although many pages are free.
 bool IdleCompaction::is_stuck(bool map_is_full) {
   const Index applied = store_.applied_index();
-  if (std::exchange(stuck_after_, applied) != applied || !map_is_full) stuck_at_ = loop_.now() + patience;
+  if (std::exchange(stuck_after_, applied) != applied || !map_is_full) stuck_at_ = loop_.now() + compaction_patience;
   if (loop_.now() < stuck_at_) return false;
   stuck_at_ = loop_.now() + short_pause;
   const std::uint64_t file = store_.file_bytes();
@@ -46,7 +46,7 @@ bool IdleCompaction::due(Space::Shortage shortage) {
   const std::uint64_t contents = store_.contents_bytes();
   const std::uint64_t growth = shortage.disk ? 0 : 3 * Checkpoints::growth_allowed(store_, options_);
   if (file < 2 * (contents + growth)) return false;
-  next_look_ = loop_.now() + (shortage.disk ? short_pause : pause);
+  next_look_ = loop_.now() + (shortage.disk ? short_pause : compaction_pause);
   return true;
 }
 

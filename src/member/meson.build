@@ -5,7 +5,7 @@ member_lib = static_library('member', 'absent_members.cpp', 'agreement.cpp', 'an
   'proposals.cpp', 'reads.cpp', 'recently.cpp', 'recover.cpp', 'replay.cpp', 'requests.cpp', 'restore.cpp', 'retention.cpp', 'runs.cpp',
   'salvage.cpp', 'silent_voters.cpp', 'snapshots.cpp',
   'space.cpp', 'space_watch.cpp', 'start.cpp', 'status_board.cpp', 'subscriber.cpp', 'subscriber_index.cpp', 'subscriptions.cpp', 'timekeeper.cpp', 'timers.cpp', 'unfinished.cpp',
-  override_options: ['unity_size=10'],  # Meson 1.0 fails if the number of sources is a multiple of this
+  override_options: large_units,
   dependencies: [log_dep, services_dep])
 member_dep = declare_dependency(link_with: member_lib, dependencies: [log_dep, services_dep])
 flotilla_parts += member_lib

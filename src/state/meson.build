@@ -4,7 +4,7 @@ state_lib = static_library('state', 'backup.cpp', 'batch.cpp', 'checkpoint.cpp',
   'observed_commands.cpp', 'page.cpp', 'pages_in_use.cpp', 'payload.cpp', 'requests.cpp',
   'rows.cpp', 'sessions.cpp', 'shape.cpp', 'snapshot.cpp', 'space.cpp', 'state_machine.cpp', 'store.cpp',
   'timers.cpp', 'tree_search.cpp', 'txn.cpp', 'txn_state.cpp', 'verification.cpp', 'voter_shapes.cpp', 'write_txn_state.cpp',
-  override_options: ['unity_size=9'],  # Meson 1.0 fails if the number of sources is a multiple of this
+  override_options: large_units,
   dependencies: [files_dep, raft_dep, lmdb_dep, msgpack_dep, xxhash_dep])
 state_dep = declare_dependency(link_with: state_lib, dependencies: [files_dep, raft_dep, lmdb_dep, xxhash_dep])
 flotilla_parts += [state_lib]
