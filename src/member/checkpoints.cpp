@@ -6,6 +6,7 @@
 #include <limits>
 #include <utility>
 
+#include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "state/new_checkpoint.hpp"
 
@@ -87,6 +88,15 @@ void Checkpoints::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   // It stays as it is during the next attempt, so that commands are not accepted for a moment each time.
   if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
+  if (!running_ && !waiting_.empty() && store_.damage()) {
+    answer(
+        waiting_.size(),
+        fail(
+            Errc::damaged,
+            fmt::format(
+                "no checkpoint was taken, because the database is damaged, and the last one may still be sound. See {}",
+                damage_page)));
+  }
   if (due()) return begin();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
 }

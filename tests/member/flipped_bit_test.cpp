@@ -203,6 +203,7 @@ TEST_CASE("an only voter that has found damage keeps its log, and finds the dama
   const TempDir directory;
   Options options = test_options(directory / "data");
   short_log(options);
+  options.checkpoint_log_bytes = 10'000;  // each filler makes a checkpoint due
   options.verify_bytes_max = 0;
   {
     DB db = DB::open(options, test_commands()).value();
@@ -212,7 +213,6 @@ TEST_CASE("an only voter that has found damage keeps its log, and finds the dama
     eventually([&] { return db.status().diverged.has_value(); });
     for (int i = 0; i < 30; ++i) REQUIRE(db.command("put", {"filler", std::string(20'000, 'f')}).get());
     const Index filled = db.status().last_index;
-    REQUIRE(db.checkpoint().get());
     eventually([&] { return db.status().checkpoint_index >= filled; });
     REQUIRE(db.command("put", {"bob", "1"}).get());  // a trim would have been before this write
     CHECK(db.status().first_index == Index{1});
@@ -247,6 +247,7 @@ TEST_CASE("damage is remembered even if the database is closed at once") {
 TEST_CASE("known damage is not forgotten when a command copies the value and clears its table") {
   const TempDir directory;
   Options options = test_options(directory / "data");
+  options.checkpoint_log_bytes = 10'000;
   Commands commands = test_commands();
   commands.add("archive", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     txn.table("archive").put("alice", *txn.table("t").get("alice"));
@@ -260,14 +261,16 @@ TEST_CASE("known damage is not forgotten when a command copies the value and cle
     REQUIRE_FALSE(db.backup(directory / "backup").get());
     REQUIRE(db.command("archive", {}).get());
     CHECK_FALSE(db.backup(directory / "backup").get());
-    REQUIRE(db.checkpoint().get());
+    const Index archived = db.status().applied_index;
+    REQUIRE(db.command("put", {"filler", std::string(20'000, 'f')}).get());  // makes a checkpoint due
+    eventually([&] { return db.status().checkpoint_index >= archived; });
   }
   CHECK_FALSE(DB::open(options, commands));
   REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
   CHECK(DB::open(options, commands));
 }
 
-TEST_CASE("closing a damaged database keeps its last sound checkpoint") {
+TEST_CASE("a damaged database keeps its last sound checkpoint when it is asked for a new one, or closed") {
   const TempDir directory;
   const Options options = test_options(directory / "data");
   {
@@ -277,6 +280,8 @@ TEST_CASE("closing a damaged database keeps its last sound checkpoint") {
     put_balance(db);
     flip_balance(options.data_dir);
     REQUIRE_FALSE(db.backup(directory / "backup").get());
+    const auto taken = db.checkpoint().get();
+    CHECK((!taken && taken.error() == Errc::damaged));
   }
   DB db = DB::open(options, test_commands()).value();
   CHECK(get(db, "alice") == "balance 100");
