@@ -41,8 +41,8 @@ Options start_options(const ReplayOptions& options) {
 }
 
 Error begins_too_late(const std::filesystem::path& member_dir) {
-  return {Errc::invalid_argument, fmt::format("the log of {} begins after the time that is wanted. Use a member with a "
-                                              "longer log, or restore a backup from before that time",
+  return {Errc::invalid_argument, fmt::format("the log of {} begins after the point that is wanted. Use a member with "
+                                              "a longer log, or restore a backup from before that point",
                                               member_dir.string())};
 }
 
@@ -150,6 +150,7 @@ Result<void> History::check_continues(Index index, Term term, std::string_view b
   const Index last = log_->last_index();
   if (options_.last_time && Index{1} < first && first <= last && wanted_time_ == 0 && index.next() != first)
     return fail(begins_too_late(options_.member_dir));
+  if (wanted_.next() < first) return fail(begins_too_late(options_.member_dir));
   if (index > last) {
     return fail(Errc::not_found,
                 fmt::format("{} ends at entry {}, but the log of {} ends at entry {} already. Use the log of another "

@@ -381,6 +381,9 @@ TEST_CASE("a replay is refused if the log does not continue the backup") {
     }
     options.backup = past.dir / "backup";
     CHECK(refusal("the entries " + std::to_string(past.backup.value + 1) + " to ") == make_error_code(Errc::not_found));
+    options.last_index = past.backup;
+    CHECK(refusal("restore a backup from before") == make_error_code(Errc::invalid_argument));
+    options.last_index.reset();
     options.last_time = LogTime(1s);
     CHECK(refusal("restore a backup from before") == make_error_code(Errc::invalid_argument));
     options.backup.clear();
