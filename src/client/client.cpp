@@ -230,7 +230,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     Error error(code, std::string(in.rest()));
     if (error == Errc::timeout && renew(id)) return;
     if (can_repeat(id, error)) return link_->leave(client::reason_to_leave(error));  // send_all() repeats it
-    if (error == Errc::shutting_down) error = Error(Errc::no_leader, "the member is closing; try again");
+    if (error == Errc::shutting_down) error = Error(Errc::no_leader, "the member is closing");
     finish(id, fail(std::move(error)), true);
   }
 

@@ -19,9 +19,7 @@ void ClientMemory::warn(const LogSink& sink) try {
   lock.unlock();
   if (!end) return;
   log_line(sink, LogLevel::warning,
-           "disconnected a client, because unfinished requests and unread replies take too much memory. See "
-           "Options::client_memory_bytes_max{}",
-           *end);
+           "disconnected a client, because clients hold too much memory. See Options::client_memory_bytes_max{}", *end);
 } catch (const std::bad_alloc&) {  // the line is not worth stopping the member
 }
 

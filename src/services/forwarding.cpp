@@ -157,10 +157,9 @@ std::optional<Error> Forwarding::trouble() const {
   if (failure_ && context_.loop.now() - failing_since_ >= patience)
     return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
   if (recent_breaks() < breaks_max) return std::nullopt;
-  return Error(Errc::no_leader,
-               fmt::format("the connection to the leader keeps breaking ({}). Check the network between "
-                           "them, and whether it drops large packets (MTU)",
-                           breaks_.reason));
+  return Error(Errc::no_leader, fmt::format("the connection to the leader keeps breaking ({}). Check the network, and "
+                                            "whether it drops large packets (MTU)",
+                                            breaks_.reason));
 }
 
 std::size_t Forwarding::send(const std::vector<ForwardedCall>& calls) {
