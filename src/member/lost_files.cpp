@@ -59,6 +59,12 @@ bool save_elsewhere(Started& started, const Options& options, const Error& why) 
 void write_database_again(files::FileSystem& files, Started& started, const Options& options) {
   Result<void> done = started.store->write_files_again();
   if (done && is_missing(files, state_path(options.data_dir))) done = started.directory->link_again();
+  if (done && started.store->damage()) {
+    return log_line(options.log_sink, LogLevel::warning,
+                    "the files of the database were written again. Restart this member. If that is refused because of "
+                    "the damage found earlier, see {}",
+                    damage_page);
+  }
   if (done) {
     return log_line(
         options.log_sink, LogLevel::warning,
