@@ -40,10 +40,10 @@ Options start_options(const ReplayOptions& options) {
   return result;
 }
 
-Error begins_too_late(const std::filesystem::path& member_dir) {
-  return {Errc::invalid_argument, fmt::format("the log of {} begins after the point that is wanted. Use a member with "
-                                              "a longer log, or restore a backup from before that point",
-                                              member_dir.string())};
+Error begins_too_late(const std::filesystem::path& member_dir, Index first) {
+  return {Errc::not_found, fmt::format("the log of {} begins at entry {}, after the point that is wanted. Use a member "
+                                       "with a longer log, or restore a backup from that point or earlier",
+                                       member_dir.string(), first.value)};
 }
 
 }  // namespace
@@ -149,8 +149,8 @@ Result<void> History::check_continues(Index index, Term term, std::string_view b
   const Index first = log_->first_index();
   const Index last = log_->last_index();
   if (options_.last_time && Index{1} < first && first <= last && wanted_time_ == 0 && index.next() != first)
-    return fail(begins_too_late(options_.member_dir));
-  if (wanted_.next() < first) return fail(begins_too_late(options_.member_dir));
+    return fail(begins_too_late(options_.member_dir, first));
+  if (wanted_.next() < first) return fail(begins_too_late(options_.member_dir, first));
   if (index > last) {
     return fail(Errc::not_found,
                 fmt::format("{} ends at entry {}, but the log of {} ends at entry {} already. Use the log of another "
@@ -287,7 +287,7 @@ Result<Index> History::last_wanted(const state::Applied& base) {
                     options_.last_index->value, options_.member_dir.string(), committed_.value));
   }
   if (options_.last_time && base.time > microseconds_of(*options_.last_time)) {
-    return fail(begins_too_late(options_.member_dir));
+    return fail(begins_too_late(options_.member_dir, recovered.first_index));
   }
   if (options_.last_time && base.time == 0 && wanted_time_ == 0) {
     return fail(Errc::invalid_argument, fmt::format("the cluster of {} had no data yet at the time that is wanted",

@@ -241,7 +241,7 @@ TEST_CASE("a replay begins with the checkpoint if the log no longer has its firs
   }
   options.checkpoint_interval = 1h;
   DB db = open_db(options);
-  const Index oldest = call(db, "put", {"key", "1"});
+  call(db, "put", {"key", "1"});
   const Index wanted = call(db, "put", {"key", "2"});
   const std::uint64_t expected = data_hash(db);
   call(db, "put", {"key", "3"});
@@ -252,7 +252,7 @@ TEST_CASE("a replay begins with the checkpoint if the log no longer has its firs
   CHECK(data_hash(test_options(dir / "past")) == expected);
 
   replayed.new_dir = dir / "older";
-  replayed.last_index = Index{oldest.value - 20};
+  replayed.last_index = db.status().checkpoint_index.previous();
   const auto refused = replay(replayed, test_commands());
   REQUIRE_FALSE(refused);
   CHECK(mentions(refused.error(), "already includes"));
@@ -382,12 +382,12 @@ TEST_CASE("a replay is refused if the log does not continue the backup") {
     options.backup = past.dir / "backup";
     CHECK(refusal("the entries " + std::to_string(past.backup.value + 1) + " to ") == make_error_code(Errc::not_found));
     options.last_index = past.backup;
-    CHECK(refusal("restore a backup from before") == make_error_code(Errc::invalid_argument));
+    CHECK(refusal("restore a backup from that point") == make_error_code(Errc::not_found));
     options.last_index.reset();
     options.last_time = LogTime(1s);
-    CHECK(refusal("restore a backup from before") == make_error_code(Errc::invalid_argument));
+    CHECK(refusal("restore a backup from that point") == make_error_code(Errc::not_found));
     options.backup.clear();
-    CHECK(refusal("restore a backup from before") == make_error_code(Errc::invalid_argument));
+    CHECK(refusal("restore a backup from that point") == make_error_code(Errc::not_found));
   }
   SUBCASE("the directory of the member is named as the new one") {
     options.new_dir = options.member_dir / "past";
