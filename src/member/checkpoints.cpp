@@ -89,13 +89,9 @@ void Checkpoints::tick() {
   // It stays as it is during the next attempt, so that commands are not accepted for a moment each time.
   if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
   if (!running_ && !waiting_.empty() && store_.damage()) {
-    answer(
-        waiting_.size(),
-        fail(
-            Errc::damaged,
-            fmt::format(
-                "no checkpoint was taken, because the database is damaged, and the last one may still be sound. See {}",
-                damage_page)));
+    answer(waiting_.size(),
+           fail(Errc::damaged,
+                fmt::format("no checkpoint was taken, because the database is damaged. See {}", damage_page)));
   }
   if (due()) return begin();
   if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});

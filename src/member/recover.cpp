@@ -95,8 +95,9 @@ std::string advice_without_database(const Examination& found, const std::vector<
       survivors.size() > 1 ? ", and is the newest usable one" : "", found.directory.string(),
       is_complete ? "" : " --backup FILE",
       is_complete ? "" : advice_for_backup(found.log->first_index.previous(), survivors),
-      survivors.size() > 1 ? "If that is impossible, leave it out. That loses the commands that only it has"
-                           : "If another member is left, name it too, because it may have newer data");
+      survivors.size() > 1
+          ? "If that is impossible, leave the damaged directory out. That loses the commands that only it has"
+          : "If another member is left, name it too, because it may have newer data");
 }
 
 Result<void> check_survivor(const Examination& found, const std::vector<Examination>& survivors) {
@@ -306,8 +307,8 @@ Result<std::size_t> choose_survivor(const std::vector<Examination>& survivors) {
     if (successor == chosen->configuration.members.end() || named.contains(successor->id)) continue;
     return fail(
         Errc::invalid_argument,
-        fmt::format("another directory has replaced {} at {}, for example while its disk was not mounted; nothing "
-                    "was changed. That one has newer data, so name it instead. If it is lost, leave both out",
+        fmt::format("another directory has replaced {0} at {1}, for example while its disk was not mounted; nothing "
+                    "was changed. That one has newer data, so name it instead. If it is lost, just leave {0} out",
                     other.directory.string(), own->address));
   }
   if (!is_interrupted(*chosen) && can_repair(survivors, *chosen) && is_majority(survivors, chosen->configuration)) {
