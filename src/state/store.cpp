@@ -527,10 +527,8 @@ Result<void> Store::write_files_again() {
       return done;
     }
   }
-  // The newest data of a fenced or damaged store may be wrong, while its last checkpoint is sound.
-  const Checkpoint last = last_checkpoint();
-  const bool keeps_last = fenced() || (env.damage() && inode_of(pages_path(env.directory(), last.copy)) != 0);
-  auto done = keeps_last ? write_checkpoint(env.directory(), last, true, files) : checkpoint();
+  // The newest data of a fenced store may be wrong.
+  auto done = fenced() ? write_checkpoint(env.directory(), last_checkpoint(), true, files) : checkpoint();
   if (done) done = files.sync_directory(env.directory().parent_path());
   parts_->was_written_again = done.has_value();
   return done;

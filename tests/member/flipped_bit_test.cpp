@@ -287,24 +287,23 @@ TEST_CASE("a damaged database keeps its last sound checkpoint when it is asked f
   CHECK(get(db, "alice") == "balance 100");
 }
 
-TEST_CASE("a damaged database keeps its last sound checkpoint when it writes a deleted file again") {
-  for (const std::string name : {"state", "state/checkpoint", "state/data.mdb"}) {
-    CAPTURE(name);
-    const TempDir directory;
-    const Options options = test_options(directory / "data");
-    {
-      DB db = DB::open(options, test_commands()).value();
-      REQUIRE(db.barrier().get());
-      REQUIRE(db.checkpoint().get());
-      put_balance(db);
-      flip_balance(options.data_dir);
-      REQUIRE_FALSE(db.backup(directory / "backup").get());
-      REQUIRE(std::filesystem::remove(options.data_dir / name));
-      eventually([&] { return db.status().fault.has_value(); });
-    }
+TEST_CASE("a damaged database saves its newest commands if its file and its log are deleted") {
+  const TempDir directory;
+  const Options options = test_options(directory / "data");
+  {
     DB db = DB::open(options, test_commands()).value();
-    CHECK(get(db, "alice") == "balance 100");
+    REQUIRE(db.barrier().get());
+    REQUIRE(db.checkpoint().get());
+    put_balance(db);
+    REQUIRE(db.command("put", {"newest", "1"}).get());
+    flip_balance(options.data_dir);
+    REQUIRE_FALSE(db.backup(directory / "backup").get());
+    REQUIRE(std::filesystem::remove(options.data_dir / "state/data.mdb"));
+    std::filesystem::rename(options.data_dir / "log", directory / "gone");
   }
+  REQUIRE(flotilla_program("recover --yes --salvage " + options.data_dir.string()).status == 0);
+  DB db = DB::open(options, test_commands()).value();
+  CHECK(get(db, "newest") == "1");
 }
 
 TEST_CASE("a timer that has changed on the leader's disk does not run on the others") {
