@@ -56,8 +56,17 @@ bool save_elsewhere(Started& started, const Options& options, const Error& why) 
   return false;
 }
 
+/// Whether a restart would find all applied entries after the last checkpoint. Reads the whole log.
+bool log_has_rest(files::FileSystem& files, const Started& started, const Options& options) {
+  if (started.lost_log) return false;
+  const auto chain = log::walk(files, {.directory = log_path(options.data_dir)});
+  return chain && chain->map.first_index() <= started.store->last_checkpoint().index.next() &&
+         chain->map.last_index() >= started.store->applied_index();
+}
+
 void write_database_again(files::FileSystem& files, Started& started, const Options& options) {
-  Result<void> done = started.store->write_files_again();
+  Result<void> done =
+      started.store->write_files_again(started.store->damage() && log_has_rest(files, started, options));
   if (done && is_missing(files, state_path(options.data_dir))) done = started.directory->link_again();
   if (done && started.store->damage()) {
     return log_line(options.log_sink, LogLevel::warning,

@@ -102,20 +102,24 @@ Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, c
   const std::string last_page = encode_last_page(backup, meta->page_bytes());
   if (auto written = (*file)->write_at(copied.bytes, last_page); !written) return written;
   if (auto synced = (*file)->sync(); !synced) return synced;
-  // A copy repeats the damage of its original, and a restore would be too late to find that out.
-  files::CancellableFile checked(**file, cancelled);
-  const auto content = read_content(checked, *meta);
+  auto verified = verify_copy(**file, path, *meta, copied, cancelled);  // a restore would be too late for that
   files::release_cache(**file, copied.bytes);
-  if (!content && content.error() == Errc::damaged && hash_of(**file, backup) != copied.hash) {
-    return fail(Errc::io_error,
-                fmt::format("the disk returns other bytes than were written to {}, so no backup was made. "
-                            "Use another disk",
-                            path.string()));
-  }
-  return content.map([](const Content&) {});
+  return verified;
 }
 
 }  // namespace
+
+Result<void> verify_copy(files::File& file, const std::filesystem::path& path, const MetaPage& meta,
+                         const Copied& copied, const files::Cancelled& cancelled) {
+  files::CancellableFile checked(file, cancelled);
+  const auto content = read_content(checked, meta);
+  if (!content && content.error() == Errc::damaged && hash_of(file, {.bytes = copied.bytes}) != copied.hash) {
+    return fail(Errc::io_error, fmt::format("the disk returns other bytes than were written to {}, so that copy was "
+                                            "discarded. Use another disk",
+                                            path.string()));
+  }
+  return content.map([](const Content&) {});
+}
 
 Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                           const std::function<Result<Copied>(const std::filesystem::path&)>& copy,

@@ -33,6 +33,11 @@ struct Backup {
                                         const std::function<Result<Copied>(const std::filesystem::path&)>& copy,
                                         const files::Cancelled& cancelled = {});
 
+/// Verifies a new compacted copy, which repeats any damage of its original. Errors: damaged, if the original is damaged;
+/// io_error, if only the copy is.
+[[nodiscard]] Result<void> verify_copy(files::File& file, const std::filesystem::path& path, const MetaPage& meta,
+                                       const Copied& copied, const files::Cancelled& cancelled);
+
 /// Reads the last page only. Errors: not_found; version_unsupported; damaged, also if the file is no backup.
 [[nodiscard]] Result<Backup> read_backup(files::FileSystem& files, const std::filesystem::path& path);
 

@@ -110,13 +110,16 @@ Result<void> make_compacted(const Databases& databases, files::FileSystem& files
                             const files::Cancelled& cancelled) {
   const std::filesystem::path path = directory / "data.mdb";
   if (auto made = files.make_directory(directory); !made) return made;
-  if (auto copied = copy_newest(databases, path, reserve_bytes, true, cancelled); !copied) return fail(copied.error());
+  const auto copied = copy_newest(databases, path, reserve_bytes, true, cancelled);
+  if (!copied) return fail(copied.error());
   const auto applied = read_applied(path);
   if (!applied) return fail(applied.error());
   const auto file = files.open(path, files::FileSystem::Mode::read);
   if (!file) return fail(file.error());
   auto meta = read_meta_page(**file);
   if (!meta) return fail(meta.error());
+  // The copy replaces the last checkpoint, which may be the only sound data.
+  if (auto verified = verify_copy(**file, path, *meta, *copied, cancelled); !verified) return verified;
   FLOTILLA_ASSERT(applied->index >= before.index);
   const bool installed = before.installed && before.index == applied->index;
   const Checkpoint checkpoint{applied->index, applied->term, installed, std::move(*meta)};
@@ -509,7 +512,7 @@ FileState Store::file_state() const {
   return parts_->databases.get() == database ? state : FileState::in_place;
 }
 
-Result<void> Store::write_files_again() {
+Result<void> Store::write_files_again(bool log_has_rest) {
   const auto database = parts_->databases.get();
   const Environment& env = database->environment();
   files::FileSystem& files = env.files();
@@ -527,8 +530,11 @@ Result<void> Store::write_files_again() {
       return done;
     }
   }
-  // The newest data of a fenced store may be wrong.
-  auto done = fenced() ? write_checkpoint(env.directory(), last_checkpoint(), true, files) : checkpoint();
+  // The newest data of a fenced or damaged store may be wrong.
+  const Checkpoint last = last_checkpoint();
+  const bool has_pages = inode_of(pages_path(env.directory(), last.copy)).value_or(0) != 0;
+  const bool keeps_last = fenced() || (env.damage() && log_has_rest && has_pages);
+  auto done = keeps_last ? write_checkpoint(env.directory(), last, true, files) : checkpoint();
   if (done) done = files.sync_directory(env.directory().parent_path());
   parts_->was_written_again = done.has_value();
   return done;

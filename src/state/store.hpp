@@ -220,7 +220,8 @@ class Store {
   [[nodiscard]] Result<void> known_loss() const;
   /// Creates the lost files again from the open data file, with a checkpoint of what is applied now. Later commits may not
   /// reach them, so the store must not be changed any more. Requires: no other thread writes to the store.
-  [[nodiscard]] Result<void> write_files_again();
+  /// `log_has_rest`: the log has all applied entries after the last checkpoint, so a damaged database can keep that one.
+  [[nodiscard]] Result<void> write_files_again(bool log_has_rest = false);
   std::uint64_t file_bytes() const;
   /// Free space on its disk. Returns the largest number if the system does not tell.
   std::uint64_t free_disk_bytes() const;

@@ -73,8 +73,8 @@ TEST_CASE("the damage that a backup finds counts even if a compaction has replac
     put_balance(db);
   }
   const auto store = state::Store::open({.directory = directory / "data" / "state", .map_size = 64u << 20}, {}).value();
-  flip_balance(directory / "data");
   REQUIRE(store->compact_to(directory / "copy", 0));
+  flip_balance(directory / "data");
   auto copy = store->open_compacted(directory / "copy").value();
   const auto change_over = [&] {
     if (copy) REQUIRE(store->adopt(*std::exchange(copy, nullptr), [] { return Result<void>(); }));
@@ -82,6 +82,23 @@ TEST_CASE("the damage that a backup finds counts even if a compaction has replac
   };
   CHECK_FALSE(store->backup(directory / "backup", {}, 0, change_over));
   CHECK(store->damage());
+}
+
+TEST_CASE("a compaction finds a value that has changed on the disk, and keeps the last sound checkpoint") {
+  const TempDir directory;
+  const Options options = test_options(directory / "data");
+  {
+    DB db = DB::open(options, test_commands()).value();
+    REQUIRE(db.barrier().get());
+    REQUIRE(db.checkpoint().get());
+    put_balance(db);
+    flip_balance(options.data_dir);
+    const auto compacted = db.compact().get();
+    REQUIRE_FALSE(compacted);
+    CHECK(compacted.error() == Errc::damaged);
+  }
+  DB db = DB::open(options, test_commands()).value();
+  CHECK(get(db, "alice") == "balance 100");
 }
 
 TEST_CASE("a comparison verifies the checksums of an only member") {
@@ -285,6 +302,26 @@ TEST_CASE("a damaged database keeps its last sound checkpoint when it is asked f
   }
   DB db = DB::open(options, test_commands()).value();
   CHECK(get(db, "alice") == "balance 100");
+}
+
+TEST_CASE("a damaged database keeps its last sound checkpoint when it writes a deleted file again") {
+  for (const std::string name : {"state", "state/checkpoint", "state/data.mdb"}) {
+    CAPTURE(name);
+    const TempDir directory;
+    const Options options = test_options(directory / "data");
+    {
+      DB db = DB::open(options, test_commands()).value();
+      REQUIRE(db.barrier().get());
+      REQUIRE(db.checkpoint().get());
+      put_balance(db);
+      flip_balance(options.data_dir);
+      REQUIRE_FALSE(db.backup(directory / "backup").get());
+      REQUIRE(std::filesystem::remove(options.data_dir / name));
+      eventually([&] { return db.status().fault.has_value(); });
+    }
+    DB db = DB::open(options, test_commands()).value();
+    CHECK(get(db, "alice") == "balance 100");
+  }
 }
 
 TEST_CASE("a damaged database saves its newest commands if its file and its log are deleted") {
