@@ -58,6 +58,23 @@ Result<void> check_not_linked(const std::filesystem::path& data_dir) {
 
 }  // namespace
 
+Result<void> check_not_nested(const std::filesystem::path& data_dir) {
+  std::error_code unknown;
+  auto path = std::filesystem::weakly_canonical(std::filesystem::absolute(data_dir, unknown), unknown);
+  for (; path.has_relative_path(); path = path.parent_path()) {
+    const std::string name = path.filename();
+    if (name != "log" && name != "state" && !state::Directory::is_database(name)) continue;
+    const std::filesystem::path outer = path.parent_path();
+    if (!std::filesystem::exists(outer / "node", unknown) || !std::filesystem::exists(outer / "LOCK", unknown))
+      continue;
+    return fail(Errc::invalid_argument,
+                fmt::format("{} belongs to the member in {}, and nothing was changed. To start that member, name its "
+                            "directory. For a new member, name a directory elsewhere",
+                            data_dir.string(), outer.string()));
+  }
+  return {};
+}
+
 pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
   const auto text = files::read_file(files::posix_file_system(), data_dir / "LOCK");
   pid_t pid = 0;

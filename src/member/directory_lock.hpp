@@ -39,4 +39,7 @@ class DirectoryLock {
   NotInherited directory_not_inherited_;
 };
 
+/// Returns invalid_argument if `data_dir` is within the log or a database of another member. No lock prevents that.
+[[nodiscard]] Result<void> check_not_nested(const std::filesystem::path& data_dir);
+
 }  // namespace flotilla::member

@@ -79,6 +79,7 @@ Result<void> make_cluster(const Surroundings& surroundings, const std::filesyste
                           std::string_view verb, const MakeDatabase& make_database) {
   files::FileSystem& files = surroundings.files;
   if (auto unused = check_unused(files, data_dir, verb); !unused) return unused;
+  if (auto apart = check_not_nested(data_dir); !apart) return apart;
   if (auto made = make_durably(files, data_dir); !made) return made;
   const auto lock = DirectoryLock::take(data_dir, files);
   if (!lock) return fail(lock.error());

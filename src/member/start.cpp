@@ -486,6 +486,7 @@ Result<void> check_address(const Options& options, const Started& started) {
 
 Result<Started> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
+  if (auto apart = check_not_nested(options.data_dir); !apart) return fail(apart.error());
   if (auto made = make_durably(files, options.data_dir); !made) return fail(made.error());
   auto lock = DirectoryLock::take(options.data_dir, files);
   if (!lock) return fail(lock.error());

@@ -83,6 +83,15 @@ class Usage(ProgramCase):
         self.assertIn('is a link', self.program.attempt('serve', member.directory, '--listen', member.address).stderr)
         self.assertEqual((self.files / 'other').read_text(), 'precious' * 20)
 
+    def test_no_member_is_created_among_the_files_of_another(self):
+        member = self.member('outer')
+        member.close()
+        before = sorted(member.directory.rglob('*'))
+        for part in 'state', 'state/', 'log', 'log/inner', 'state.7':
+            refusal = self.program.attempt('serve', f'{member.directory}/{part}', '--listen', member.address).stderr
+            self.assertIn(f'belongs to the member in {member.directory.resolve()}', refusal)
+        self.assertEqual(sorted(member.directory.rglob('*')), before)
+
     def test_serve_sets_any_option_by_its_name(self):
         (self.files / 'config').write_text('set = ["entry_bytes_max=5000", "apply_interval_ms=1"]')
         for name, *how in ('line', '--set', 'entry_bytes_max=5000'), ('file', '--config', self.files / 'config'):
