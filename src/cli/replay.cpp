@@ -85,9 +85,10 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
                             "{}\n"
                             "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
                             options.new_dir.string(), exact_time_text(replayed->time), replayed->index.value,
-                            replayed->next_time ? fmt::format("The next entry, which was left out, is of {}.",
-                                                              exact_time_text(*replayed->next_time))
-                                                : "The log has no later entry that is known to be committed.",
+                            replayed->next_time       ? fmt::format("The next entry, which was left out, is of {}.",
+                                                                    exact_time_text(*replayed->next_time))
+                            : words.include_uncertain ? "The log has no later entry."
+                                                      : "The log has no later entry that is known to be committed.",
                             others_join));
   return Exit::done;
 }

@@ -233,7 +233,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   if (options.cluster.size() == 1) wait_for_own_cluster(*db);
   const Status status = db->status();
-  print_without_blocking(stdout, greeting(words, status, commands));
+  if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
   warn_of_open_protocols(words);
   if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
     print_without_blocking(

@@ -166,7 +166,7 @@ Result<void> History::check_continues(Index index, Term term, std::string_view b
   if (index > wanted_) {
     return fail(Errc::invalid_argument,
                 fmt::format("{} already includes the entries up to {}, but the last one that is wanted is {}. Begin "
-                            "with an older backup",
+                            "with an older backup (--backup)",
                             base, index.value, wanted_.value));
   }
   if (index < first) return {};
