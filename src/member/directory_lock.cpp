@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "member/identity.hpp"
 #include "state/directory.hpp"
 
 namespace flotilla::member {
@@ -65,8 +66,7 @@ Result<void> check_not_nested(const std::filesystem::path& data_dir) {
     const std::string name = path.filename();
     if (name != "log" && name != "state" && !state::Directory::is_database(name)) continue;
     const std::filesystem::path outer = path.parent_path();
-    if (!std::filesystem::exists(outer / "node", unknown) || !std::filesystem::exists(outer / "LOCK", unknown))
-      continue;
+    if (!read_identity(files::posix_file_system(), outer / "node")) continue;
     return fail(Errc::invalid_argument,
                 fmt::format("{} belongs to the member in {}, and nothing was changed. To start that member, name its "
                             "directory. For a new member, name a directory elsewhere",

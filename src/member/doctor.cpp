@@ -43,6 +43,7 @@ class Examiner {
 
  private:
   void look() {
+    if (auto apart = check_not_nested(dir()); !apart) return problem("directory", apart.error());
     std::error_code code;
     if (!std::filesystem::is_directory(dir(), code)) {
       return problem(

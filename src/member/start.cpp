@@ -376,7 +376,9 @@ Result<void> keep_rolled_back(files::FileSystem& files, const std::filesystem::p
 
 Result<void> check_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir) {
   const auto why = files::read_file(files, data_dir / "rolled_back");
-  if (why) return fail(Errc::rolled_back, fmt::format("{}: {}", data_dir.string(), *why));
+  if (why)
+    return fail(Errc::rolled_back, fmt::format("{}: {}", data_dir.string(),
+                                               why->empty() ? "its file `rolled_back` forbids a start" : *why));
   if (why.error() == Errc::not_found) return {};
   return fail(why.error());
 }

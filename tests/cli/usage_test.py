@@ -86,10 +86,12 @@ class Usage(ProgramCase):
     def test_no_member_is_created_among_the_files_of_another(self):
         member = self.member('outer')
         member.close()
+        (member.directory / 'LOCK').unlink()  # as in some copies
         before = sorted(member.directory.rglob('*'))
         for part in 'state', 'state/', 'log', 'log/inner', 'state.7':
             refusal = self.program.attempt('serve', f'{member.directory}/{part}', '--listen', member.address).stderr
             self.assertIn(f'belongs to the member in {member.directory.resolve()}', refusal)
+        self.assertIn('belongs to the member', ' '.join(self.program.attempt('doctor', member.directory / 'state').stdout.split()))
         self.assertEqual(sorted(member.directory.rglob('*')), before)
 
     def test_serve_sets_any_option_by_its_name(self):
