@@ -56,12 +56,14 @@ bool save_elsewhere(Started& started, const Options& options, const Error& why) 
   return false;
 }
 
-/// Whether a restart would find all applied entries after the last checkpoint. Reads the whole log.
+/// Whether a restart or a salvage would find all applied entries after the last checkpoint. Reads the whole log.
 bool log_has_rest(files::FileSystem& files, const Started& started, const Options& options) {
   if (started.lost_log) return false;
-  const auto chain = log::walk(files, {.directory = log_path(options.data_dir)});
-  return chain && chain->map.first_index() <= started.store->last_checkpoint().index.next() &&
-         chain->map.last_index() >= started.store->applied_index();
+  const auto parts = log::readable_parts(files, {.directory = log_path(options.data_dir)});
+  if (!parts || parts->empty()) return false;
+  const log::LogMap& newest = parts->back().map;
+  return newest.first_index() <= started.store->last_checkpoint().index.next() &&
+         newest.last_index() >= started.store->applied_index();
 }
 
 void write_database_again(files::FileSystem& files, Started& started, const Options& options) {

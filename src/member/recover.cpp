@@ -220,8 +220,11 @@ bool can_repair(const std::vector<Examination>& survivors, const Examination& lo
 }
 
 auto rank_of(const Examination& found) {
+  // The further a log reaches back, the more likely a replay can correct wrong data.
+  const std::uint64_t length =
+      needs_repair(found) && found.log ? found.log->last_index.next() - found.log->first_index : 0;
   return std::tuple(found.last->term, found.last->index, !found.diverged, !found.has_damaged_tables(),
-                    !found.needs_salvage, !found.lacks_identity && !found.has_old_identity());
+                    !found.needs_salvage, length, !found.lacks_identity && !found.has_old_identity());
 }
 
 /// Says how a cluster that has not lost its majority continues.
@@ -351,7 +354,11 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   }
   constexpr std::string_view advice =
       "The interruption has lost nothing. Run `flotilla recover` again, with this directory alone";
-  if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) return begun;
+  if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) {
+    return fail(Error(begun.error().code(),
+                      fmt::format("{}. Nothing is lost. Fix the cause, and run `flotilla recover` again, with {} alone",
+                                  begun.error().message(), found.directory.string())));
+  }
   if (auto kept = write_former_members(files, found.directory, found.configuration, found.identity->node_id); !kept) {
     return kept;
   }

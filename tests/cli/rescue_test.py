@@ -479,5 +479,43 @@ class Rescue(ProgramCase):
         self.program.run('replay', member.directory, self.files / 'new', '--include-uncertain', '--backup', self.files / 'backup')
         self.check_has_all('new')
 
+    def damage(self, directory, pattern, key):
+        for path in directory.glob(pattern):
+            with path.open('r+b') as file:
+                for found in re.finditer(f'value of {key}'.encode(), file.read()):
+                    os.pwrite(file.fileno(), b'V', found.start())
+
+    def test_of_two_damaged_members_the_one_whose_log_begins_earlier_is_named(self):
+        short = self.member('short', '--set', 'segment_bytes=1048576', '--trailing-entries', '10')
+        whole = self.member('whole', '--join', short.address)
+        self.wait_for_voters(short, 2)
+
+        def trim():
+            short.http('PUT', '/tables/t/filler', 'x' * 500_000)
+            short.run('checkpoint')
+            return short.status()['first_index'] > 10
+        wait_until('the log is trimmed', trim)
+        self.write(whole, 'a')
+        for one in short, whole:
+            one.run('checkpoint')
+        for one in short, whole:
+            one.kill()
+            self.damage(one.directory, 'state/*', 'a')
+        advice = f'`flotilla replay {whole.directory} NEW --include-uncertain`'
+        self.assertIn(advice, self.refusal('recover', '--ignore-answers', short.directory, whole.directory))
+
+    def test_damage_in_the_log_before_a_sound_checkpoint_does_not_give_that_checkpoint_up(self):
+        member = self.member('one')
+        self.write(member, 'early', 'a', 'b')
+        member.run('checkpoint')
+        self.write(member, 'late')
+        self.damage(member.directory, 'state/data.mdb', 'late')
+        self.assertIn('checksum', self.refusal('compact', '-c', member.address))
+        self.damage(member.directory, 'log/*.seg', 'early')
+        (member.directory / 'state/data.mdb').unlink()
+        member.process.wait(60)
+        self.recover('--salvage', member.directory)
+        self.assertEqual(self.member('one').run('get', 't', 'late').strip(), 'value of late')
+
 
 unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
