@@ -11,7 +11,6 @@
 
 #include <fmt/format.h>
 
-#include "member/identity.hpp"
 #include "state/directory.hpp"
 
 namespace flotilla::member {
@@ -31,6 +30,15 @@ std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directo
     paths.push_back(directory / name);
   }
   return paths;
+}
+
+/// Two of three signs are enough, because a copy or a damaged directory may lack one.
+bool holds_member(const std::filesystem::path& directory) {
+  std::error_code unknown;
+  const int signs = std::filesystem::is_regular_file(directory / "node", unknown) +
+                    std::filesystem::is_regular_file(directory / "LOCK", unknown) +
+                    state::Directory::is_database(std::filesystem::read_symlink(directory / "state", unknown).string());
+  return signs >= 2;
 }
 
 /// The lock does not cover what a link leads to, and `cp -a` makes a copy that shares it with the original.
@@ -66,9 +74,9 @@ Result<void> check_not_nested(const std::filesystem::path& data_dir) {
     const std::string name = path.filename();
     if (name != "log" && name != "state" && !state::Directory::is_database(name)) continue;
     const std::filesystem::path outer = path.parent_path();
-    if (!read_identity(files::posix_file_system(), outer / "node")) continue;
+    if (!holds_member(outer)) continue;
     return fail(Errc::invalid_argument,
-                fmt::format("{} belongs to the member in {}, and nothing was changed. To start that member, name its "
+                fmt::format("{} belongs to the member in {}, and nothing was changed. To use that member, name its "
                             "directory. For a new member, name a directory elsewhere",
                             data_dir.string(), outer.string()));
   }

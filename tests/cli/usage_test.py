@@ -87,6 +87,7 @@ class Usage(ProgramCase):
         member = self.member('outer')
         member.close()
         (member.directory / 'LOCK').unlink()  # as in some copies
+        (member.directory / 'node').write_text('damaged')
         before = sorted(member.directory.rglob('*'))
         for part in 'state', 'state/', 'log', 'log/inner', 'state.7':
             refusal = self.program.attempt('serve', f'{member.directory}/{part}', '--listen', member.address).stderr
