@@ -132,6 +132,8 @@ class Examiner {
     if (options_.for_recovery && only_log_is_damaged()) salvage();
     look_at_checksums();
     if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
+    if (found_.sound() && files_.exists(state::damage_marker(database())).value_or(false))
+      then("may need the option accept_changed_replay, if a command had read the damage that this member has reported");
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
       then("fails while {} is on a read-only file system", dir().string());

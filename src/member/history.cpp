@@ -346,12 +346,11 @@ Result<void> History::confirm(state::Store& store) {
   if (next == marks.end() || next->index > committed_) return {};
   // No entry is left that could show another history.
   if (!options_.backup.empty() && next->index == store.applied().index && next->digest != store.applied().digest) {
-    return fail(
-        Errc::diverged,
-        fmt::format(
-            "the backup {} may be of another history: at entry {}, it has other data than {} had. "
-            "Use another backup. If that member had diverged, use another member, or add --accept-changed-replay",
-            options_.backup.string(), next->index.value, options_.member_dir.string()));
+    return fail(Errc::diverged,
+                fmt::format("the backup {} may be of another history: at entry {}, it has other data than {} had. "
+                            "Use another backup. If that member had diverged, use another member, or `flotilla replay "
+                            "--accept-changed-replay`",
+                            options_.backup.string(), next->index.value, options_.member_dir.string()));
   }
   auto confirmed = apply(store, next->index);
   // A command that is missing here has not changed the data before it.

@@ -479,6 +479,11 @@ class Rescue(ProgramCase):
         self.program.run('replay', member.directory, self.files / 'new', '--include-uncertain', '--backup', self.files / 'backup')
         self.check_has_all('new')
 
+    def redis(self, member, line):
+        with socket.create_connection(member.address.split(':'), timeout=60) as connection:
+            connection.sendall(f'{line}\r\n'.encode())
+            return connection.recv(1000)
+
     def damage(self, directory, pattern, key):
         for path in directory.glob(pattern):
             with path.open('r+b') as file:
@@ -516,6 +521,19 @@ class Rescue(ProgramCase):
         member.process.wait(60)
         self.recover('--salvage', member.directory)
         self.assertEqual(self.member('one').run('get', 't', 'late').strip(), 'value of late')
+
+    def test_a_command_that_has_read_a_damaged_value_runs_again_on_the_correct_one(self):
+        member = self.member('one', '--redis')
+        member.run('checkpoint')
+        self.assertEqual(self.redis(member, 'SET a "value of a"'), b'+OK\r\n')
+        self.damage(member.directory, 'state/data.mdb', 'a')
+        self.redis(member, 'APPEND a !')
+        self.assertIn('checksum', self.refusal('compact', '-c', member.address))
+        member.close()
+        self.assertIn('accept_changed_replay', self.program.run('doctor', member.directory))
+        self.assertIn('had read a damaged value. That option', self.refusal('serve', member.directory, '--listen', member.address))
+        member = self.member('one', '--redis', '--set', 'accept_changed_replay=true')
+        self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
 
 
 unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
