@@ -84,7 +84,9 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   timers_ = 0;
   index_ = index;
   time_ = time;
-  random_ = Random(Random(term.value).next() ^ index.value);
+  // Other databases, and this one after a restore, have the same terms and indexes.
+  const std::uint64_t origin = Random(term.value).next() ^ time;
+  random_ = Random(Random(origin).next() ^ index.value);
   running_command = {++commands_begun, this, &misuse_};
 }
 

@@ -462,6 +462,16 @@ TEST_CASE("the random values of a command depend on its entry only") {
   CHECK(alone[0].substr(0, alone[0].find(' ')) != alone[0].substr(alone[0].find(' ') + 1));
 }
 
+TEST_CASE("another database, or a restored one, does not repeat the random values of an index") {
+  const auto drawn_at = [](std::uint64_t time) {
+    Entry entry = command_entry(1, "random", {});
+    entry.time = time;
+    return Rig().apply({entry}).value().at(0).result.value();
+  };
+  CHECK(drawn_at(50) != drawn_at(51));
+  CHECK(drawn_at(50) == "8328085412217535119 10239803730707651803");  // see FORMAT.md; old logs depend on it
+}
+
 TEST_CASE("inside_command() is true only while a command runs, even if the command throws") {
   Rig rig;
   CHECK_FALSE(flotilla::state::inside_command());

@@ -121,7 +121,8 @@ inline Commands test_commands() {
     throw std::runtime_error("thrown after writing");
   });
   commands.add("random", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
-    return std::to_string(txn.random()) + " " + std::to_string(txn.random());
+    const std::uint64_t first = txn.random();
+    return std::to_string(first) + " " + std::to_string(txn.random());
   });
   return commands;
 }
