@@ -1,7 +1,9 @@
 #include "net/asio_loop.hpp"
 
+#include <cerrno>
 #include <csignal>
 #include <exception>
+#include <system_error>
 #include <utility>
 
 #include <pthread.h>
@@ -23,10 +25,23 @@ constexpr int last_rounds = 100;
 thread_local const AsioLoop* held_by_this_thread = nullptr;
 thread_local bool owed_by_this_thread = false;
 
+/// The first timer makes Asio register its own descriptors with epoll. Asio ignores a failure, after which the loop would
+/// sleep forever, so only errno shows it. ENOMEM proves nothing, because a malloc() that succeeds may set it too.
+boost::asio::steady_timer first_timer(boost::asio::io_context& io) {
+  errno = 0;
+  boost::asio::steady_timer timer(io);
+  if (errno == ENOSPC) throw std::system_error(ENOSPC, std::generic_category(), "fs.epoll.max_user_watches is reached");
+  return timer;
+}
+
 }  // namespace
 
 AsioLoop::AsioLoop(std::function<void(const Error&)> failed, const char* name)
-    : failed_(std::move(failed)), name_(name), sleeping_(false), scratch_(new char[scratch_bytes]) {}
+    : failed_(std::move(failed)),
+      name_(name),
+      sleeping_(false),
+      timer_(first_timer(io_)),
+      scratch_(new char[scratch_bytes]) {}
 
 AsioLoop::~AsioLoop() {
   stop();

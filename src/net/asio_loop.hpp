@@ -122,7 +122,7 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   std::map<TimerKey, Task> timers_;
   std::unordered_map<TimerId, Duration> deadlines_;
   TimerId last_timer_ = 0;
-  boost::asio::steady_timer timer_{io_};
+  boost::asio::steady_timer timer_;
   Duration armed_ = Duration::max();
   std::unique_ptr<char[]> scratch_;
 };

@@ -16,7 +16,7 @@ test('members', beside, args: [members_tests, sanitized ? '2' : '6'],
      suite: ['unit', 'threads'], timeout: 300, priority: 2)
 # Uses up the file descriptors and threads of its own process.
 test('shortage',
-     executable('test_shortage', 'shortage_test.cpp',
+     executable('test_shortage', 'shortage_test.cpp', link_args: '-Wl,--wrap=epoll_ctl',
                 dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
      suite: 'process', timeout: 120)
 test('misuse',

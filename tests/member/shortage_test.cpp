@@ -6,10 +6,12 @@
 #include <vector>
 
 #include <pthread.h>
+#include <sys/epoll.h>
 
 #include "db_fixture.hpp"
 #include "log/log.hpp"
 #include "member/log_writer.hpp"
+#include "net/asio_loop.hpp"
 #include "support/few_descriptors.hpp"
 #include "testing/sim_loop.hpp"
 
@@ -40,7 +42,17 @@ class NoThreads {
   pthread_attr_t before_;
 };
 
+/// If this is positive, it counts down to a call of epoll_ctl() that fails.
+thread_local int epoll_calls_left = 0;
+
 }  // namespace
+
+extern "C" int __real_epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event);
+extern "C" int __wrap_epoll_ctl(int epoll, int operation, int descriptor, epoll_event* event) {
+  if (epoll_calls_left == 0 || --epoll_calls_left > 0) return __real_epoll_ctl(epoll, operation, descriptor, event);
+  errno = ENOSPC;
+  return -1;
+}
 
 TEST_SUITE_BEGIN("member.shortage");
 
@@ -128,6 +140,14 @@ TEST_CASE("DB::open() fails while no thread can start, and succeeds later") {
   }
   DB db = DB::open(options, test_commands()).value();
   CHECK(db.command("put", {"k", "v"}).get().has_value());
+}
+
+TEST_CASE("a loop that the kernel would never wake is not created") {
+  for (const int call : {1, 2}) {  // for wake-ups, and for timers
+    epoll_calls_left = call;
+    CHECK_THROWS_AS(net::AsioLoop(nullptr), std::system_error);
+  }
+  CHECK_NOTHROW(net::AsioLoop(nullptr));
 }
 
 TEST_CASE("a database destroyed in its own completion is closed as soon as a thread can start") {
