@@ -58,7 +58,8 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
           "it was changed, start the program that ran here before. In the new one, keep the old function, and register "
           "the changed one as a new version (Commands::add). If that is impossible, the option accept_changed_replay "
           "accepts the new results. If a command fails now, that discards its acknowledged writes. In rare cases, an "
-          "unchanged command had read a damaged value. That option is then the remedy too",
+          "unchanged command had read a damaged value. If `flotilla doctor` calls the directory sound, that option is "
+          "then the remedy too",
           exact ? fmt::format("entry {} of the log", range.first.value)
                 : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),
           name_commands(log, range))};

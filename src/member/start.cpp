@@ -51,11 +51,13 @@ Result<std::unique_ptr<log::Log>> open_log(const Surroundings& surroundings, con
 
 Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surroundings, const Options& options,
                                                  const state::Directory& directory, const Commands& commands) {
+  // Damage changes the results of commands too, and those must not be accepted.
+  const std::uint64_t verify_bytes_max = options.accept_changed_replay ? ~std::uint64_t{0} : options.verify_bytes_max;
   return state::Store::open({.directory = directory.path(),
                              .map_size = options.map_size,
                              .readers_max = options.readers_max,
                              .feed_bytes_max = options.feed_bytes_max,
-                             .verify_bytes_max = options.verify_bytes_max,
+                             .verify_bytes_max = verify_bytes_max,
                              .log_sink = options.log_sink,
                              .files = &surroundings.files},
                             commands);

@@ -531,9 +531,17 @@ class Rescue(ProgramCase):
         self.assertIn('checksum', self.refusal('compact', '-c', member.address))
         member.close()
         self.assertIn('accept_changed_replay', self.program.run('doctor', member.directory))
-        self.assertIn('had read a damaged value. That option', self.refusal('serve', member.directory, '--listen', member.address))
+        self.assertIn('had read a damaged value. If `flotilla doctor`', self.refusal('serve', member.directory, '--listen', member.address))
         member = self.member('one', '--redis', '--set', 'accept_changed_replay=true')
         self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
+
+    def test_changed_results_are_not_accepted_on_a_large_database_that_is_damaged(self):
+        member = self.member('one')
+        self.write(member, 'a')
+        member.close()
+        self.damage(member.directory, 'state/*', 'a')
+        self.assertIn('checksum', self.refusal('serve', member.directory, '--listen', member.address,
+                                               '--set', 'verify_bytes_max=0', '--set', 'accept_changed_replay=true'))
 
 
 unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
