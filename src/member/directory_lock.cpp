@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "member/identity.hpp"
 #include "state/directory.hpp"
 
 namespace flotilla::member {
@@ -32,13 +33,13 @@ std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directo
   return paths;
 }
 
-/// Two of three signs are enough, because a copy or a damaged directory may lack one.
+/// A copy or a damaged directory may lack some of the signs.
 bool holds_member(const std::filesystem::path& directory) {
   std::error_code unknown;
   const int signs = std::filesystem::is_regular_file(directory / "node", unknown) +
                     std::filesystem::is_regular_file(directory / "LOCK", unknown) +
                     state::Directory::is_database(std::filesystem::read_symlink(directory / "state", unknown).string());
-  return signs >= 2;
+  return signs >= 2 || read_identity(files::posix_file_system(), directory / "node");
 }
 
 /// The lock does not cover what a link leads to, and `cp -a` makes a copy that shares it with the original.
