@@ -102,10 +102,10 @@ std::vector<Address> unnamed(const std::vector<member::Examination>& survivors, 
 }
 
 /// Returns an address at which something answers.
-std::optional<Address> answering(const std::vector<Address>& addresses) {
+Result<std::optional<Address>> answering(const std::vector<Address>& addresses) {
   constexpr std::chrono::seconds patience{1};
   auto dialler = StreamMux::open({});
-  if (!dialler) return std::nullopt;
+  if (!dialler) return fail(dialler.error());
   for (const Address& address : addresses) {
     // No service has this tag, so a member only closes the connection.
     constexpr Tag unused = 0x15;
@@ -196,7 +196,8 @@ int run_recover(const RecoverWords& words) {
   const std::string directory = found.directory.string();
   const std::vector<Address> lost = unnamed(survivors, found.configuration);
   const auto answers = words.ignore_answers ? std::nullopt : answering(lost);
-  if (answers) {
+  if (!answers) return refuse(answers.error());
+  if (*answers) {
     return refuse(Error(
         Errc::invalid_argument,
         fmt::format(
@@ -205,7 +206,7 @@ int run_recover(const RecoverWords& words) {
             "Otherwise, stop that member, and name its directory too, unless it is empty. "
             "If it belongs to another cluster, first find out whether that has replaced this one. If something else "
             "uses that address, repeat this with --ignore-answers",
-            *answers)));
+            **answers)));
   }
   const member::Examination* const better = member::better_for_replay(survivors, found);
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));

@@ -96,7 +96,13 @@ Result<StreamMux> StreamMux::open(StreamMuxOptions options) {
   const auto failed = [sink = options.log_sink](const Error& error) {
     log_line(sink, LogLevel::error, "port: a handler threw: {}", error.message());
   };
-  StreamMux mux = net::make_stream_mux(net::Port::start(options, failed, {}, 0), true, false);
+  std::shared_ptr<net::Port> port;
+  try {
+    port = net::Port::start(options, failed, {}, 0);
+  } catch (const std::exception& thrown) {  // for example, there is no descriptor or no thread left
+    return fail(Errc::io_error, std::string("this process could not open a port: ") + thrown.what());
+  }
+  StreamMux mux = net::make_stream_mux(std::move(port), true, false);
   if (!options.listen.empty()) {
     const Result<void> listening = mux.impl_->open(options.listen);
     if (!listening) return fail(listening.error());

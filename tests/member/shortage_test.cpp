@@ -142,6 +142,12 @@ TEST_CASE("DB::open() fails while no thread can start, and succeeds later") {
   CHECK(db.command("put", {"k", "v"}).get().has_value());
 }
 
+TEST_CASE("StreamMux::open() returns an error while no thread can start") {
+  const NoThreads none;
+  const auto refused = StreamMux::open({});
+  CHECK((!refused && refused.error() == Errc::io_error));
+}
+
 TEST_CASE("a loop that the kernel would never wake is not created") {
   for (const int call : {1, 2}) {  // for wake-ups, and for timers
     epoll_calls_left = call;
