@@ -12,7 +12,7 @@ namespace {
 
 // src/log/FORMAT.md#identity
 constexpr std::string_view magic = "FLOTNODE";
-constexpr std::uint32_t version = 2;
+constexpr std::uint32_t version = 3;
 
 }  // namespace
 

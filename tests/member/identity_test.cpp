@@ -25,8 +25,8 @@ TEST_CASE("an identity is read as it was written, and its file has the documente
   std::string hex;
   for (const char byte : bytes.substr(8)) hex += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   CHECK(hex ==
-        "02000000"
-        "a0ead190"
+        "03000000"
+        "58379b0e"
         "efcdab8967452301"
         "8877665544332211"
         "a8a7a6a5a4a3a2a1"
