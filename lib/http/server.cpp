@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <array>
 #include <memory>
 #include <new>
@@ -213,6 +214,9 @@ Result<void> serve_http(DB& db, HttpOptions options) {
     return fail(Errc::invalid_argument,
                 "the token ends with white space, which an HTTP header cannot carry. Remove it");
   }
+  if (std::ranges::any_of(options.token, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; }))
+    return fail(Errc::invalid_argument,
+                "the token has a control character, which an HTTP header cannot carry. Use text");
   const auto shared = std::make_shared<const HttpOptions>(std::move(options));
   const auto page = std::make_shared<http::Page>();
   const http::Listings listings(shared->listings_max);

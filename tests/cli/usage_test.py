@@ -67,6 +67,11 @@ class Usage(ProgramCase):
             for option in '--http-token', '--redis-password':
                 self.assertIn('in its first line', self.program.attempt('serve', self.files / 'data', option, self.files / 'blank').stderr)
 
+    def test_serve_refuses_a_token_that_no_client_could_send(self):
+        (self.files / 'token').write_bytes(b'ab\0c')
+        self.assertIn('control character', self.refusal('serve', self.files / 'data', '--http-token', self.files / 'token',
+                                                        '--listen', f'127.0.0.1:{free_ports(1)[0]}'))
+
     def test_serve_does_not_write_through_a_linked_lock(self):
         (self.files / 'other').write_text('precious')
         (self.files / 'data').mkdir()
