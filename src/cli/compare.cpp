@@ -122,7 +122,11 @@ int run_compare(const CompareWords& words) {
   Members members;
   for (const MemberHealth& member : health.members) {
     if (!member.works) continue;
-    auto client = connect_to_one(words.connection.at(member.info.address));
+    // After a restore or a move, an only member answers before it has recorded its address.
+    ClientOptions options =
+        client_options(health.members.size() == 1 ? words.connection : words.connection.at(member.info.address));
+    options.only_these = true;
+    auto client = Client::open(std::move(options));
     if (!client) return refuse(client.error());
     members.emplace(member.info.address, std::move(*client));
   }

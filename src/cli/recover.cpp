@@ -125,7 +125,7 @@ Error offer_replay(const member::Examination& found, const member::Examination& 
 }
 
 Error offer_salvage(const member::Examination& found) {
-  if (found.diverged) {
+  if (found.diverged && !found.needs_salvage) {
     const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
             fmt::format("{0} has the newest log, but its data was damaged or differed from that of a majority. Nothing "

@@ -84,8 +84,9 @@ void write_database_again(files::FileSystem& files, Started& started, const Opti
   }
   if (save_elsewhere(started, options, done.error())) return;
   log_line(options.log_sink, LogLevel::error,
-           "the files of the database could not be written again: {}. To continue, {}", done.error().message(),
-           replace_directory);
+           "the files of the database could not be written again: {}. Fix the cause, and restart this member. If that "
+           "is refused, {}",
+           done.error().message(), replace_directory);
 }
 
 void write_identity_again(files::FileSystem& files, const Started& started, const Options& options) {

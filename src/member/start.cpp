@@ -460,11 +460,11 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   if (!restored) return fail(restored.error());
   started.restored = std::move(*restored);
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
+  if (damage) started.store->record_damage(*damage);  // the next start may not verify a file of this size
   if (!newest_configuration(started).has_other_voters(started.identity.node_id)) {
     if (damage) return fail(state::with_advice(*damage, started.directory->path()));
     return fail(outvoted_alone(options.data_dir));
   }
-  if (damage) started.store->record_damage(*damage);
   started.store->fence(Errc::diverged);
   started.needs_copy = Error(Errc::diverged, damage ? damaged_database(*damage) : std::string(outvoted_before));
   return true;

@@ -531,7 +531,7 @@ class Rescue(ProgramCase):
         self.assertIn('checksum', self.refusal('compact', '-c', member.address))
         member.close()
         self.assertIn('accept_changed_replay', self.program.run('doctor', member.directory))
-        self.assertIn('had read a damaged value. If `flotilla doctor`', self.refusal('serve', member.directory, '--listen', member.address))
+        self.assertIn('had read a damaged value. If that has happened', self.refusal('serve', member.directory, '--listen', member.address))
         member = self.member('one', '--redis', '--set', 'accept_changed_replay=true')
         self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
 
@@ -542,6 +542,21 @@ class Rescue(ProgramCase):
         self.damage(member.directory, 'state/*', 'a')
         self.assertIn('checksum', self.refusal('serve', member.directory, '--listen', member.address,
                                                '--set', 'verify_bytes_max=0', '--set', 'accept_changed_replay=true'))
+        self.assertIn('checksum', self.refusal('serve', member.directory, '--listen', member.address, '--set', 'verify_bytes_max=0'))
+
+    def test_no_replay_of_a_deleted_log_is_offered(self):
+        member = self.member('one')
+        member.run('checkpoint')
+        self.write(member, 'a')
+        self.damage(member.directory, 'state/data.mdb', 'a')
+        self.refusal('compare', '-c', member.address)
+        (member.directory / 'log').rename(self.files / 'gone')
+        member.process.wait(60)
+        self.assertIn('is damaged or missing, but the data', self.refusal('recover', member.directory))
+
+    def test_an_only_member_is_verified_at_the_address_where_it_answers(self):
+        member = self.member('one', '--advertise', '127.0.0.1:1')
+        self.assertIn('match their checksums', member.run('compare'))
 
 
 unittest.main(argv=[sys.argv[0], *sys.argv[2:]])
