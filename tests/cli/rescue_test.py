@@ -536,13 +536,15 @@ class Rescue(ProgramCase):
         self.assertIn(b'value of a!', self.redis(member, 'MGET a'))
 
     def test_changed_results_are_not_accepted_on_a_large_database_that_is_damaged(self):
-        member = self.member('one')
-        self.write(member, 'a')
-        member.close()
-        self.damage(member.directory, 'state/*', 'a')
-        self.assertIn('checksum', self.refusal('serve', member.directory, '--listen', member.address,
-                                               '--set', 'verify_bytes_max=0', '--set', 'accept_changed_replay=true'))
-        self.assertIn('checksum', self.refusal('serve', member.directory, '--listen', member.address, '--set', 'verify_bytes_max=0'))
+        for changed, finding in ('a', 'checksum'), ('key', 'out of order'):
+            member = self.member(changed)
+            self.write(member, 'a')
+            member.run('put', 't', 'value of key', '1')
+            member.close()
+            self.damage(member.directory, 'state/*', changed)
+            serve = ['serve', member.directory, '--listen', member.address, '--set', 'verify_bytes_max=0']
+            self.assertIn(finding, self.refusal(*serve, '--set', 'accept_changed_replay=true'))
+            self.assertIn(finding, self.refusal(*serve))
 
     def test_no_replay_of_a_deleted_log_is_offered(self):
         member = self.member('one')
