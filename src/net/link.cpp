@@ -371,7 +371,13 @@ class LinkServer::Impl final : public ChannelOwner {
     events->frame(channel.id(), std::move(frame));
   }
 
-  void on_broken(Channel& channel, const Error& error) override { ended(channel.id(), error); }
+  void on_broken(Channel& channel, const Error& error) override {
+    if (error != Errc::version_unsupported || !greeting_.contains(channel.id())) return ended(channel.id(), error);
+    refuse(channel, Error(Errc::version_unsupported,
+                          fmt::format("the two programs have no protocol version in common (the refusing one speaks {} "
+                                      "to {}). Run compatible releases; see docs/compatibility.md",
+                                      protocol_version_min, protocol_version_max)));
+  }
 
   void on_unfinished(Channel&) override {
     std::size_t bytes = 0;
