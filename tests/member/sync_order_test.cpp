@@ -73,6 +73,8 @@ TEST_CASE("a member that stops syncs the commands that it has acknowledged") {
     throw StopMember("on purpose");
   });
   DB db = DB::open(options, commands).value();
+  REQUIRE(db.barrier().get());
+  REQUIRE(db.checkpoint().get());  // a later one could sync the log, and leave nothing for the stop
   REQUIRE(db.command("put", {"k", "v"}).get());
   REQUIRE_FALSE(db.command("stop", {}).get());
   eventually([] {
