@@ -173,13 +173,31 @@ void warn_of_open_protocols(const ServeWords& words) {
   if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
 }
 
-/// A member that lists only itself forms its cluster after a moment, unless another cluster expects it.
-void wait_for_own_cluster(DB& db) {
+bool arrives(const sigset_t& signals, std::chrono::milliseconds within) {
+  const timespec time{.tv_sec = within.count() / 1000, .tv_nsec = within.count() % 1000 * 1'000'000};
+  return ::sigtimedwait(&signals, nullptr, &time) >= 0;
+}
+
+/// A member that lists only itself forms its cluster after a moment, unless another cluster expects it. Returns false if
+/// a signal of `end` arrives first. The operator may have forgotten --cluster, so the member must then close at once.
+bool wait_for_own_cluster(DB& db, const sigset_t& end) {
   const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
   while (std::chrono::steady_clock::now() < deadline) {
     const Status now = db.status();
-    if (!now.members.empty() || now.fault || !now.foreign_caller.empty()) return;
-    std::this_thread::sleep_for(std::chrono::milliseconds(10));
+    if (!now.members.empty() || now.fault || !now.foreign_caller.empty()) break;
+    if (arrives(end, std::chrono::milliseconds(10))) return false;
+  }
+  return true;
+}
+
+void print_welcome(const ServeWords& words, const Status& status, const Commands& commands) {
+  if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
+  warn_of_open_protocols(words);
+  if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
+    print_without_blocking(
+        stderr, fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
+                            "them, it cannot find its cluster if it loses its disk.\n",
+                            status.members.size()));
   }
 }
 
@@ -231,18 +249,10 @@ int run_serve(const ServeWords& words, const Commands& commands) {
                     "built-in ones. Call redis::serve() instead, as docs/redis.md describes");
     }
   }
-  if (options.cluster.size() == 1) wait_for_own_cluster(*db);
-  const Status status = db->status();
-  if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
-  warn_of_open_protocols(words);
-  if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
-    print_without_blocking(
-        stderr, fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
-                            "them, it cannot find its cluster if it loses its disk.\n",
-                            status.members.size()));
-  }
-  constexpr timespec second{.tv_sec = 1, .tv_nsec = 0};
-  while (::sigtimedwait(&end, nullptr, &second) < 0 && !db->status().fault) {
+  if (options.cluster.size() != 1 || wait_for_own_cluster(*db, end)) {
+    print_welcome(words, db->status(), commands);
+    while (!arrives(end, std::chrono::seconds(1)) && !db->status().fault) {
+    }
   }
   const auto fault = db->status().fault;  // the log has it already
   print_without_blocking(

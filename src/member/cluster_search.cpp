@@ -122,10 +122,10 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
     case FormationStep::Kind::bootstrap:
       // Once all are connected, the first election takes one round trip.
       if (!events_.connect(step.configuration.members)) return explain("the members are connecting to each other");
-      log_line(
-          context_.options.log_sink, LogLevel::info,
-          "forming the new cluster {:016x}{:016x}: all members in Options::cluster answer, and none holds any data",
-          context_.identity.cluster_id.high, context_.identity.cluster_id.low);
+      log_line(context_.options.log_sink, LogLevel::info, "forming the new cluster {:016x}{:016x}: {}",
+               context_.identity.cluster_id.high, context_.identity.cluster_id.low,
+               others.empty() ? "this member holds no data, and its options name no other member"
+                              : "all members in Options::cluster answer, and none holds any data");
       // This entry has no time, because the clock of this member has not been compared with the others yet.
       core.bootstrap(std::move(step.configuration), 0);
       ticks_without_leader_ = 0;

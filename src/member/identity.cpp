@@ -40,8 +40,10 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
   if (!in.ok() || crc32c(in.rest(), crc32c(head)) != crc)
     return fail(Errc::damaged, fmt::format("{}: its checksum is wrong. To continue, {}", path, replace_directory));
   if (found_version != version) {
-    return fail(Errc::version_unsupported, fmt::format("{} has format version {}, but this program supports only {}",
-                                                       path, found_version, version));
+    return fail(Errc::version_unsupported,
+                fmt::format("{} has format version {}, but this program supports only {}. Use the version of Flotilla "
+                            "that wrote the directory, and see docs/compatibility.md before you change versions",
+                            path, found_version, version));
   }
   Identity identity;
   identity.cluster_id.high = in.u64();

@@ -82,8 +82,9 @@ std::optional<std::string> JoinRequests::is_taken(const MemberInfo& holder, Node
   }
   const RollCall::Answer& answer = address_check_->answers().at(holder.address);
   if (answer.presence && answer.presence->id == successor) return std::nullopt;
-  const std::string now = answer.presence ? fmt::format("member {:016x} answers there", answer.presence->id.value)
-                                          : "the leader has not reached it there: " + answer.reason;
+  const std::string now = answer.presence
+                              ? fmt::format("member {:016x} answers there", answer.presence->id.value)
+                              : "the leader must first check which member runs there (" + answer.reason + ")";
   return fmt::format("{} is the address of member {:016x}, and {}", holder.address, holder.id.value, now);
 }
 

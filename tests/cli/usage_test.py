@@ -5,7 +5,9 @@ usage: usage_test.py PROGRAM [-k PART_OF_A_NAME]
 """
 import itertools
 import resource
+import signal
 import socket
+import subprocess
 import sys
 import unittest
 
@@ -20,6 +22,18 @@ class Usage(ProgramCase):
         wait_until('it warns', lambda: 'without --redis-password' in member.log.read_text())
         self.assertIn('without --http-token', member.log.read_text())
         self.assertNotIn('without --secret', member.log.read_text())
+
+    def test_a_start_that_is_interrupted_forms_no_cluster(self):
+        def interrupt():
+            signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
+            signal.raise_signal(signal.SIGTERM)
+        # With an address of another machine, a new member waits for seconds before it forms a cluster.
+        ended = subprocess.run([sys.argv[1], 'serve', self.files / 'data', '--listen', f'127.0.0.1:{free_ports(1)[0]}',
+                                '--advertise', '192.0.2.1:7481', '--plain-text'],
+                               preexec_fn=interrupt, capture_output=True, text=True, timeout=60)
+        self.assertEqual(ended.returncode, 0, ended.stderr)
+        self.assertNotIn('forming the new cluster', ended.stderr)
+        self.assertEqual(ended.stdout, '')
 
     def test_serve_refuses_an_empty_name_for_its_secret(self):
         self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
