@@ -126,7 +126,7 @@ void add_content(Lines& lines, const state::Content& content) {
   }
   for (const MemberInfo& member : content.applied.configuration.members) add_member(lines, member);
   for (const auto& table : content.tables)
-    lines.add("table", "{}: {} pairs, {}", printable(table.name), table.pairs, name_of(table.kind));
+    lines.add("table", "{}: {} pairs, {}", printable(text_or_escaped(table.name)), table.pairs, name_of(table.kind));
   if (content.hash) lines.add("hash", "{:016x}", *content.hash);
 }
 

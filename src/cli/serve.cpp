@@ -7,6 +7,7 @@
 #include <vector>
 
 #include <sys/resource.h>
+#include <sys/stat.h>
 
 #include <fmt/format.h>
 
@@ -173,6 +174,24 @@ void warn_of_open_protocols(const ServeWords& words) {
   if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
 }
 
+/// Reads the token or the password that clients must send. An empty `path` gives an empty one.
+Result<std::string> read_client_secret(const ServeWords& words, const std::string& path, std::string_view kind) {
+  auto secret = read_secret(path, kind);
+  if (!secret || secret->empty()) return secret;
+  if (*secret == read_secret(words.secret, "secret").value_or("")) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{} holds the secret of the cluster, so every client would get the rights of a member. "
+                            "Make a separate {}, for example with `flotilla secret FILE`",
+                            path, kind));
+  }
+  struct stat file {};
+  if (::stat(path.c_str(), &file) == 0 && (file.st_mode & (S_IROTH | S_IWOTH)) != 0) {
+    log_to_stderr(LogLevel::warning,
+                  fmt::format("other users may read or change the {}. To prevent that: chmod o-rw {}", kind, path));
+  }
+  return secret;
+}
+
 bool arrives(const sigset_t& signals, std::chrono::milliseconds within) {
   const timespec time{.tv_sec = within.count() / 1000, .tv_nsec = within.count() % 1000 * 1'000'000};
   return ::sigtimedwait(&signals, nullptr, &time) >= 0;
@@ -206,9 +225,9 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (words.learner && words.join.empty()) {
     return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
   }
-  const auto token = read_secret(words.http_token, "token for HTTP");
+  const auto token = read_client_secret(words, words.http_token, "token for HTTP");
   if (!token) return refuse(token.error());
-  const auto password = read_secret(words.redis_password, "password");
+  const auto password = read_client_secret(words, words.redis_password, "password");
   if (!password) return refuse(password.error());
   allow_files(words.connections + 512);
   Options options = options_of(words);

@@ -14,6 +14,7 @@
 #include "net/address.hpp"
 #include "net/census.hpp"
 #include "net/hello.hpp"
+#include "net/tls_connection.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -196,6 +197,12 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   if (!service) {
     ++stats.unknown_tag;
     if (first < application_tags_begin) return;  // another member calls while this one starts or stops
+    if (bytes[0] == tls_first_byte) {
+      return unknown_tags_.write(loop.now(), options.log_sink, LogLevel::info,
+                                 "port: closed a connection from {}, because it wants TLS, and this member has neither "
+                                 "a secret nor a certificate",
+                                 connection->remote());
+    }
     unknown_tags_.write(loop.now(), options.log_sink, LogLevel::info,
                         "port: closed a connection from {}, because no service has claimed its first byte 0x{:02x}. "
                         "This is normal while the member starts or stops",

@@ -16,7 +16,6 @@
 namespace flotilla::net {
 namespace {
 
-constexpr char handshake_byte = 0x16;  ///< first byte of every TLS connection
 constexpr std::size_t record_bytes_max = 16u << 10;
 
 /// The mux limits handshakes, because each can take 200 KiB. But a silent connection may begin one after the mux has
@@ -381,7 +380,7 @@ void TlsConnection::advance_later() {
 
 void TlsConnection::on_data(std::string_view bytes) {
   if (state_ == State::undecided) {
-    if (bytes.front() == handshake_byte) {
+    if (bytes.front() == tls_first_byte) {
       shakes_late_ = moved_;
       if (shakes_late_ && ++late_handshakes > late_handshakes_max) {
         return fail(Error(Errc::overloaded, "too many TLS handshakes are unfinished"));

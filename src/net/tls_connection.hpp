@@ -17,6 +17,8 @@ struct bio_st;
 
 namespace flotilla::net {
 
+inline constexpr char tls_first_byte = 0x16;  ///< of every TLS connection
+
 /// A context with the certificate and the authority of these files. Error: invalid_argument, with the path.
 Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& files);
 

@@ -35,6 +35,35 @@ class Usage(ProgramCase):
         self.assertNotIn('forming the new cluster', ended.stderr)
         self.assertEqual(ended.stdout, '')
 
+    def test_serve_does_not_give_the_secret_of_the_cluster_to_clients(self):
+        secret, copy = self.files / 'secret', self.files / 'copy'
+        self.program.run('secret', secret)
+        copy.write_text(secret.read_text())
+        for option in '--http-token', '--redis-password':
+            self.assertIn('the secret of the cluster', self.refusal('serve', self.files / 'data', '--secret', secret, option, copy,
+                                                                    '--listen', '0.0.0.0:1'))
+
+    def test_serve_warns_if_all_users_can_read_a_token(self):
+        for name, mode in ('token', 0o644), ('password', 0o640):
+            (self.files / name).write_text('sesame')
+            (self.files / name).chmod(mode)
+        printed = self.refusal('serve', self.files / 'data', '--http-token', self.files / 'token',
+                               '--redis-password', self.files / 'password', '--listen', '0.0.0.0:1')
+        self.assertIn(f'chmod o-rw {self.files / "token"}', printed)
+        self.assertEqual(printed.count('chmod'), 1)
+
+    def test_a_member_without_credentials_says_that_a_client_wants_tls(self):
+        member = self.member('data')
+        self.program.run('secret', self.files / 'secret')
+        self.program.attempt('status', '-c', member.address, '--secret', self.files / 'secret')
+        wait_until('it says so', lambda: 'wants TLS' in member.log.read_text())
+
+    def test_verify_escapes_the_names_of_tables(self):
+        member = self.member('data')
+        self.program.run('put', '-c', member.address, 'a\u009b2J', 'k', 'v')
+        self.program.run('backup', '-c', member.address, self.files / 'backup')
+        self.assertIn(r'a\xc2\x9b2J', self.program.attempt('verify', self.files / 'backup').stdout)
+
     def test_serve_refuses_an_empty_name_for_its_secret(self):
         self.assertEqual(self.program.attempt('serve', self.files / 'data', '--secret', '').returncode, 64)
         self.assertEqual(self.program.attempt('replay', '--backup', '', 'old', 'new').returncode, 64)
