@@ -306,10 +306,9 @@ class Assessment {
     if (!second_clusters_.insert(other).second) return;
     report(fmt::format("There are two clusters: {} belongs to this one, and {} to another one.", ours, other),
            "Find out which one has the data that you need. A cluster that was formed on empty disks lacks the earlier "
-           "data, and one that `flotilla recover` has replaced lacks the later data. Stop all members of the cluster "
+           "data. After `flotilla recover`, each may have writes that the other lacks. Stop all members of the cluster "
            "that you do not need. Then move their directories away, and start them with --join (Options::join). Keep "
-           "the directories: "
-           "writes that they have accepted are only there.");
+           "the directories: writes that they have accepted are only there.");
   }
 
   /// The caller may have named addresses that the configuration lacks. Most are another name for a member.
@@ -325,6 +324,9 @@ class Assessment {
       };
       if (std::ranges::none_of(answers_, is_reported)) report_two_clusters(own_address(best_), answer.address);
       return;
+    }
+    if (available && other.members.empty() && !other.foreign_caller.empty() && other.no_leader) {
+      report(fmt::format("{} runs, but has not joined: {}", answer.address, sentence(*other.no_leader)));
     }
     for (const MemberHealth& member : health_.members) {
       if (!available && member.status && answer_of(member.info) == &answer) {
@@ -431,7 +433,7 @@ class Assessment {
              "names the command. Otherwise, more timers are due than the cluster can run.");
     }
     for (const std::string& command : status.commands_without_version) {
-      report(fmt::format("Calls of '{}' fail, or its timers wait, because the voters' programs differ.", command),
+      report(fmt::format("Some or all calls of '{}' fail, or its timers wait: the voters' programs differ.", command),
              "A voter lacks the command, a common version or a new field. Restart it with the right program.");
     }
     if (status.diverged) {
@@ -461,9 +463,9 @@ class Assessment {
       return report(
           fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
           "If somebody made that cluster with `flotilla recover`, `restore` or `replay` to replace this one, stop the "
-          "members of this one and keep their directories. If you are not sure, ask that member for its status and "
-          "look at its data. Otherwise, move the data directory of that member away, and start it again with an empty "
-          "one and with --join or --cluster (Options::join, Options::cluster).");
+          "members of this one and keep their directories. If you are not sure, or if this one has kept working, first "
+          "look at the data of both. Otherwise, move the data directory of that member away, and start it again with "
+          "an empty one and with --join or --cluster (Options::join, Options::cluster).");
     }
     const auto successor = std::ranges::find(best_.members, other.node_id, &MemberInfo::id);
     const auto is_twin = [&](const MemberAnswer& one) {

@@ -185,6 +185,7 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
       fmt::format(
           "No member answers at {}. First start it there, with a new directory unless it has already joined:\n"
           "  flotilla serve DIR --listen {} --join {} --learner{}\n"
+          "Add the other options of your members, such as those for HTTP and Redis.\n"
           "If it runs already, read its log. It needs the same secret or authority as the others. Nothing was changed.",
           address, address, health.leader ? health.leader->address : "ADDRESS",
           !words.secret.empty()     ? " --secret FILE"

@@ -26,10 +26,21 @@ TEST_CASE("a second cluster is reported once, whatever the size of this one") {
   CHECK(health.problems.size() == 1);
 }
 
+TEST_CASE("a former member that waits with an empty directory is reported if it was asked") {
+  Cluster cluster(1);
+  Status empty;
+  empty.node_id = NodeId{9};
+  empty.no_leader = Error(Errc::no_leader, "restart it with --join");
+  cluster.answers.push_back({"z", empty});
+  CHECK(assess(cluster.answers).condition == Condition::healthy);  // it may be about to join
+  cluster[1].foreign_caller = "a";
+  CHECK(says(assess(cluster.answers), "z runs, but has not joined: restart it with --join"));
+}
+
 TEST_CASE("a cluster in which a command always fails is not healthy") {
   Cluster cluster;
   cluster[0].commands_without_version = {"pay"};
-  CHECK(says(assess(cluster.answers), "Calls of 'pay' fail"));
+  CHECK(says(assess(cluster.answers), "calls of 'pay' fail"));
 }
 
 TEST_CASE("a cluster is unavailable until a majority has accepted the log of a new leader") {
