@@ -62,7 +62,7 @@ Result<MemberHealth> find(const Health& health, const std::string& name) {
 /// Asks all members, and fails if no change can succeed now.
 Result<Health> ask_cluster(const ConnectionWords& words) {
   Health health = Survey(client_options(words)).ask().health;
-  if (health.condition != Condition::unavailable) return health;
+  if (accepts_changes(health)) return health;
   return fail(Errc::no_leader,
               fmt::format("{}. `flotilla status` says what to do. Nothing was changed", summary(health)));
 }
@@ -95,7 +95,7 @@ int finish(ConnectionWords words, const Health& before, const std::string& membe
     const Health health = survey.ask().health;
     const auto one = std::find_if(health.members.begin(), health.members.end(),
                                   [&](const MemberHealth& other) { return other.info.address == member; });
-    unavailable = health.condition == Condition::unavailable ? unavailable + report_interval : seconds(0);
+    unavailable = accepts_changes(health) ? seconds(0) : unavailable + report_interval;
     if (unavailable >= unavailable_max) {
       // The call cannot be cancelled, and its future would wait for it.
       std::fflush(stdout);

@@ -81,6 +81,15 @@ std::string Quorum::text() const {
   return fmt::format("{}, and {} may fail", all, may_fail() == 0 ? "none" : fmt::to_string(may_fail()));
 }
 
+bool accepts_changes(const Health& health) {
+  if (health.condition != Condition::unavailable) return true;
+  const auto only_lacks_room = [&](const MemberHealth& one) {
+    return one.info.id == health.leader->id && one.works && one.status->role == Role::leader && one.status->refusing &&
+           !one.status->fenced && one.status->next_members.empty();
+  };
+  return health.leader && health.working >= health.needed && std::ranges::any_of(health.members, only_lacks_room);
+}
+
 Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<NodeId> wanted) {
   const auto lacks_link = [&](const MemberHealth& one) {
     return std::ranges::any_of(health.members, [&](const MemberHealth& other) { return is_link_broken(one, other); });

@@ -30,6 +30,10 @@ struct Quorum {
   std::string text() const;
 };
 
+/// Whether the members or the leader can be changed now. A leader that refuses commands for lack of room still accepts
+/// such changes, so that the cluster can move to larger disks.
+bool accepts_changes(const Health& health);
+
 /// A transfer to a voter that cannot win the election stops all writes, and the leader does not know the links between
 /// its followers. So if one of them is broken, this checks `wanted`, or chooses a voter that can win. It never
 /// chooses a voter that has not answered.

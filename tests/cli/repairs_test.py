@@ -487,6 +487,18 @@ class Repairs(ProgramCase):
         refused = self.program.attempt('replace', '--yes', '-c', voter.address, voter.address, learner.address)
         self.assertIn('lacks space', refused.stderr)
 
+    def test_a_leader_that_is_short_of_space_can_be_replaced(self):
+        old = self.member('old')
+        self.write(old, 'a')
+        old.close()
+        old.options = ('--disk-reserve-bytes', '1000TiB')
+        old.start(self.program)
+        wait_until('it refuses commands', lambda: old.serves() and old.status()['refusing'])
+        new = self.member('new', '--join', old.address, '--learner')
+        old.run('replace', '--yes', old.address, new.address)
+        self.write(new, 'b')
+        self.assertEqual(new.http('GET', '/tables/t/a')[1], 'value of a')
+
     def test_the_name_of_a_table_cannot_forge_a_line_of_a_report(self):
         member = self.member('forged')
         member.run('put', 'x\x1b\nverdict', 'k', 'v')
