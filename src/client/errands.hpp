@@ -201,7 +201,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   Result<void> check_unused(const std::filesystem::path& path) {
     const auto exists = files_.exists(path);
     if (!exists) return fail(exists.error());
-    if (!*exists) return {};
+    if (!*exists && !files_.read_link(path)) return {};  // a link may lead to a disk that is not mounted
     return fail(Errc::invalid_argument,
                 fmt::format("{} exists already, and was not changed{}", path.string(),
                             path == temporary_ ? ". Remove it, unless another backup is being written" : ""));

@@ -75,7 +75,10 @@ Result<Backup> read_last_page(files::File& file) {
 Result<void> check_unused(files::FileSystem& files, const std::filesystem::path& path, std::string_view advice) {
   const auto exists = files.exists(path);
   if (!exists) return fail(exists.error());
-  if (!*exists) return {};
+  if (!*exists) {
+    const auto link = files.read_link(path);  // it may lead to a disk that is not mounted
+    if (!link) return link.error() == Errc::not_found ? Result<void>() : fail(link.error());
+  }
   return fail(Errc::invalid_argument, fmt::format("{} already exists, and was not changed; {}", path.string(), advice));
 }
 

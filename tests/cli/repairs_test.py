@@ -152,6 +152,12 @@ class Repairs(ProgramCase):
             member.start(self.program)
         self.assertEqual((backup.returncode, file.read_bytes()[:9]), (1, b'mine'))
 
+    def test_a_backup_does_not_replace_a_link_that_leads_nowhere(self):
+        member, link = self.member('saved'), self.files / 'backup'
+        link.symlink_to(self.files / 'unmounted/backup')
+        self.assertIn('exists already', self.refusal('backup', '-c', member.address, link))
+        self.assertTrue(link.is_symlink())
+
     def test_a_member_that_cannot_write_is_not_ready_and_clients_avoid_it(self):
         voter = self.member('voter')
         self.assertEqual(voter.http('PUT', '/tables/t/key', 'value')[0], 204)
