@@ -115,8 +115,10 @@ class StreamListener {
   StreamListener(StreamListener&&) noexcept;
   StreamListener& operator=(StreamListener&&) noexcept;
   ~StreamListener();
-  /// Waits for the next stream, at most for `deadline`. Errors: timeout; closed, if this listener or the mux is closed.
-  [[nodiscard]] Result<Stream> accept(std::chrono::milliseconds deadline = std::chrono::hours(24));
+  /// Waits for the next stream, however long that takes. Error: closed, if this listener or the mux is closed.
+  [[nodiscard]] Result<Stream> accept();
+  /// Does the same, but fails with `timeout` after `deadline`.
+  [[nodiscard]] Result<Stream> accept(std::chrono::milliseconds deadline);
   /// Ends the service. Streams that wait for accept() are closed. Closing again has no effect.
   void close();
 

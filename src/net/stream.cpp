@@ -69,6 +69,12 @@ StreamListener& StreamListener::operator=(StreamListener&& other) noexcept {
 StreamListener::~StreamListener() {
   close();
 }
+Result<Stream> StreamListener::accept() {
+  for (;;) {
+    Result<Stream> stream = accept(net::deadline_max);
+    if (stream || stream.error() != Errc::timeout) return stream;
+  }
+}
 Result<Stream> StreamListener::accept(std::chrono::milliseconds deadline) {
   if (!impl_) return fail(Error(Errc::closed));
   return impl_->accept(deadline);
