@@ -44,14 +44,16 @@ class ScratchDirectory {
 };
 
 /// Finds out why a command did not run. `before` is what its session remembered.
-CommandEffect::Run why_not(const state::CommandPayload& payload,
+CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t time,
                            const std::optional<std::vector<state::Outcome>>& before, const Result<Bytes>& result) {
   const auto is_call = [&](const state::Outcome& outcome) { return outcome.call == payload.call; };
   const bool dropped = !result && result.error() == Errc::proposal_dropped;
   // An open session drops a call only if the member has already received the result.
   if (before && (dropped || std::any_of(before->begin(), before->end(), is_call)))
     return CommandEffect::Run::repeated_call;
-  const bool refused = dropped || (!result && result.error() == Errc::session_full);
+  const bool is_late =
+      !result && result.error() == Errc::timeout && payload.request.until != 0 && time >= payload.request.until;
+  const bool refused = dropped || is_late || (!result && result.error() == Errc::session_full);
   return refused || payload.request.id.empty() ? CommandEffect::Run::refused : CommandEffect::Run::repeated_request;
 }
 
@@ -78,7 +80,7 @@ Result<CommandEffect> effect_of(member::History& history, const raft::Entry& ent
   auto outcomes = (*store)->apply({&entry, 1});
   if (!outcomes) return fail(member::with_command_advice(outcomes.error()));
   CommandEffect effect{.result = std::move(outcomes->front().result), .writes = std::move(writes)};
-  if (!ran) effect.run = why_not(payload, remembered, effect.result);
+  if (!ran) effect.run = why_not(payload, entry.time, remembered, effect.result);
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());
   return effect;
 }

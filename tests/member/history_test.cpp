@@ -14,6 +14,7 @@
 #include "log/log.hpp"
 #include "member/doctor.hpp"
 #include "member/unfinished.hpp"
+#include "state/payload.hpp"
 #include "state/store.hpp"
 #include "store_fixture.hpp"
 #include "support/copy_killed.hpp"
@@ -118,11 +119,12 @@ bool mentions(const Error& error, const std::string& text) {
 }
 
 /// Appends a copy of an entry to the log of a member that does not run.
-Index append_again(const Path& directory, Index index, bool committed) {
+Index append_again(const Path& directory, Index index, bool committed, const SharedBytes& payload = {}) {
   auto log = log::Log::open(files::posix_file_system(), {.directory = directory / "log"}).value();
   raft::Entry entry = log->read(index, 1).value().front();
   entry.index = log->last_index().next();
   entry.term = log->recovered().last_term;
+  if (payload.size() > 0) entry.payload = payload;
   raft::seal(entry);
   const log::Log::Write write{std::nullopt, {&entry, 1}, committed ? entry.index : Index{}};
   REQUIRE(log->append({&write, 1}));
@@ -480,6 +482,21 @@ TEST_CASE("a changed command is found even if the log has no digest of its entry
     CHECK((back > 50 || !done));
     if (!done) CHECK(done.error() == Errc::diverged);
   }
+}
+
+TEST_CASE("a request that reached the log too late is explained as refused, not as repeated") {
+  const TempDir dir;
+  Index put;
+  {
+    DB db = open_db(test_options(dir / "member"));
+    put = call(db, "put", {"key", "old"});
+  }
+  const std::string_view args[] = {"key", "late"};
+  const Index late = append_again(dir / "member", put, true,
+                                  state::encode_command({}, 0, "put", args, {.id = "once", .memory = 1, .until = 1}));
+  const auto effect = explain(replay_options(dir / "member"), late, test_commands()).value().effect.value();
+  CHECK(mentions(effect.result.error(), "too late"));
+  CHECK(effect.run == CommandEffect::Run::refused);
 }
 
 TEST_CASE("an entry is explained by its command, result and writes") {
