@@ -522,10 +522,10 @@ class Assessment {
     const MemberProgress* known = progress(info.id);
     std::string what = fmt::format("{} does not answer: {}.", info.address,
                                    answer == nullptr ? "it was not asked" : answer->status.error().message());
-    // A new leader has not heard from it at all.
+    // A new leader has not heard from it at all, and a new learner may never have run.
     const bool never =
         known != nullptr && best_.leader_known_for > seconds(0) && known->silent + seconds(1) >= best_.leader_known_for;
-    if (known != nullptr && !never) {
+    if (known != nullptr && !never && (info.voter || known->match_index)) {
       what += fmt::format(" The leader last heard from it {} s ago{}.", known->silent / seconds(1),
                           leader_hears(info) ? ", so it may still run" : "");
     }

@@ -37,6 +37,15 @@ TEST_CASE("a former member that waits with an empty directory is reported if it 
   CHECK(says(assess(cluster.answers), "z runs, but has not joined: restart it with --join"));
 }
 
+TEST_CASE("the status claims no contact with a learner that has never stored anything") {
+  Cluster cluster;
+  cluster[0].members[2].voter = false;
+  cluster.stop(2);
+  CHECK(assess(cluster.answers).problems.at(0).what == "c does not answer: connection refused.");
+  cluster[0].progress[1].match_index = Index{100};
+  CHECK(says(assess(cluster.answers), "last heard from it 41 s ago"));
+}
+
 TEST_CASE("a cluster in which a command always fails is not healthy") {
   Cluster cluster;
   cluster[0].commands_without_version = {"pay"};
