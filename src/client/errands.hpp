@@ -139,7 +139,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   using Progress = std::function<void(std::uint64_t, std::uint64_t)>;
   Download(std::filesystem::path path, Progress progress, Consistency consistency)
       : path_(std::move(path)),
-        temporary_(path_.string() + ".unfinished"),
+        temporary_(state::unfinished_name(path_)),
         progress_(std::move(progress)),
         consistency_(consistency) {}
 
@@ -173,8 +173,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
 
   Result<void> create() {
     if (!path_.has_filename()) return fail(Errc::invalid_argument, "a backup needs the name of a file");
-    if (auto unused = check_unused(path_); !unused) return unused;
-    if (auto unused = check_unused(temporary_); !unused) return unused;
+    if (auto unused = state::check_backup_names(files_, path_); !unused) return unused;
     auto file = files_.open(temporary_, files::FileSystem::Mode::create);
     if (!file) return fail(file.error());
     file_ = std::move(*file);
@@ -198,21 +197,14 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
       if (written_ == size_) finish(complete());
     }
   }
-  Result<void> check_unused(const std::filesystem::path& path) {
-    const auto exists = files_.exists(path);
-    if (!exists) return fail(exists.error());
-    if (!*exists && !files_.read_link(path)) return {};  // a link may lead to a disk that is not mounted
-    return fail(Errc::invalid_argument,
-                fmt::format("{} exists already, and was not changed{}", path.string(),
-                            path == temporary_ ? ". Remove it, unless another backup is being written" : ""));
-  }
   Result<void> complete() {
     if (const auto backup = state::read_backup(files_, temporary_); !backup && backup.error() == Errc::damaged) {
       return fail(Errc::damaged,
                   "what the member sent is not a complete backup, so no file was kept. Try another member");
     }
     if (auto synced = file_->sync(); !synced) return synced;
-    if (auto unused = check_unused(path_); !unused) return unused;  // the download may have taken hours
+    // The download may have taken hours.
+    if (auto unused = state::check_backup_name(files_, path_); !unused) return unused;
     if (auto renamed = files_.rename(temporary_, path_); !renamed) return renamed;
     auto synced = files_.sync_directory(files::directory_of(path_));
     if (!synced) static_cast<void>(files_.remove(path_));

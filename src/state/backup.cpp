@@ -124,22 +124,27 @@ Result<void> verify_copy(files::File& file, const std::filesystem::path& path, c
   return content.map([](const Content&) {});
 }
 
+std::filesystem::path unfinished_name(const std::filesystem::path& path) {
+  return path.string() + ".unfinished";
+}
+
+Result<void> check_backup_name(files::FileSystem& files, const std::filesystem::path& path) {
+  return check_unused(files, path, "choose another name for the backup, or remove the file");
+}
+
+Result<void> check_backup_names(files::FileSystem& files, const std::filesystem::path& path) {
+  if (auto unused = check_backup_name(files, path); !unused) return unused;
+  return check_unused(files, unfinished_name(path), "remove it if no other backup of this name is being written");
+}
+
 Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                           const std::function<Result<Copied>(const std::filesystem::path&)>& copy,
                           const files::Cancelled& cancelled) {
-  const std::filesystem::path temporary = path.string() + ".unfinished";
-  const auto check_name = [&] {
-    return check_unused(files, path, "choose another name for the backup, or remove the file");
-  };
-  if (auto unused = check_name(); !unused) return unused;
-  // Another member may be writing it.
-  if (auto unused = check_unused(files, temporary, "remove it if no other backup of this name is being written");
-      !unused) {
-    return unused;
-  }
+  if (auto unused = check_backup_names(files, path); !unused) return unused;
+  const std::filesystem::path temporary = unfinished_name(path);
   const auto copied = copy(temporary);
   Result<void> done = copied ? seal(files, temporary, cluster_id, *copied, cancelled) : fail(copied.error());
-  if (done) done = check_name();  // the copy may have taken hours
+  if (done) done = check_backup_name(files, path);  // the copy may have taken hours
   if (done) done = files.rename(temporary, path);
   if (done) {
     done = files.sync_directory(files::directory_of(path));

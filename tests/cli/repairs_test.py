@@ -137,7 +137,7 @@ class Repairs(ProgramCase):
         words = [self.program.path, 'backup', '-c', '127.0.0.1:1', self.files / 'backup']
         with subprocess.Popen(words) as backup:
             wait_until('it has begun', unfinished.exists)
-            self.assertIn('exists already', self.program.attempt(*words[1:]).stderr)
+            self.assertIn('already exists', self.program.attempt(*words[1:]).stderr)
             self.assertTrue(unfinished.exists())
             backup.terminate()
         self.assertEqual(backup.returncode, -signal.SIGTERM)
@@ -155,7 +155,7 @@ class Repairs(ProgramCase):
     def test_a_backup_does_not_replace_a_link_that_leads_nowhere(self):
         member, link = self.member('saved'), self.files / 'backup'
         link.symlink_to(self.files / 'unmounted/backup')
-        self.assertIn('exists already', self.refusal('backup', '-c', member.address, link))
+        self.assertIn('already exists', self.refusal('backup', '-c', member.address, link))
         self.assertTrue(link.is_symlink())
 
     def test_a_member_that_cannot_write_is_not_ready_and_clients_avoid_it(self):
