@@ -51,8 +51,7 @@ CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t t
   // An open session drops a call only if the member has already received the result.
   if (before && (dropped || std::any_of(before->begin(), before->end(), is_call)))
     return CommandEffect::Run::repeated_call;
-  const bool is_late =
-      !result && result.error() == Errc::timeout && payload.request.until != 0 && time >= payload.request.until;
+  const bool is_late = !result && result.error() == Errc::timeout && payload.request.is_late_at(time);
   const bool refused = dropped || is_late || (!result && result.error() == Errc::session_full);
   return refused || payload.request.id.empty() ? CommandEffect::Run::refused : CommandEffect::Run::repeated_request;
 }

@@ -33,6 +33,7 @@ struct RequestName {
   /// then. So a copy of the call cannot run again, however late it arrives.
   std::uint64_t until = 0;
   bool is_timer() const noexcept { return !id.empty() && memory == 0; }
+  bool is_late_at(std::uint64_t time) const noexcept { return until != 0 && until <= time; }
 };
 inline constexpr std::size_t request_id_bytes_max = 255;
 

@@ -61,7 +61,7 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
   const auto before = code == 0 ? decode_request(row.value()) : std::nullopt;
   if (code == 0 && !before) return fail(Errc::damaged, "the row of a request is malformed");
   if (!before || before->expires <= time) {
-    if (command.request.until == 0 || time < command.request.until) return std::optional<Result<Bytes>>();
+    if (!command.request.is_late_at(time)) return std::optional<Result<Bytes>>();
     return std::optional<Result<Bytes>>(fail(Errc::timeout, "the command reached the log too late, and did not run"));
   }
   if (before->content != hash_of(command)) {
