@@ -16,6 +16,9 @@ inline std::string printable(std::string_view text) {
   for (const char byte : text) {
     if (static_cast<unsigned char>(byte) < ' ' || byte == '\x7f') {
       printed += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
+    } else if (printed.ends_with('\xc2') && static_cast<unsigned char>(byte) < 0xa0 && (byte & 0x80) != 0) {
+      printed.pop_back();  // U+0080 to U+009F are control characters, too
+      printed += fmt::format("\\xc2\\x{:02x}", static_cast<unsigned char>(byte));
     } else {
       printed.push_back(byte);
     }

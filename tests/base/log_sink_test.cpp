@@ -17,4 +17,11 @@ TEST_CASE("text from another host cannot forge a log line") {
   CHECK(lines == "link to a:1\\x0aerror: forged\\x0d\\x1b[2J\\x7f: closed\n\\x09\ndirectory /d\xc3\xa4ta \\x\n");
 }
 
+TEST_CASE("the control characters above ASCII are escaped, too") {
+  std::string logged;
+  const LogSink sink = [&](LogLevel, std::string_view line) { logged = line; };
+  log_line(sink, LogLevel::info, "{}", "\xc2\x9bJ \xc2\x85 \xc2\xa7 \xc3\x9b");
+  CHECK(logged == "\\xc2\\x9bJ \\xc2\\x85 \xc2\xa7 \xc3\x9b");
+}
+
 TEST_SUITE_END();
