@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cctype>
 
+#include <arpa/inet.h>
+
 #include "access.hpp"
 #include "http/text.hpp"
 
@@ -21,14 +23,22 @@ std::string_view field_of(const beast::request_header<>& request, beast::field n
   return {value.data(), value.size()};
 }
 
+bool is_ipv6(std::string_view text) {
+  in6_addr address{};
+  return ::inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &address) == 1;
+}
+
 /// An IP address cannot be given another meaning by a name server, but a name can.
 bool is_known(std::string_view host, const std::vector<std::string>& hosts) {
   if (host.empty()) return true;  // HTTP/1.0; browsers always send it
-  if (host.starts_with('[')) return true;
-  const std::string_view name = host.substr(0, host.find(':'));
-  const bool is_number = name.find_first_not_of("0123456789.") == std::string_view::npos;
-  return is_number || is_same_word(name, "localhost") ||
-         std::any_of(hosts.begin(), hosts.end(), [&](const std::string& known) { return is_same_word(known, name); });
+  if (const std::size_t port = host.rfind(':'); port != std::string_view::npos && !host.ends_with(']')) {
+    if (host.find_first_not_of("0123456789", port + 1) != std::string_view::npos) return false;
+    host = host.substr(0, port);
+  }
+  if (host.starts_with('[') && host.ends_with(']')) return is_ipv6(host.substr(1, host.size() - 2));
+  const bool is_number = host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return is_number || is_same_word(host, "localhost") ||
+         std::any_of(hosts.begin(), hosts.end(), [&](const std::string& known) { return is_same_word(known, host); });
 }
 
 bool is_from_other_site(const beast::request_header<>& request, std::string_view host) {

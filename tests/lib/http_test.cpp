@@ -408,6 +408,18 @@ TEST_CASE("the status page shows what the member says") {
   CHECK(has(heard, R"("role":"leader")"));
 }
 
+TEST_CASE("brackets do not turn a host name into an IP address") {
+  Server server;
+  const auto status_for = [&](const std::string& host) {
+    return status_of(server.raw("GET /tables HTTP/1.1\r\nConnection: close\r\nHost: " + host + "\r\n\r\n"));
+  };
+  for (const char* const host : {"[::1]", "[::1]:80", "[fe80::1%25eth0]:80", "[::ffff:10.0.0.1]", "10.0.0.1:80"})
+    CHECK_MESSAGE(status_for(host) == 200, std::string(host));
+  for (const char* const host :
+       {"[evil.example]", "[::1].evil.example", "[::1]:80.evil.example", "localhost:evil", "["})
+    CHECK_MESSAGE(status_for(host) == 421, std::string(host));
+}
+
 TEST_CASE("only those who may use the server do") {
   Server open;
   CHECK(status_of(open.ask("PUT", "/tables/t/k", "1", "Origin: http://evil.example\r\n")) == 403);
