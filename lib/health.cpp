@@ -464,8 +464,8 @@ class Assessment {
           fmt::format("{} belongs to another cluster, so it takes no part in this one.", info.address),
           "If somebody made that cluster with `flotilla recover`, `restore` or `replay` to replace this one, stop the "
           "members of this one and keep their directories. If you are not sure, or if this one has kept working, first "
-          "look at the data of both. Otherwise, move the data directory of that member away, and start it again with "
-          "an empty one and with --join or --cluster (Options::join, Options::cluster).");
+          "look at the data of both. If that cluster is a mistake, move the data directory of that member away. Then "
+          "start it with an empty one and with --join or --cluster (Options::join, Options::cluster).");
     }
     const auto successor = std::ranges::find(best_.members, other.node_id, &MemberInfo::id);
     const auto is_twin = [&](const MemberAnswer& one) {
