@@ -209,6 +209,13 @@ bool wait_for_own_cluster(DB& db, const sigset_t& end) {
   return true;
 }
 
+/// Returns when a signal of `end` arrives, or the member has stopped.
+void wait_for_end(DB& db, const sigset_t& end) {
+  while (!arrives(end, std::chrono::seconds(1))) {
+    if (db.status().fault) return;
+  }
+}
+
 void print_welcome(const ServeWords& words, const Status& status, const Commands& commands) {
   if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
   warn_of_open_protocols(words);
@@ -270,8 +277,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   if (options.cluster.size() != 1 || wait_for_own_cluster(*db, end)) {
     print_welcome(words, db->status(), commands);
-    while (!arrives(end, std::chrono::seconds(1)) && !db->status().fault) {
-    }
+    wait_for_end(*db, end);
   }
   const auto fault = db->status().fault;  // the log has it already
   print_without_blocking(
