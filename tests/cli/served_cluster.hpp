@@ -10,8 +10,6 @@
 #include <cerrno>
 #include <csignal>
 #include <filesystem>
-#include <fstream>
-#include <iterator>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -23,6 +21,7 @@
 #include "member_process.hpp"
 #include "support/eventually.hpp"
 #include "support/program.hpp"
+#include "support/read_whole.hpp"
 #include "support/temp_dir.hpp"
 
 namespace flotilla::test {
@@ -69,10 +68,7 @@ class Background {
     process_ = -1;
     return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
   }
-  std::string output() const {
-    std::ifstream file(log_);
-    return {std::istreambuf_iterator<char>(file), {}};
-  }
+  std::string output() const { return read_whole(log_); }
   /// Waits until it has printed this.
   bool prints(const std::string& text) const {
     return eventually([&] { return output().find(text) != std::string::npos; });

@@ -2,7 +2,6 @@
 #include "member/doctor.hpp"
 
 #include <fstream>
-#include <iterator>
 #include <map>
 
 #include <doctest/doctest.h>
@@ -17,6 +16,7 @@
 #include "state/environment.hpp"
 #include "support/copy_killed.hpp"
 #include "support/program.hpp"
+#include "support/read_whole.hpp"
 
 using namespace flotilla;
 using namespace flotilla::test;
@@ -26,11 +26,6 @@ using flotilla::member::examine;
 namespace {
 
 using Path = std::filesystem::path;
-
-std::string read_file(const Path& path) {
-  std::ifstream file(path, std::ios::binary);
-  return {std::istreambuf_iterator<char>(file), {}};
-}
 
 void flip(const Path& path, std::uint64_t offset) {
   std::fstream file(path, std::ios::binary | std::ios::in | std::ios::out);
@@ -48,7 +43,7 @@ std::map<Path, std::string> everything(const Path& directory) {
     if (entry.is_symlink()) {
       all[entry.path()] = std::filesystem::read_symlink(entry.path());
     } else {
-      all[entry.path()] = entry.is_directory() ? "" : read_file(entry.path());
+      all[entry.path()] = entry.is_directory() ? "" : read_whole(entry.path());
     }
   }
   return all;
@@ -169,7 +164,7 @@ TEST_CASE("doctor reports the position of a torn log tail and does not count it 
   const Examination whole = examined(closed.directory);
   REQUIRE(whole.sound());
   // Right after the last block, where the next one would begin.
-  const std::string bytes = read_file(closed.segment);
+  const std::string bytes = read_whole(closed.segment);
   const std::uint64_t end = log::whole_sectors(bytes.find_last_not_of('\0') + 1);
   flip(closed.segment, end + 5);
   const Examination found = examined(closed.directory);

@@ -3,16 +3,17 @@
 
 #include <filesystem>
 #include <fstream>
-#include <iterator>
 #include <string>
 #include <string_view>
+
+#include "support/read_whole.hpp"
 
 namespace flotilla::test {
 
 /// Replaces these bytes wherever they are in the file. Returns how often that was.
 inline int change_bytes(const std::filesystem::path& path, std::string_view from, std::string_view to) {
   std::fstream file(path, std::ios::in | std::ios::out | std::ios::binary);
-  const std::string bytes{std::istreambuf_iterator<char>(file), {}};
+  const std::string bytes = read_whole(path);
   int count = 0;
   for (std::size_t at = bytes.find(from); at != std::string::npos; at = bytes.find(from, at + 1), ++count) {
     file.seekp(static_cast<std::streamoff>(at));
