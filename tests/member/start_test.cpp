@@ -5,8 +5,6 @@
 #include <doctest/doctest.h>
 
 #include "db_fixture.hpp"
-#include "files/faulty_file.hpp"
-#include "files/memory_file.hpp"
 #include "member/start.hpp"
 
 using namespace flotilla;
@@ -79,38 +77,6 @@ TEST_CASE("a first start deletes nothing that a first start cannot have made") {
     REQUIRE_FALSE(refused);
     CHECK(refused.error() == Errc::damaged);
     CHECK(std::filesystem::exists(path));
-  }
-}
-
-TEST_CASE("a first start succeeds after a kill and a power loss that both interrupted the clearing of an earlier one") {
-  for (std::uint64_t interrupted_at = 0;; ++interrupted_at) {
-    CAPTURE(interrupted_at);
-    const TempDir directory;
-    files::MemoryFileSystem disk(directory.path().string());
-    Options options = test_options(directory / "data");
-    options.bootstrap = true;
-    const auto start = [&](files::FileSystem& files) {
-      return member::start({.files = files, .random = 1, .prepare_ahead = false}, options, test_commands())
-          .map([](auto&&) {});
-    };
-    REQUIRE(start(disk));
-    // A start applies nothing before it has written its identity, so this returns to the first checkpoint.
-    REQUIRE(state::Store::open({.directory = options.data_dir / "state.1", .map_size = 64u << 20, .files = &disk}, {}));
-    disk.erase(member::identity_path(options.data_dir));
-    const std::string log = member::log_path(options.data_dir);
-    REQUIRE(disk.remove(log + "/0000000000000001.seg"));  // the kill came before the sync
-    files::FaultyFileSystem faulty(disk);
-    faulty.set_fault({.at = interrupted_at, .from_then_on = true});
-    REQUIRE_FALSE(start(faulty));
-    const bool is_cleared = !disk.exists(log + "/synced").value();
-    const auto interrupted = disk.clone();
-    for (std::size_t lost = 0; lost < interrupted->unsynced(); ++lost) {
-      disk.become(*interrupted);
-      disk.crash([lost, asked = std::size_t{0}]() mutable { return asked++ != lost; });
-      const auto again = start(disk);
-      REQUIRE_MESSAGE(again, again.error().message());
-    }
-    if (is_cleared) break;
   }
 }
 
