@@ -1,4 +1,5 @@
 # Tests with a `priority` take longest and start first. The highest mostly waits, so the others run beside it.
+# Tests that run alone come last, because all others must end before them.
 # Suites: `process` starts real processes. `sim` runs in one thread. Only `threads` runs under the thread sanitizer.
 # `style` checks the sources. Only the release build runs `style`, `crash` and `release`.
 # `./dev test --most` runs `unit`, `process` and `style`, which find most mistakes. With --all, it runs everything.

@@ -5,6 +5,6 @@ test('cli', beside, args: [cli_tests, sanitized ? '1' : '3'], env: {'FLOTILLA_PR
      depends: flotilla_program, suite: 'process', timeout: 120, priority: 1)
 test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp', link_with: [cli_lib, standard_lib],
   include_directories: lib_include, dependencies: [db_dep, test_dep]), suite: 'unit')
-test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
-test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
+test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
+test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)

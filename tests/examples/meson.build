@@ -17,4 +17,4 @@ snippet_program = executable('snippets', snippet_source, dependencies: [standard
   cpp_args: cpp.get_supported_arguments('-O0', '-Wno-shadow', '-Wno-shadow=local', '-fno-sanitize=all'))
 test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')
 test('asio', find_program('asio.py'), args: [ladder['chat'], ladder['web']], suite: 'release')
-test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false)
+test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false, priority: -1)

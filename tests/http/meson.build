@@ -4,10 +4,10 @@ examples = meson.project_source_root() / 'examples/http'
 test('five_members', find_program(examples / 'five_members.sh'), args: flotilla_program, suite: 'release', timeout: 60)
 test('stress', find_program(examples / 'stress.py'), args: [flotilla_program, '1000'], suite: 'release', timeout: 60)
 test('scarce_memory', find_program('scarce_memory.py'), args: flotilla_program, suite: 'release', timeout: 60)
-test('client_limits', find_program('limits.py'), args: flotilla_program, suite: 'release', timeout: 180)
+test('client_limits', find_program('limits.py'), args: flotilla_program, suite: 'release', timeout: 180, priority: 1)
 test('monitoring', find_program('monitoring.py'), args: [flotilla_program, meson.project_source_root()], suite: 'release')
 test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: [catalog_dep, boost_dep, json_dep, test_dep],
   include_directories: include_directories('..')), env: program, depends: flotilla_program, suite: 'release', timeout: 60)
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.
 test('page', find_program('../page/run.sh'), env: program, depends: flotilla_program, suite: 'release', timeout: 120,
-  is_parallel: false)
+  is_parallel: false, priority: -1)

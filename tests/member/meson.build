@@ -36,17 +36,17 @@ test('doctor', beside, args: [doctor_tests, sanitized ? '1' : '3'],
 test('space',
      executable('test_space', 'space_test.cpp', cpp_args: doctest_args,
                 dependencies: [db_dep, doctest_dep], include_directories: include_directories('..')),
-     suite: 'process', timeout: 120)
+     suite: 'process', timeout: 120, priority: 1)
 simulated_member = [simulator, sim_member_lib.extract_all_objects(recursive: false)]
 test('durability',
      executable('test_durability', 'announcer_test.cpp', 'apply_interval_test.cpp', 'durability_test.cpp', 'installation_test.cpp',
                 'late_threads_test.cpp', 'links_test.cpp', 'log_time_test.cpp', 'protocol_test.cpp', 'removal_test.cpp', 'secret_test.cpp', 'timers_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
-     suite: 'unit', timeout: 120)
+     suite: 'unit', timeout: 120, priority: 1)
 test('formation',
      executable('test_formation', 'formation_test.cpp', 'rolled_back_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
-     suite: 'unit', timeout: 120)
+     suite: 'unit', timeout: 120, priority: 1)
 test('agreement',
      executable('test_agreement', 'agreement_test.cpp', 'replay_test.cpp', 'versions_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
@@ -55,7 +55,7 @@ recovery_tests = executable('test_recovery', 'history_test.cpp', 'inherited_file
   'survivors_test.cpp',
   objects: memory_files, dependencies: [db_dep, files_testing_dep, test_dep], include_directories: include_directories('.'))
 test('recovery', recovery_tests, args: '--test-suite=member.recovery', suite: ['unit', 'threads'], timeout: 120)
-test('power_loss', recovery_tests, args: '--test-suite=member.power_loss', suite: 'unit', timeout: 120)
+test('power_loss', recovery_tests, args: '--test-suite=member.power_loss', suite: 'unit', timeout: 120, priority: 1)
 test('feed',
      executable('test_feed', 'asio_test.cpp', 'feed_test.cpp', 'typed_calls_test.cpp', objects: simulator,
                 dependencies: [standard_dep, flotilla_testing_dep, test_dep], include_directories: include_directories('.')),

@@ -3,14 +3,14 @@ test('redis', executable('test_redis', 'redis_test.cpp', 'collections_test.cpp',
   include_directories: include_directories('../../lib'),
   dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit', timeout: 120)
 # The same random commands for a real redis-server.
-test('redis_compare', find_program('compare.py'), args: [flotilla_program, '20000', '1'], suite: 'release', timeout: 120)
+test('redis_compare', find_program('compare.py'), args: [flotilla_program, '20000', '1'], suite: 'release', timeout: 120, priority: 1)
 test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program, '5000', '1', '4'], suite: 'release', timeout: 120)
 test('redis_hostile', find_program('hostile.py'), args: flotilla_program, suite: 'release', timeout: 300)
 test('redis_waiting', find_program('waiting.py'), args: flotilla_program, suite: 'release', timeout: 120)
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
 if lua_dep.found()
   # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
-  test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300, priority: 1,
+  test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300, priority: 2,
     args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol',
       'unit/functions', 'unit/tracking', 'unit/slowlog'])
   test('redis_scripts', find_program('scripts.py'), args: flotilla_program, suite: 'release', timeout: 300)
