@@ -190,7 +190,9 @@ class Client : public TypedCalls<Client> {
   /// Makes a backup on the member and copies it into the new file `path` on this machine. Calls `progress` with the
   /// bytes that have arrived, and the size of the file. By default, the backup contains every command that completed
   /// before this call, so it needs a majority. With Consistency::local, it contains what the member has, however old.
-  /// If the member is lost during the transfer, the call fails and leaves no file. It is not repeated.
+  /// If the member is lost during the transfer, the call fails and leaves no file. The error is that of the connection,
+  /// usually closed or io_error. The client does not repeat the call, but you may.
+  /// If `progress` throws, the backup is cancelled and leaves no file, and this call throws the same exception.
   /// A member sends one backup at a time. In a handler or a completion, the call fails with would_deadlock.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},

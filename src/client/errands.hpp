@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <atomic>
 #include <chrono>
+#include <exception>
 #include <filesystem>
 #include <functional>
 #include <future>
@@ -193,7 +194,12 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     } else if (frame.type == client::data_frame) {
       if (auto written = file_->write_at(written_, in.rest()); !written) return finish(written);
       written_ += in.rest().size();
-      if (progress_) progress_(written_, size_);
+      try {
+        if (progress_) progress_(written_, size_);
+      } catch (...) {
+        if (stop(false)) done_.set_exception(std::current_exception());
+        return;
+      }
       if (written_ == size_) finish(complete());
     }
   }
@@ -211,10 +217,14 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     return synced;
   }
   void finish(Result<void> result) {
-    if (ended_.exchange(true)) return;
+    if (stop(result.has_value())) done_.set_value(std::move(result));
+  }
+  /// Returns false if the download had already ended.
+  bool stop(bool is_complete) {
+    if (ended_.exchange(true)) return false;
     link_->close();
-    if (!result) static_cast<void>(files::remove_if_exists(files_, temporary_));
-    done_.set_value(std::move(result));
+    if (!is_complete) static_cast<void>(files::remove_if_exists(files_, temporary_));
+    return true;
   }
 
   files::FileSystem& files_ = files::posix_file_system();

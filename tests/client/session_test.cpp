@@ -101,6 +101,17 @@ TEST_CASE("the longest timeout does not end a wait or a backup at once") {
   CHECK(Client::open(options).value().backup(cluster.path() / "backup"));
 }
 
+TEST_CASE("an exception from the progress of a backup cancels it, and reaches the caller") {
+  struct Cancel {};
+  Cluster cluster(1);
+  Client client = Client::open(cluster[0].client_options()).value();
+  const test::TempDir directory;
+  const auto cancel = [](std::uint64_t, std::uint64_t) { throw Cancel(); };
+  CHECK_THROWS_AS(static_cast<void>(client.backup(directory / "copy", cancel)), Cancel);
+  CHECK(std::filesystem::is_empty(directory.path()));
+  CHECK(client.command("put", {"a", "b"}).get().has_value());
+}
+
 TEST_CASE("a long page lets other requests pass, and is still complete") {
   Commands commands;
   commands.add("fill", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
