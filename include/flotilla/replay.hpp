@@ -49,20 +49,20 @@ namespace flotilla {
 
 struct ReplayOptions {
   /// Data directory of a stopped member, or a copy of it. It is never changed.
-  std::filesystem::path member_dir;
+  std::filesystem::path member_dir = {};
   /// The backup to begin with (DB::backup()). It must come from the same cluster. Default: the last checkpoint of the
   /// database in `member_dir`. If that is too new, and the log still has entry 1, all commands run again on an empty
   /// database.
-  std::filesystem::path backup;
+  std::filesystem::path backup = {};
 
   // ---- For replay() only.
 
   /// The new or empty directory for the result. It must not be inside `member_dir`.
-  std::filesystem::path new_dir;
+  std::filesystem::path new_dir = {};
   /// The last entry to include, and the latest log time (WriteTxn::time()) of an entry to include. Default: all entries
   /// that are known to be committed.
-  std::optional<Index> last_index;
-  std::optional<LogTime> last_time;
+  std::optional<Index> last_index = {};
+  std::optional<LogTime> last_time = {};
   /// Also includes the last entries of the log, which may not be committed, as `flotilla recover` does. Use it only if
   /// the old cluster is given up, and with the member that has the newest log.
   bool include_uncertain = false;
@@ -73,7 +73,7 @@ struct ReplayOptions {
   /// have done. It also helps if their old functions are lost.
   bool accept_changed_replay = false;
   std::size_t map_size = Options().map_size;
-  LogSink log_sink;
+  LogSink log_sink = {};
 };
 
 struct Replayed {

@@ -33,10 +33,10 @@ namespace flotilla {
 struct HttpOptions {
   /// Requests must have this token, in a header `Authorization: Bearer TOKEN`, or as the password that a browser asks
   /// for. /healthz and /readyz need none. Empty: only programs on the same machine may send requests.
-  std::string token;
+  std::string token = {};
   /// Names under which this member is reached, such as "db.example.com", besides its addresses. Requests with another
   /// `Host` are refused, so that a web page on another host cannot use the browser of somebody who may.
-  std::vector<std::string> hosts;
+  std::vector<std::string> hosts = {};
   std::size_t body_bytes_max = 8u << 20;
   /// How many clients may receive the rows of a table at the same time, as a listing or at the start of a watch. Each
   /// holds a read transaction until it has all rows, so keep this below Options::readers_max. Further listings get the

@@ -145,7 +145,7 @@ Commands data_types();
 
 struct Options {
   /// Clients must send it by AUTH or HELLO. Empty: only programs on the same machine may send commands.
-  std::string password;
+  std::string password = {};
   /// `linearizable`: a read sees everything that was written before, on any member. `local`: it may miss the newest
   /// writes of other clients, but needs no network.
   Consistency reads = Consistency::linearizable;

@@ -10,7 +10,7 @@ root = here.parent.parent
 source = here / "mistakes.cpp.in"
 
 
-def errors(*flags):
+def errors(*flags, source=source):
     command = [*sys.argv[1:], f"-I{root}/include", f"-I{root}/lib", *flags, "-x", "c++", source]
     output = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True).stderr
     return re.findall(r"(?m)^\S+:\d+: (?:fatal )?error: (.*)$", output)
@@ -27,4 +27,5 @@ for text in re.findall(r"// error: (.*)", source.read_text()):
 problems += [f"this error is not expected: {error}" for error in left]
 if not any("Flotilla needs C++20" in error for error in errors("-std=c++17", "-E")):
     problems.append("with C++17, no error says that C++20 is needed")
+problems += errors("-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", source=here / "named_options.cpp.in")
 sys.exit("\n".join(problems) or 0)
