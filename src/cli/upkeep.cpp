@@ -4,7 +4,10 @@
 #include <climits>
 #include <csignal>
 
+#include <future>
+#include <optional>
 #include <string>
+#include <vector>
 
 #include <fmt/format.h>
 
@@ -16,7 +19,8 @@ namespace {
 
 constexpr auto backup_details =
     R"(The file has exactly the commands up to one log entry. Commands and reads go on while the member makes it. Check the
-file with `flotilla verify`. `flotilla restore` makes a new cluster from it.
+file with `flotilla verify`. `flotilla restore` makes a new cluster from it. The backup is refused if the
+addresses in -c answer for different clusters.
 
 Exit status: 0 done; 1 failed, and the file does not exist; 64 wrong usage.)";
 
@@ -45,7 +49,35 @@ void remove_if_interrupted(const std::string& file) {
   }
 }
 
+/// A client takes the first cluster that answers, and nobody looks at a backup until it is needed.
+Result<void> check_one_cluster(const ConnectionWords& words) {
+  const ClientOptions all = client_options(words);
+  if (all.addresses.size() < 2) return {};
+  const auto ask = [&](const Address& address) {
+    ClientOptions one = all;
+    one.addresses = {address};
+    one.only_these = true;
+    auto client = Client::open(std::move(one));
+    return client ? client->status({.timeout = std::chrono::milliseconds(1500)}) : fail(client.error());
+  };
+  std::vector<std::future<Result<Status>>> answers;
+  for (const Address& address : all.addresses) answers.push_back(std::async(std::launch::async, ask, address));
+  std::optional<std::pair<ClusterId, Address>> first;
+  for (std::size_t at = 0; at < answers.size(); ++at) {
+    const auto status = answers[at].get();
+    if (!status || !status->cluster_id) continue;
+    if (!first) first.emplace(status->cluster_id, all.addresses[at]);
+    if (status->cluster_id == first->first) continue;
+    return fail(Errc::wrong_cluster,
+                fmt::format("No backup was made, because {} and {} belong to different clusters. Name only members of "
+                            "the cluster that you mean. `flotilla status` with the same addresses says more.",
+                            first->second, all.addresses[at]));
+  }
+  return {};
+}
+
 int run_backup(const UpkeepWords& words) {
+  if (const auto one = check_one_cluster(words.connection); !one) return refuse(one.error());
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
   remove_if_interrupted(words.file + ".unfinished");
