@@ -12,6 +12,8 @@
 
 #include <fmt/format.h>
 
+#include "net/address.hpp"
+
 namespace flotilla::cli {
 namespace {
 
@@ -40,12 +42,12 @@ tl::unexpected<Error> RedisClient::unknown() const {
 }
 
 Result<RedisClient> RedisClient::connect(std::string name, const std::string& address, const std::string& password) {
-  const std::size_t colon = address.rfind(':');
-  if (colon == std::string::npos) return fail(Errc::invalid_argument, fmt::format("{} is no HOST:PORT", address));
+  const auto parts = net::parse_address(address);
+  if (!parts) return fail(parts.error());
   addrinfo wanted{};
   wanted.ai_socktype = SOCK_STREAM;
   addrinfo* found = nullptr;
-  if (::getaddrinfo(address.substr(0, colon).c_str(), address.substr(colon + 1).c_str(), &wanted, &found) != 0)
+  if (::getaddrinfo(parts->host.c_str(), std::to_string(parts->port).c_str(), &wanted, &found) != 0)
     return fail(Errc::not_found, fmt::format("the host of {} is not known", address));
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> all(found, &::freeaddrinfo);
   std::string why;

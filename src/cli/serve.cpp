@@ -18,6 +18,7 @@
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/redis.hpp"
+#include "net/address.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -141,12 +142,11 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
       address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("localhost:");
   const bool http = (words.http && is_local) || !words.http_token.empty();
   const std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
-  const std::size_t colon = address.rfind(':');
-  const std::string redis =
-      (words.redis && is_local) || !words.redis_password.empty()
-          ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", address.substr(0, colon),
-                        address.substr(colon + 1), words.redis_password.empty() ? "" : " --askpass")
-          : std::string();
+  const auto parts = net::parse_address(address);
+  const std::string redis = parts && ((words.redis && is_local) || !words.redis_password.empty())
+                                ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", parts->host,
+                                              parts->port, words.redis_password.empty() ? "" : " --askpass")
+                                : std::string();
   const std::string use = commands.all().contains("put")
                               ? fmt::format("store a value:      flotilla put{}{} TABLE KEY VALUE", connect, secret)
                               : fmt::format("run a command:      flotilla call{}{} NAME ARGUMENT...", connect, secret);
@@ -319,7 +319,8 @@ void add_serve(Program& program) {
       "allow other addresses than loopback without a secret. Everybody who reaches the port can then read and "
       "change all data");
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
-  texts("--http-hosts", words.http_hosts, "the DNS names under which HTTP clients may address this member");
+  texts("--http-hosts", words.http_hosts,
+        "the DNS names under which HTTP clients may address this member, without ports");
   text("--http-token", words.http_token, "FILE",
        "like --http. Requests need the token in the first line of this file, and may come from other machines");
   verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");

@@ -58,6 +58,29 @@ class Usage(ProgramCase):
         self.program.attempt('status', '-c', member.address, '--secret', self.files / 'secret')
         wait_until('it says so', lambda: 'wants TLS' in member.log.read_text())
 
+    def test_backup_refuses_the_addresses_of_two_clusters(self):
+        ours, other = self.member('ours').address, self.member('other').address
+        file = self.files / 'backup'
+        self.assertIn('different clusters', self.refusal('backup', '-c', f'{other},{ours}', file))
+        self.assertEqual(list(self.files.glob('backup*')), [])
+        self.program.run('backup', '-c', f'127.0.0.1:1,{ours},{ours.replace("127.0.0.1", "localhost")}', file)
+
+    def test_the_redis_commands_take_ipv6_addresses(self):
+        try:
+            socket.create_server(('::1', 0), family=socket.AF_INET6).close()
+        except OSError:
+            self.skipTest('this machine has no IPv6')
+        port, = free_ports(1)
+        log = self.files / 'target.log'
+        words = [self.program.path, 'serve', self.files / 'target', '--redis', '--listen', f'[::1]:{port}']
+        with open(log, 'w') as output, subprocess.Popen(words, stdout=output, stderr=output) as target:
+            try:
+                wait_until('it has greeted', lambda: 'redis-cli' in log.read_text())
+                self.program.run('import-redis', self.member('source').address, '-c', f'[::1]:{port}')
+                self.assertIn(f'redis-cli -h ::1 -p {port}', log.read_text())
+            finally:
+                target.kill()
+
     def test_verify_escapes_the_names_of_tables(self):
         member = self.member('data')
         self.program.run('put', '-c', member.address, 'a\u009b2J', 'k', 'v')
