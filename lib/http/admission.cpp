@@ -84,7 +84,8 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, co
   }
   if (!is_probe(request) && !is_known(host, options.hosts)) {
     return Objection{beast::status::misdirected_request,
-                     "this member is not known under the name in `Host`; add it to HttpOptions::hosts or --http-hosts"};
+                     "this member is not known under the name in `Host`; add that name, without a port, to "
+                     "HttpOptions::hosts or --http-hosts"};
   }
   if (is_from_other_site(request, host)) {
     return Objection{beast::status::forbidden, "web pages on another host or port must not use this member"};

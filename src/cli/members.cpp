@@ -336,8 +336,10 @@ int run_replace(const MemberWords& words) {
     // It may have got its vote back meanwhile.
     return done.error() == Errc::invalid_argument ? client.replace(joiner, *successor, call) : done;
   };
-  return finish(words.connection, *health, words.address, Direction::joins,
-                fmt::format("{} is replaced.", old->info.address), replace);
+  std::string report = fmt::format("{} is replaced.", old->info.address);
+  if (words.address != old->info.address)
+    report += fmt::format(" Wherever --cluster or --join lists it, put {} instead.", words.address);
+  return finish(words.connection, *health, words.address, Direction::joins, report, replace);
 }
 
 int run_transfer(const MemberWords& words) {
