@@ -1,5 +1,7 @@
 #include "db/option_checks.hpp"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <string>
 #include <string_view>
@@ -76,8 +78,12 @@ std::string in_ms(milliseconds duration) {
 
 /// Whether this address stands for all addresses of the machine. A member can listen on it, but others cannot dial it.
 bool names_all_interfaces(std::string_view address) {
-  const std::string_view host = net::host_of(address);
-  return host == "0.0.0.0" || host == "[::]";
+  const auto parts = net::parse_address(address);
+  if (!parts) return false;
+  if (in_addr four{}; ::inet_aton(parts->host.c_str(), &four) != 0) return four.s_addr == INADDR_ANY;
+  if (in6_addr six{}; ::inet_pton(AF_INET6, parts->host.c_str(), &six) == 1)
+    return IN6_IS_ADDR_UNSPECIFIED(&six) || (IN6_IS_ADDR_V4MAPPED(&six) && six.s6_addr32[3] == INADDR_ANY);
+  return parts->host.empty();
 }
 
 Result<void> check_addresses(const Options& options) {

@@ -247,7 +247,7 @@ TEST_CASE("an option that means \"never\" or \"no limit\" is lowered, so that no
 
 TEST_CASE("a member that listens on all interfaces must set Options::advertise") {
   TempDir dir;
-  for (const char* address : {"[::]:0", "0.0.0.0:0"}) {
+  for (const char* address : {"[::]:0", "0.0.0.0:0", ":0", "0:0", "[::0]:0", "[::ffff:0.0.0.0]:0"}) {
     CAPTURE(address);
     Options options = test_options(dir / "data");
     options.listen = address;
