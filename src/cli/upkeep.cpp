@@ -5,11 +5,12 @@
 #include <csignal>
 
 #include <future>
-#include <optional>
+#include <map>
+#include <set>
 #include <string>
-#include <vector>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "cli/connection.hpp"
 #include "cli/report.hpp"
@@ -20,7 +21,7 @@ namespace {
 constexpr auto backup_details =
     R"(The file has exactly the commands up to one log entry. Commands and reads go on while the member makes it. Check the
 file with `flotilla verify`. `flotilla restore` makes a new cluster from it. The backup is refused if the
-addresses in -c answer for different clusters.
+addresses in -c answer for different clusters. If a silent address is not a member's, there is only a warning.
 
 Exit status: 0 done; 1 failed, and the file does not exist; 64 wrong usage.)";
 
@@ -49,29 +50,47 @@ void remove_if_interrupted(const std::string& file) {
   }
 }
 
-/// A client takes the first cluster that answers, and nobody looks at a backup until it is needed.
-Result<void> check_one_cluster(const ConnectionWords& words) {
-  const ClientOptions all = client_options(words);
-  if (all.addresses.size() < 2) return {};
+/// What the members at the addresses in `words` say. Addresses at which no member of a cluster answers are left out.
+std::map<Address, Status> ask_each(const ConnectionWords& words) {
   const auto ask = [&](const Address& address) {
-    ClientOptions one = all;
-    one.addresses = {address};
-    one.only_these = true;
-    auto client = Client::open(std::move(one));
+    auto client = connect_to_one(words.at(address));
     return client ? client->status({.timeout = std::chrono::milliseconds(1500)}) : fail(client.error());
   };
-  std::vector<std::future<Result<Status>>> answers;
-  for (const Address& address : all.addresses) answers.push_back(std::async(std::launch::async, ask, address));
-  std::optional<std::pair<ClusterId, Address>> first;
-  for (std::size_t at = 0; at < answers.size(); ++at) {
-    const auto status = answers[at].get();
-    if (!status || !status->cluster_id) continue;
-    if (!first) first.emplace(status->cluster_id, all.addresses[at]);
-    if (status->cluster_id == first->first) continue;
+  std::map<Address, std::future<Result<Status>>> asked;
+  for (const Address& address : words.addresses) asked.emplace(address, std::async(std::launch::async, ask, address));
+  std::map<Address, Status> answers;
+  for (auto& [address, answer] : asked) {
+    if (auto status = answer.get(); status && status->cluster_id) answers.emplace(address, std::move(*status));
+  }
+  return answers;
+}
+
+/// A client takes the first cluster that answers, and nobody looks at a backup until it is needed. A mere doubt causes
+/// only a warning, because the members that are left after a recovery look the same, and need their backups most.
+Result<void> check_one_cluster(const ConnectionWords& words) {
+  const auto answers = ask_each(words);
+  if (answers.empty()) return {};
+  const auto& [first, cluster] = *answers.begin();
+  for (const auto& [address, status] : answers) {
+    if (status.cluster_id == cluster.cluster_id) continue;
     return fail(Errc::wrong_cluster,
                 fmt::format("No backup was made, because {} and {} belong to different clusters. Name only members of "
                             "the cluster that you mean. `flotilla status` with the same addresses says more.",
-                            first->second, all.addresses[at]));
+                            first, address));
+  }
+  std::set<Address> strangers(words.addresses.begin(), words.addresses.end());
+  for (const auto& [address, status] : answers) {
+    if (!status.foreign_caller.empty()) strangers.insert(status.foreign_caller);
+  }
+  for (const auto& [address, status] : answers) {
+    strangers.erase(address);
+    for (const MemberInfo& member : status.members) strangers.erase(member.address);
+  }
+  if (!strangers.empty()) {
+    print(stderr,
+          fmt::format("Warning: the backup comes from the cluster of {}, whose members do not include {}. Check "
+                      "with `flotilla status` that this is the cluster that you mean.\n",
+                      first, fmt::join(strangers, " or ")));
   }
   return {};
 }

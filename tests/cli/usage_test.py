@@ -63,7 +63,13 @@ class Usage(ProgramCase):
         file = self.files / 'backup'
         self.assertIn('different clusters', self.refusal('backup', '-c', f'{other},{ours}', file))
         self.assertEqual(list(self.files.glob('backup*')), [])
-        self.program.run('backup', '-c', f'127.0.0.1:1,{ours},{ours.replace("127.0.0.1", "localhost")}', file)
+        done = self.program.attempt('backup', '-c', f'{ours},{ours.replace("127.0.0.1", "localhost")}', file)
+        self.assertEqual((done.returncode, done.stderr), (0, ''))
+
+    def test_backup_warns_of_a_silent_address_that_is_no_member(self):
+        done = self.program.attempt('backup', '-c', f'127.0.0.1:1,{self.member("data").address}', self.files / 'backup')
+        self.assertEqual(done.returncode, 0)
+        self.assertIn('members do not include 127.0.0.1:1.', done.stderr)
 
     def test_the_redis_commands_take_ipv6_addresses(self):
         try:
