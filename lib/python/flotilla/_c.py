@@ -1,5 +1,6 @@
 """The declarations of flotilla.h, and conversions between its types and Python's."""
 import ctypes
+import datetime
 import inspect
 import itertools
 import math
@@ -226,6 +227,8 @@ def integer(kind, value):
 def milliseconds(seconds):
     if seconds is None:
         return -1
+    if isinstance(seconds, datetime.timedelta):
+        seconds = seconds.total_seconds()
     if not 0 <= float(seconds) < math.inf:
         raise ValueError("a timeout is a finite number of seconds, and must not be negative")
     return integer(c_int64, math.ceil(seconds * 1000))

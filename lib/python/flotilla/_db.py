@@ -33,7 +33,7 @@ class DB(_c.Uncopyable):
     """An open member. It runs until close(), or until the interpreter ends. Any thread may use it.
 
     `options` are the fields of options.hpp, such as listen="127.0.0.1:7481" and cluster=[...]. The name of a duration has
-    its unit: election_timeout_ms=500. The `timeout` of a single call is in seconds.
+    its unit: election_timeout_ms=500. The `timeout` of a single call is in seconds, or a timedelta.
     """
 
     _handle = None
