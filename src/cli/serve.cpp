@@ -125,8 +125,16 @@ Result<void> apply_setting(Options& options, std::string_view setting) {
   return set_option(options, name, setting.substr(equals + 1));
 }
 
+/// Port 0 in --advertise stands for the port on which the member listens.
+Address advertised(const ServeWords& words, const Status& status) {
+  const auto wanted = net::parse_address(words.advertise);
+  const auto bound = net::parse_address(status.listen);
+  if (!wanted || !bound) return status.listen;
+  return net::format_address(wanted->host, wanted->port == 0 ? bound->port : wanted->port);
+}
+
 std::string greeting(const ServeWords& words, const Status& status, const Commands& commands) {
-  const std::string& address = words.advertise.empty() ? status.listen : words.advertise;
+  const std::string address = advertised(words, status);
   const std::string connect = address == default_address ? "" : " -c " + address;
   std::string secret = words.secret.empty() ? "" : " --secret " + words.secret;
   if (secret.empty() && !words.authority.empty())
