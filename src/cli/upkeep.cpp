@@ -4,6 +4,7 @@
 #include <climits>
 #include <csignal>
 
+#include <algorithm>
 #include <future>
 #include <map>
 #include <set>
@@ -67,8 +68,7 @@ std::map<Address, Status> ask_each(const ConnectionWords& words) {
 
 /// A client takes the first cluster that answers, and nobody looks at a backup until it is needed. A mere doubt causes
 /// only a warning, because the members that are left after a recovery look the same, and need their backups most.
-Result<void> check_one_cluster(const ConnectionWords& words) {
-  const auto answers = ask_each(words);
+Result<void> check_one_cluster(const ConnectionWords& words, const std::map<Address, Status>& answers) {
   if (answers.empty()) return {};
   const auto& [first, cluster] = *answers.begin();
   for (const auto& [address, status] : answers) {
@@ -80,24 +80,30 @@ Result<void> check_one_cluster(const ConnectionWords& words) {
   }
   std::set<Address> strangers(words.addresses.begin(), words.addresses.end());
   for (const auto& [address, status] : answers) {
-    if (!status.foreign_caller.empty()) strangers.insert(status.foreign_caller);
-  }
-  for (const auto& [address, status] : answers) {
     strangers.erase(address);
     for (const MemberInfo& member : status.members) strangers.erase(member.address);
   }
+  for (const auto& [address, status] : answers) {
+    if (!status.foreign_caller.empty() && !answers.contains(status.foreign_caller))
+      strangers.insert(status.foreign_caller);
+  }
   if (!strangers.empty()) {
-    print(stderr,
-          fmt::format("Warning: the backup comes from the cluster of {}, whose members do not include {}. Check "
-                      "with `flotilla status` that this is the cluster that you mean.\n",
-                      first, fmt::join(strangers, " or ")));
+    print(stderr, fmt::format("Warning: the backup comes from the cluster of {}, but {} may belong to another one. "
+                              "Check with `flotilla status` that this is the cluster that you mean.\n",
+                              first, fmt::join(strangers, " or ")));
   }
   return {};
 }
 
 int run_backup(const UpkeepWords& words) {
-  if (const auto one = check_one_cluster(words.connection); !one) return refuse(one.error());
-  auto client = connect(words.connection);
+  const auto answers = ask_each(words.connection);
+  if (const auto one = check_one_cluster(words.connection, answers); !one) return refuse(one.error());
+  // With --local, the first member that answers makes the backup, and it may have lost its disk.
+  ConnectionWords connection = words.connection;
+  std::stable_partition(connection.addresses.begin(), connection.addresses.end(), [&](const Address& address) {
+    return answers.contains(address) && answers.at(address).applied_index;
+  });
+  auto client = connect(connection);
   if (!client) return refuse(client.error());
   remove_if_interrupted(words.file + ".unfinished");
   const bool on_terminal = ::isatty(STDERR_FILENO) != 0;

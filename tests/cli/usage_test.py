@@ -12,7 +12,7 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
-from program_case import ProgramCase, free_ports, wait_until
+from program_case import Member, ProgramCase, free_ports, wait_until
 
 
 class Usage(ProgramCase):
@@ -69,7 +69,17 @@ class Usage(ProgramCase):
     def test_backup_warns_of_a_silent_address_that_is_no_member(self):
         done = self.program.attempt('backup', '-c', f'127.0.0.1:1,{self.member("data").address}', self.files / 'backup')
         self.assertEqual(done.returncode, 0)
-        self.assertIn('members do not include 127.0.0.1:1.', done.stderr)
+        self.assertIn('127.0.0.1:1 may belong to another one', done.stderr)
+
+    def test_a_local_backup_skips_a_member_without_data(self):
+        empty = self.enterContext(Member(self.program, self.files / 'empty', '--join', '127.0.0.1:1'))
+        wait_until('it runs', empty.serves)
+        addresses = f'{empty.address},{self.member("data").address}'
+        self.program.run('backup', '--local', '-c', addresses, self.files / 'backup')
+
+    def test_the_greeting_names_the_real_port_if_the_advertised_one_is_zero(self):
+        member = self.member('data', '--advertise', 'localhost:0')
+        self.assertIn(f'listens at localhost:{member.port}', member.log.read_text())
 
     def test_the_redis_commands_take_ipv6_addresses(self):
         try:
