@@ -178,6 +178,7 @@ def report(exception, context, not_defined_yet=lambda exception: None):
             code = STOP_MEMBER
             message = (f"it needs the name '{name}' ({place(exception, contexts.get(context))}), which the program has not "
                        "defined yet. Unless it is a typo, define it before you call DB(), because commands run from then on. "
+                       "If it names the database, which a command must not use, set it to None there. "
                        "Only if the member then reports that this entry no longer has the same effect, the command had "
                        "failed before: see \"A name was defined too late\" in docs/python.md")
         elif isinstance(exception, Error):
