@@ -155,6 +155,9 @@ class Assessment {
     } else {
       member.lost = answer != nullptr && answer->status;
       member.foreign = member.lost && is_in_another_cluster(*answer->status);
+      member.misplaced = member.lost && std::ranges::any_of(best_.members, [&](const MemberInfo& other) {
+                           return other.id == answer->status->node_id && other.address != info.address;
+                         });
     }
     if (info.voter) {
       ++health_.voters;
@@ -180,7 +183,7 @@ class Assessment {
              "before you start or recover anything.";
     }
     constexpr std::string_view recovery =
-        "stop the members that are left, copy their data directories to one machine, and name them all in one "
+        "stop the members that are left, copy the directories that have data to one machine, and name them all in one "
         "`flotilla recover DIR...`. It first says what may be lost.";
     if (health_.voters - lost_ < health_.needed) {
       const auto is_silent = [](const MemberHealth& one) { return !one.status && !one.lost; };

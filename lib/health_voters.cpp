@@ -82,7 +82,8 @@ std::string summary(const Health& health) {
 }
 
 std::string_view role_of(const MemberHealth& member) noexcept {
-  if (member.lost) return member.foreign ? "other cluster" : "data lost";
+  if (member.foreign) return "other cluster";
+  if (member.lost) return member.misplaced ? "wrong member" : "data lost";
   if (!member.status) return "no answer";
   if (member.status->fault) return "stopped";
   if (!member.works && symptoms::has_full_disk(*member.status)) return symptoms::shortage_of(*member.status).role;

@@ -52,8 +52,9 @@ struct MemberHealth {
   std::string snapshot_failure = {};  ///< see MemberProgress::snapshot_failure; only set once the member has stalled
   bool works = false;                 ///< the member answers, has no fault, and stores the leader's commands
   bool has_room = false;              ///< it works, and would accept new commands as the leader
-  bool lost = false;                  ///< another member answers at its address, so its data is lost
+  bool lost = false;                  ///< another member answers at its address, so its data may be lost
   bool foreign = false;               ///< that other member belongs to another cluster
+  bool misplaced = false;             ///< that other member belongs at another address of this cluster
 };
 
 struct Health {

@@ -124,7 +124,7 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     says(health,
          "1 more voter is enough. If they run, check the network, because they may have a majority without these "
          "members. "
-         "Only if they are gone for good, stop the members that are left, copy their data directories");
+         "Only if they are gone for good, stop the members that are left, copy the directories that have");
     CHECK(health.problems[1].next.empty());
   }
 }
@@ -146,7 +146,7 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   cluster.lose_leader();
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
-  says(health, "check that first. If the data is gone, stop the members that are left, copy their data directories");
+  says(health, "check that first. If the data is gone, stop the members that are left, copy the directories that have");
   says(health, "name them all in one `flotilla recover DIR...`");
   CHECK(health.problems[0].next.find("Start the others") == std::string::npos);
   says(health, "b runs with an empty directory, so its disk is lost or not mounted.");
@@ -167,6 +167,7 @@ TEST_CASE("a new directory that has received the data is not called empty") {
   cluster[2].applied_index = Index{90};
   cluster.lose_leader();
   says(assess(cluster.answers), "c runs with a different directory, which has no vote, but data up to entry 90.");
+  CHECK(role_of(assess(cluster.answers).members[1]) == "data lost");
 }
 
 TEST_CASE("a copy of another member's directory is not called new") {
@@ -175,6 +176,7 @@ TEST_CASE("a copy of another member's directory is not called new") {
   cluster.lose_leader();
   says(assess(cluster.answers), "c answers as the same member as a. Either it runs a copy");
   says(assess(cluster.answers), "If it is one process, leave it up and run `flotilla remove c`.");
+  CHECK(role_of(assess(cluster.answers).members[2]) == "wrong member");
 }
 
 TEST_CASE("a voter that works is not to be removed because its address leads elsewhere from here") {
