@@ -151,6 +151,7 @@ class DbTest(Case):
         self.commands.add(lambda txn: txn.table("t").put("k", f"{txn.random()} {txn.time()}"), name="draw")
         first = self.open("1", listen="127.0.0.1:0", bootstrap=True)
         second, third = (self.open(name, listen="127.0.0.1:0", join=[first.status()["listen"]]) for name in "23")
+        first.wait_ready(3, timeout=PATIENCE)
         first.wait_ready(3, timeout=timedelta(seconds=PATIENCE))
         self.assertEqual(first.command("count", request_id="once"), b"1")
         first.close()

@@ -9,7 +9,6 @@
 #include <string>
 
 #include "flotilla/standard.hpp"
-#include "support/rounds.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;
@@ -130,19 +129,16 @@ TEST_CASE("running again finds a global variable, the clock and an address") {
 }
 
 TEST_CASE("a simulated cluster runs commands in virtual time") {
-  [[maybe_unused]] const auto begun = std::chrono::steady_clock::now();
-  const std::chrono::minutes simulated(test::rounds(60));
+  const auto begun = std::chrono::steady_clock::now();
   Cluster cluster(standard_commands());
   REQUIRE(cluster.leader());
   CHECK(cluster.command(1, "put", {"accounts", "alice", "90"}).has_value());
   CHECK(cluster.command(1, "put", {"accounts", "large", std::string(7u << 20, 'x')}).has_value());
   CHECK(cluster.get(1, "accounts", "alice").value() == "90");
-  cluster.run_for(simulated);
+  cluster.run_for(1h);
   for (std::size_t i = 0; i < cluster.size(); ++i) CHECK(cluster.get(i, "accounts", "alice").value() == "90");
-  CHECK(cluster.now() > simulated);
-#ifndef FLOTILLA_SANITIZED  // it would measure the sanitizer
+  CHECK(cluster.now() > 1h);
   CHECK(std::chrono::steady_clock::now() - begun < 1min);
-#endif
 }
 
 TEST_CASE("faults end no acknowledged command, and the same seed does the same") {
