@@ -15,6 +15,7 @@
 
 #include "cli/connection.hpp"
 #include "cli/report.hpp"
+#include "state/backup.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -66,8 +67,8 @@ std::map<Address, Status> ask_each(const ConnectionWords& words) {
   return answers;
 }
 
-/// A client takes the first cluster that answers, and nobody looks at a backup until it is needed. A mere doubt causes
-/// only a warning, because the members that are left after a recovery look the same, and need their backups most.
+/// Fails if the addresses answer for two clusters, because the client might save the wrong one. A silent address that
+/// is not a member's causes only a warning. That is normal after a recovery, when backups matter most.
 Result<void> check_one_cluster(const ConnectionWords& words, const std::map<Address, Status>& answers) {
   if (answers.empty()) return {};
   const auto& [first, cluster] = *answers.begin();
@@ -98,14 +99,14 @@ Result<void> check_one_cluster(const ConnectionWords& words, const std::map<Addr
 int run_backup(const UpkeepWords& words) {
   const auto answers = ask_each(words.connection);
   if (const auto one = check_one_cluster(words.connection, answers); !one) return refuse(one.error());
-  // With --local, the first member that answers makes the backup, and it may have lost its disk.
+  // Members with data come first, because --local takes the first member that answers.
   ConnectionWords connection = words.connection;
   std::stable_partition(connection.addresses.begin(), connection.addresses.end(), [&](const Address& address) {
     return answers.contains(address) && answers.at(address).applied_index;
   });
   auto client = connect(connection);
   if (!client) return refuse(client.error());
-  remove_if_interrupted(words.file + ".unfinished");
+  remove_if_interrupted(state::unfinished_name(words.file));
   const bool on_terminal = ::isatty(STDERR_FILENO) != 0;
   std::uint64_t size = 0;
   const auto progress = [&](std::uint64_t copied, std::uint64_t total) {
