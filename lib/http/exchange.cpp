@@ -170,10 +170,10 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
 
 asio::awaitable<void> Exchange::write(std::string text) {
   if (text.empty()) co_return;  // an empty chunk would end the answer
-  const std::string chunk = fmt::format("{:x}\r\n{}\r\n", text.size(), text);
-  std::string().swap(text);
-  begin_write(chunk.size());
-  co_await asio::async_write(client, asio::buffer(chunk), use_awaitable);
+  const std::string head = fmt::format("{:x}\r\n", text.size());
+  const std::array<asio::const_buffer, 3> chunk = {asio::buffer(head), asio::buffer(text), asio::buffer("\r\n", 2)};
+  begin_write(text.size());
+  co_await asio::async_write(client, chunk, use_awaitable);
   end_write();
 }
 

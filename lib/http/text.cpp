@@ -41,14 +41,31 @@ bool is_utf8(std::string_view bytes) {
   return true;
 }
 
+bool is_control(char byte) {
+  return static_cast<unsigned char>(byte) < ' ';
+}
+
+bool needs_backslash(char byte) {
+  return byte == '"' || byte == '\\';
+}
+
+std::size_t escaped_size(std::string_view bytes) {
+  std::size_t size = 0;
+  for (const char byte : bytes) size += is_control(byte) ? 6 : needs_backslash(byte) ? 2 : 1;
+  return size;
+}
+
 void append_escaped(std::string& text, std::string_view bytes) {
+  const std::size_t begin = text.size();
+  text.resize(begin + escaped_size(bytes));
+  char* next = text.data() + begin;
   for (const char byte : bytes) {
-    if (static_cast<unsigned char>(byte) < ' ') {
-      text += byte < 0x10 ? "\\u000" : "\\u001";
-      text += "0123456789abcdef"[byte & 0xf];
+    if (is_control(byte)) {
+      next = std::copy_n(byte < 0x10 ? "\\u000" : "\\u001", 5, next);
+      *next++ = "0123456789abcdef"[byte & 0xf];
     } else {
-      if (byte == '"' || byte == '\\') text += '\\';
-      text += byte;
+      if (needs_backslash(byte)) *next++ = '\\';
+      *next++ = byte;
     }
   }
 }
@@ -150,6 +167,10 @@ std::optional<std::string> base64_decode(std::string_view text) {
 }
 
 JsonPieces::JsonPieces(std::string_view bytes) : rest_(bytes), is_text_(is_utf8(bytes)) {}
+
+std::size_t JsonPieces::size_max() const {
+  return std::string_view(R"({"base64":""})").size() + (is_text_ ? escaped_size(rest_) : (rest_.size() + 2) / 3 * 4);
+}
 
 void JsonPieces::append_to(std::string& text, std::size_t count) {
   if (!begun_) text += is_text_ ? "\"" : "{\"base64\":\"";

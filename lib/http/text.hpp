@@ -45,6 +45,8 @@ class JsonPieces {
  public:
   explicit JsonPieces(std::string_view bytes);
   bool done() const { return begun_ && rest_.empty(); }
+  /// An upper bound for the text that is left, at most a few bytes too large.
+  std::size_t size_max() const;
   /// Appends the text for up to `count` more bytes. Requires: `count` is at least 3.
   void append_to(std::string& text, std::size_t count);
 

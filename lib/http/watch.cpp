@@ -18,16 +18,24 @@ constexpr std::size_t waiting_bytes_max = 4u << 20;
 
 /// `id`: empty, unless this is the last event of its log entry.
 std::string text_of(const Event& event, const std::string& id) {
-  const auto message = [&](std::string_view name, std::string_view data) {
-    return fmt::format("event: {}\n{}data: {}\n\n", name, id.empty() ? id : "id: " + id + "\n", data);
+  const auto head = [&](std::string_view name) {
+    return fmt::format("event: {}\n{}data: ", name, id.empty() ? id : "id: " + id + "\n");
+  };
+  // A value can have megabytes, and all other watchers wait meanwhile. So its text is written only once.
+  const auto with_value = [&](std::string_view name) {
+    constexpr std::string_view end = "}\n\n";
+    std::string text = fmt::format("{}{{\"key\":{},\"value\":", head(name), json(event.key));
+    JsonPieces value(event.value);
+    text.reserve(text.size() + value.size_max() + end.size());
+    value.append_to(text, SIZE_MAX);
+    text += end;
+    return text;
   };
   switch (event.operation) {
-    case Write::Operation::put:
-      return message("put", fmt::format("{{\"key\":{},\"value\":{}}}", json(event.key), json(event.value)));
-    case Write::Operation::remove: return message("remove", fmt::format("{{\"key\":{}}}", json(event.key)));
-    case Write::Operation::remove_pair:
-      return message("remove_pair", fmt::format("{{\"key\":{},\"value\":{}}}", json(event.key), json(event.value)));
-    case Write::Operation::clear: return message("clear", "{}");
+    case Write::Operation::put: return with_value("put");
+    case Write::Operation::remove: return fmt::format("{}{{\"key\":{}}}\n\n", head("remove"), json(event.key));
+    case Write::Operation::remove_pair: return with_value("remove_pair");
+    case Write::Operation::clear: return head("clear") + "{}\n\n";
     default: return {};
   }
 }
@@ -107,8 +115,10 @@ class News : public std::enable_shared_from_this<News> {
     std::string all;
     // Content that has just arrived comes first, because these changes follow it.
     while (!content_ && !texts_.empty() && all.size() < piece_bytes) {
-      all += texts_.front();
-      bytes_ -= texts_.front().size();
+      std::string& next = texts_.front();
+      if (!all.empty() && next.size() >= piece_bytes) break;  // a large text goes alone, so that it is not copied
+      bytes_ -= next.size();
+      all = all.empty() ? std::move(next) : std::move(all) + next;
       texts_.pop_front();
     }
     memory_.set(bytes_);

@@ -263,6 +263,20 @@ class Memory(WithMember):
         self.send(request('PUT /tables/new/k', bytes(7 * MIB // 6)))  # 7 MiB as JSON
         self.check_most_are_expelled()
 
+    def test_a_large_change_is_not_copied_again_and_again(self):
+        """Touching new pages is most of the time that a large change takes, while all other watchers wait."""
+        def page_faults():
+            return int(pathlib.Path(f'/proc/{self.member.process.pid}/stat').read_text().rpartition(')')[2].split()[7])
+        self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 256 * MIB)
+        watchers = [self.enterContext(self.send(request('GET /tables/new?watch')).makefile('rb')) for _ in range(10)]
+        for lines in watchers:
+            self.assertIn(b'event: complete\n', lines)
+        before = page_faults()
+        self.send(request('PUT /tables/new/k', bytes(7 * MIB // 6)))  # 7 MiB as JSON
+        for lines in watchers:
+            self.assertIn(b'event: put\n', lines)
+        self.assertLess((page_faults() - before) * os.sysconf('SC_PAGE_SIZE'), 2 * len(watchers) * 7 * MIB)
+
     def test_a_large_value_is_turned_into_json_piece_by_piece(self):
         self.redis.ask('CONFIG', 'SET', 'client-memory-max-bytes', 2 * MIB)
         with self.send(request('GET /tables/t?watch')).makefile('rb') as lines:
