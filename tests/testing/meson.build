@@ -1,4 +1,4 @@
-# One case has a limit of real time. A sanitizer uses up most of it, so nothing else may run beside it then.
+# One case has a limit of real time. A sanitizer uses up half of it, so nothing else may run beside it then.
 # The linker keeps the copies of inline functions from this source, so they are optimised then, too.
 test('testing', executable('test_testing', 'testing_test.cpp', dependencies: [standard_dep, flotilla_testing_dep, test_dep],
     cpp_args: sanitized ? '-O1' : []),
