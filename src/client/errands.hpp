@@ -174,7 +174,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
 
   Result<void> create() {
     if (!path_.has_filename()) return fail(Errc::invalid_argument, "a backup needs the name of a file");
-    if (auto unused = state::check_backup_names(files_, path_); !unused) return unused;
+    if (auto unused = state::check_backup_can_begin(files_, path_); !unused) return unused;
     auto file = files_.open(temporary_, files::FileSystem::Mode::create);
     if (!file) return fail(file.error());
     file_ = std::move(*file);

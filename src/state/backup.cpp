@@ -132,7 +132,7 @@ Result<void> check_backup_name(files::FileSystem& files, const std::filesystem::
   return check_unused(files, path, "choose another name for the backup, or remove the file");
 }
 
-Result<void> check_backup_names(files::FileSystem& files, const std::filesystem::path& path) {
+Result<void> check_backup_can_begin(files::FileSystem& files, const std::filesystem::path& path) {
   if (auto unused = check_backup_name(files, path); !unused) return unused;
   return check_unused(files, unfinished_name(path), "remove it if no other backup of this name is being written");
 }
@@ -140,7 +140,7 @@ Result<void> check_backup_names(files::FileSystem& files, const std::filesystem:
 Result<void> write_backup(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                           const std::function<Result<Copied>(const std::filesystem::path&)>& copy,
                           const files::Cancelled& cancelled) {
-  if (auto unused = check_backup_names(files, path); !unused) return unused;
+  if (auto unused = check_backup_can_begin(files, path); !unused) return unused;
   const std::filesystem::path temporary = unfinished_name(path);
   const auto copied = copy(temporary);
   Result<void> done = copied ? seal(files, temporary, cluster_id, *copied, cancelled) : fail(copied.error());

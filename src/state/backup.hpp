@@ -31,7 +31,7 @@ std::filesystem::path unfinished_name(const std::filesystem::path& path);
 /// Returns `invalid_argument` if a file or a link is called `path`. Check again before the rename, which replaces it.
 [[nodiscard]] Result<void> check_backup_name(files::FileSystem& files, const std::filesystem::path& path);
 /// Also checks unfinished_name(), which another program may be writing.
-[[nodiscard]] Result<void> check_backup_names(files::FileSystem& files, const std::filesystem::path& path);
+[[nodiscard]] Result<void> check_backup_can_begin(files::FileSystem& files, const std::filesystem::path& path);
 
 /// Creates the file `path`. `copy` writes a compacted copy to the path that it gets. The file has a temporary name until
 /// it is durable. An error leaves no file. Errors: invalid_argument if a file has one of these names; those of `copy`;
