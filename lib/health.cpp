@@ -183,8 +183,8 @@ class Assessment {
              "before you start or recover anything.";
     }
     constexpr std::string_view recovery =
-        "stop the members that are left, copy the directories that have data to one machine, and name them all in one "
-        "`flotilla recover DIR...`. It first says what may be lost.";
+        "stop all members, even empty ones, copy the directories that have data to one machine, and name them all in "
+        "one `flotilla recover DIR...`. It first says what may be lost.";
     if (health_.voters - lost_ < health_.needed) {
       const auto is_silent = [](const MemberHealth& one) { return !one.status && !one.lost; };
       return fmt::format(

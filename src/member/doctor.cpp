@@ -45,6 +45,12 @@ class Examiner {
   void look() {
     if (auto apart = check_not_nested(dir()); !apart) return problem("directory", apart.error());
     std::error_code code;
+    if (std::filesystem::is_regular_file(dir(), code)) {
+      return problem(
+          "directory",
+          {Errc::not_found, fmt::format("{} is a file, not a data directory. To check a backup, use `flotilla verify`",
+                                        dir().string())});
+    }
     if (!std::filesystem::is_directory(dir(), code)) {
       return problem(
           "directory",

@@ -97,6 +97,12 @@ class Usage(ProgramCase):
             finally:
                 target.kill()
 
+    def test_doctor_points_to_verify_for_a_file(self):
+        (self.files / 'backup').touch()
+        done = self.program.attempt('doctor', self.files / 'backup')
+        self.assertNotEqual(done.returncode, 0)
+        self.assertIn('flotilla verify', ' '.join(done.stdout.split()))
+
     def test_verify_escapes_the_names_of_tables(self):
         member = self.member('data')
         self.program.run('put', '-c', member.address, 'a\u009b2J', 'k', 'v')

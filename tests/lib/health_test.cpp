@@ -124,7 +124,7 @@ TEST_CASE("without a majority, the first problem says how many members are missi
     says(health,
          "1 more voter is enough. If they run, check the network, because they may have a majority without these "
          "members. "
-         "Only if they are gone for good, stop the members that are left, copy the directories that have");
+         "Only if they are gone for good, stop all members, even empty ones, copy the directories that have");
     CHECK(health.problems[1].next.empty());
   }
 }
@@ -146,7 +146,8 @@ TEST_CASE("two empty directories out of three cannot be repaired by a restart") 
   cluster.lose_leader();
   const Health health = assess(cluster.answers);
   CHECK(health.condition == Condition::unavailable);
-  says(health, "check that first. If the data is gone, stop the members that are left, copy the directories that have");
+  says(health,
+       "check that first. If the data is gone, stop all members, even empty ones, copy the directories that have");
   says(health, "name them all in one `flotilla recover DIR...`");
   CHECK(health.problems[0].next.find("Start the others") == std::string::npos);
   says(health, "b runs with an empty directory, so its disk is lost or not mounted.");
