@@ -116,8 +116,8 @@ int run_backup(const UpkeepWords& words) {
   const auto done = client->backup(words.file, progress, words.local ? Consistency::local : Consistency::linearizable);
   if (on_terminal && size > 0) print(stderr, "\n");
   if (!done && !words.local && (done.error() == Errc::no_leader || done.error() == Errc::timeout)) {
-    return refuse(Error(done.error().code(),
-                        done.error().message() + ". If the member is down, name another one. If it runs but has no "
+    return refuse(Error(done.error().code(), done.error().message() +
+                                                 ". If the member is down, name another one. If it runs but has no "
                                                  "leader, --local makes a backup of its data, which may be old"));
   }
   if (!done) return refuse(done.error());

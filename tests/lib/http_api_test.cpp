@@ -2,6 +2,7 @@
 #include <fstream>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "http/text.hpp"
@@ -153,4 +154,30 @@ TEST_CASE("without the standard commands, a write does not say that the key is m
   CHECK(status_of(server.ask("POST", "/commands/put", "[]")) == 404);
   CHECK(header_of(server.ask("POST", "/commands/put", "[]"), "Flotilla-Error") == "unknown_command");
   CHECK(header_of(server.ask("GET", "/tables/t/k"), "Flotilla-Error") == "not_found");
+}
+
+TEST_CASE("each kind of change reaches a watcher as the documented event") {
+  Commands commands = standard_commands();
+  commands.add("all_kinds", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    WriteTable table = txn.duplicates_table("t");
+    table.put("k", "\"\n");
+    table.put("k", "\xff");
+    table.remove("k", "\xff");
+    table.put("other", "v");
+    table.remove("k");
+    table.clear();
+    return Bytes();
+  });
+  HttpServer server({}, 64u << 20, commands);
+  bool changed = false;
+  const std::string heard = server.listen("/tables/t?watch", "", [&](const std::string& text) {
+    if (has(text, "event: complete") && !std::exchange(changed, true))
+      REQUIRE(server.db().command("all_kinds", {}).get().has_value());
+    return has(text, "event: clear") && text.ends_with("\n\n\r\n");
+  });
+  CHECK(has(heard, "event: put\ndata: {\"key\":\"k\",\"value\":\"\\\"\\u000a\"}\n\n"));
+  CHECK(has(heard, "event: remove_pair\ndata: {\"key\":\"k\",\"value\":{\"base64\":\"/w==\"}}\n\n"));
+  CHECK(has(heard, "event: remove\ndata: {\"key\":\"k\"}\n\n"));
+  CHECK(has(heard, "event: clear\nid: "));
+  CHECK(has(heard.substr(heard.rfind("event: ")), "\ndata: {}\n\n"));
 }
