@@ -35,7 +35,8 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());
   // That has run later commands. Opening the database undoes them, so that the tools of LMDB do not show them.
   store->reset();
-  store = state::Store::open({.directory = directory, .map_size = map_size, .verify_bytes_max = 0}, commands);
+  store = state::Store::open(
+      {.directory = directory, .map_size = map_size, .verify_bytes_max = 0, .may_map_less = true}, commands);
   if (!store) return fail(store.error());
   if (auto saved = (*store)->checkpoint(); !saved) return fail(saved.error());
   state::Checkpoint checkpoint = (*store)->last_checkpoint();

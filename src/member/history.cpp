@@ -304,7 +304,8 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
                                    .map_size = options_.map_size,
                                    .sync = sync,
                                    .verify_bytes_max = ~std::uint64_t{0},
-                                   .log_sink = log_sink_or_default(options_.log_sink)},
+                                   .log_sink = log_sink_or_default(options_.log_sink),
+                                   .may_map_less = true},
                                   commands);
   if (store ? (*store)->damage().has_value() : store.error() == Errc::damaged) {
     return fail(Errc::damaged,

@@ -39,6 +39,11 @@ bool IdleCompaction::due(Space::Shortage shortage) {
   const Index applied = store_.applied_index();
   const bool quiet = applied - std::exchange(last_seen_, applied) <= quiet_entries;
   const std::uint64_t file = store_.file_bytes();
+  // The next copy gets a whole map, because that fitted beside this one before.
+  if (const std::uint64_t map = store_.map_bytes(); map < options_.map_size && file > map / 2) {
+    next_look_ = loop_.now() + short_pause;
+    return true;
+  }
   if (!quiet || file < file_bytes_min) return false;
   // In normal use, the file may grow to `usual` bytes (checkpoints.hpp). It must be twice as large, or it would be
   // compacted again and again.

@@ -1,5 +1,6 @@
 // Decides when a member compacts its database by itself. It does so when most of the file is unused and few entries are
-// applied, or when commands wait for room in a map whose free pages are too scattered for them.
+// applied, or when commands wait for room in a map whose free pages are too scattered for them. It also does so
+// before the database outgrows a map that is smaller than Options::map_size, because address space was short.
 #pragma once
 
 #include <cstdint>

@@ -21,6 +21,7 @@
 #include "state/rows.hpp"
 #include "state/space.hpp"
 #include "state/timers.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -76,7 +77,7 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   FLOTILLA_ASSERT(outcomes_.empty());
   outcomes_.reserve(entries.size());
   auto ran = run(entries);
-  if (ran && *ran == BatchStep::done) ran = commit().map([] { return BatchStep::done; });
+  if (ran && *ran == BatchStep::done) ran = commit();
   if (ran) return ran;
   // A first part may fit into the map. Then a checkpoint makes room for the rest. Likewise, the entries before an unknown
   // command can be applied.
@@ -392,19 +393,24 @@ Result<void> Batch::write_rows() {
   return {};
 }
 
-Result<void> Batch::commit() {
-  if (auto written = write_rows(); !written) return written;
+Result<BatchStep> Batch::commit() {
+  if (auto written = write_rows(); !written) return fail(written.error());
   if (parts_.requests.take_damage()) {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
   const bool made_tables = state_.made_tables();
   if (made_tables) parts_.database.announce(txn_.id());
-  if (auto committed = txn_.commit(); !committed) {
+  unsigned& refusals = parts_.earlier_runs.refused_commits;
+  const auto committed = commit_writes(txn_, parts_.database.environment().reserved(), refusals);
+  if (!committed || !*committed) {
     if (made_tables) parts_.database.withdraw();
-    return committed;
+    if (!committed) return fail(committed.error());
+    ++refusals;
+    return BatchStep::again;
   }
+  refusals = 0;
   if (made_tables) parts_.database.publish(state_.staged_catalog());
-  return {};
+  return BatchStep::done;
 }
 
 Result<void> Batch::abort() {

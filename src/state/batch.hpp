@@ -53,12 +53,14 @@ struct EarlierRuns {
   std::map<std::uint64_t, int> out_of_memory;
   /// The map had no room for the pages that removing many expired requests changes. A few at a time may still fit.
   bool sweep_failed = false;
+  /// See commit_writes().
+  unsigned refused_commits = 0;
 };
 
 /// How far a run got.
 enum class BatchStep : std::uint8_t {
   done,
-  again,  ///< a command failed and has to be undone, or ran out of memory: abort, then run the batch again
+  again,  ///< a command has to be undone or ran out of memory, or the commit was refused: abort, then run it again
   full,   ///< the LMDB transaction or the map has no room for the whole batch: abort, then run it in two parts
 };
 
@@ -113,7 +115,7 @@ class Batch {
   Result<void> check_result(const Bytes& result) const;
   Result<bool> asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const;
   Result<void> write_rows();
-  Result<void> commit();
+  Result<BatchStep> commit();
   std::uint64_t time_of(const raft::Entry& entry) const;
   Rows rows() const { return {txn_.get(), parts_.database.environment().reserved()}; }
 

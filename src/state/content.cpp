@@ -185,8 +185,11 @@ Result<void> Walk::walk(const TreeRecord& tree, Kind kind, std::string name, con
     if (auto done = page(tree.root, tree.depth, place); !done) return done;
   }
   const TreeRecord& found = place.found;
-  if (found.branch_pages != tree.branch_pages || found.leaf_pages != tree.leaf_pages ||
-      found.overflow_pages != tree.overflow_pages || found.entries != tree.entries) {
+  // Since 0.9.36, LMDB adds the pages of some trees of values to the counts of their table. Versions may have taken turns
+  // on one file, so any number is possible there. Nothing depends on them.
+  const bool same_pages = kind == Kind::sorted_duplicates ||
+                          (found.branch_pages == tree.branch_pages && found.leaf_pages == tree.leaf_pages);
+  if (!same_pages || found.overflow_pages != tree.overflow_pages || found.entries != tree.entries) {
     return fail(
         Errc::damaged,
         fmt::format("data.mdb is damaged: {} should have {} entries in {} + {} + {} pages, but has {} in {} + {} + {}",
@@ -425,7 +428,7 @@ Result<Content> read_live_content(const std::filesystem::path& directory) {
   if (!claim) return fail(claim.error());
   const auto env = lmdb::open_read_only(directory, 0, static_cast<MDB_dbi>(tables_max + 1));
   if (!env) return fail(env.error());
-  const auto txn = lmdb::Txn::begin_read(env->get());
+  const auto txn = lmdb::Txn::begin_only_read(env->get());
   if (!txn) return fail(txn.error());
   const auto failure = [&](int code) { return fail(lmdb::error_of(code, fmt::format("read {}", directory.string()))); };
   MDB_dbi dbi = 0;

@@ -18,6 +18,7 @@
 #include "state/content.hpp"
 #include "state/lock_file.hpp"
 #include "state/rows.hpp"
+#include "state/space.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -55,17 +56,41 @@ std::size_t whole_pages(std::size_t bytes) {
   return (bytes + page - 1) / page * page;
 }
 
+/// The size of the map: that of the options if it fits, or must fit. Otherwise the rest of the process gets half of what
+/// is left.
+std::size_t choose_map_size(const EnvironmentOptions& options) {
+  if (!options.may_map_less) return options.map_size;
+  constexpr std::size_t spare_bytes = std::size_t{1} << 30;
+  const std::size_t left = free_address_space(options.map_size + spare_bytes);
+  if (left == options.map_size + spare_bytes) return options.map_size;
+  const std::size_t used =
+      options.back_to ? (options.back_to->meta.last_page() + 1) * options.back_to->meta.page_bytes() : 0;
+  return std::min(options.map_size, std::max(left / 2, used + map_reserve(used)));
+}
+
+/// With may_map_less, the shortage may pass, because the maps of replaced databases end with their readers.
+Error no_address_space(const EnvironmentOptions& options, std::size_t map_size) {
+  return {
+      options.may_map_less ? Errc::disk_full : Errc::io_error,
+      fmt::format("this process has too little address space for the database in {}: it needs {} MiB, and {} MiB are "
+                  "left. No data was changed. Choose a smaller Options::map_size (--map-size), or raise the limit "
+                  "of the process (ulimit -v)",
+                  options.directory.string(), map_size >> 20, free_address_space(map_size) >> 20)};
+}
+
 Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
+  const std::size_t map_size = whole_pages(choose_map_size(options));
   MDB_env* raw = nullptr;
   if (const int code = mdb_env_create(&raw); code != 0) return fail(lmdb::error_of(code, "create an environment"));
   lmdb::Env env(raw);
-  int code = mdb_env_set_mapsize(raw, whole_pages(options.map_size));
+  int code = mdb_env_set_mapsize(raw, map_size);
   if (code == 0) code = mdb_env_set_maxreaders(raw, options.readers_max + reserved_readers);
   if (code == 0) code = mdb_env_set_maxdbs(raw, static_cast<MDB_dbi>(tables_max + 1));
   // MDB_NORDAHEAD: read-ahead would leave the file in large pieces in the page cache. Every later write of a page would
   // then take three times as long; see extend().
   constexpr unsigned flags = MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSYNC;
   if (code == 0) code = lmdb::open(raw, options.directory, flags, file_mode);
+  if (code == ENOMEM) return fail(no_address_space(options, map_size));
   if (code != 0) return fail(system_error("open the database in", options.directory, code));
   if (static_cast<std::size_t>(mdb_env_get_maxkeysize(raw)) < key_bytes_max) {
     return fail(Errc::version_unsupported,
@@ -141,6 +166,7 @@ std::optional<std::uint64_t> inode_of(const std::filesystem::path& path) {
 }
 
 Result<std::shared_ptr<Environment>> Environment::open(const EnvironmentOptions& options) {
+  if (auto known = lmdb::check_library(); !known) return fail(known.error());
   const std::filesystem::path data = options.directory / "data.mdb";
   if (auto made = ensure_directory(*options.files, options.directory); !made) return fail(made.error());
   if (!options.back_to) {

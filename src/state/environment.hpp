@@ -39,6 +39,7 @@ struct EnvironmentOptions {
   std::optional<Checkpoint> back_to;   ///< the transaction to return to; LMDB then knows of no other
   std::uint64_t verify_bytes_max = 0;  ///< all pages of a file up to this size are checked first; see also damage()
   files::FileSystem* files = &files::posix_file_system();
+  bool may_map_less = false;  ///< see StoreOptions
 };
 
 /// Thread: any, unless a function says otherwise. Locks are held for some tens of nanoseconds, never during a write or

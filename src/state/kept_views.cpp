@@ -15,15 +15,9 @@ constexpr std::uint64_t writes_without_spill = 4096;
 /// A command that needs more for its copies must not share its transaction with earlier ones.
 constexpr std::size_t shared_copied_bytes_max = 256u << 20;
 
-std::size_t page_bytes_of(MDB_txn* txn) {
-  MDB_stat stat{};
-  mdb_env_stat(mdb_txn_env(txn), &stat);
-  return stat.ms_psize;
-}
-
 }  // namespace
 
-KeptViews::KeptViews(MDB_txn* txn, std::string_view map) : map_(map), large_bytes_(page_bytes_of(txn) / 2) {}
+KeptViews::KeptViews(MDB_txn* txn, std::string_view map) : map_(map), large_bytes_(lmdb::page_bytes_of(txn) / 2) {}
 
 std::string_view KeptViews::keep(MDB_dbi dbi, std::string_view key, std::string_view bytes) {
   if (!changed_tables_[dbi]) return bytes;

@@ -13,8 +13,22 @@
 
 namespace flotilla::state::lmdb {
 
-/// A code of our own, beside those of LMDB: the checksum of a row is wrong (rows.hpp).
-inline constexpr int wrong_row = -1000;
+/// We read LMDB's pages and cursors ourselves, so we need versions whose structures we know. The numbers from 0.9.70 on
+/// belong to the development of LMDB 1.0, which has other ones.
+constexpr bool is_known_version(int major, int minor, int patch) {
+  return major == 0 && minor == 9 && patch >= 22 && patch < 70;
+}
+static_assert(is_known_version(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH),
+              "Flotilla needs LMDB 0.9.22 or a later 0.9. Meson builds one with --force-fallback-for=lmdb");
+/// Returns version_unsupported if the LMDB that this process has loaded is not such a version.
+[[nodiscard]] Result<void> check_library();
+
+// Codes of our own, beside those of LMDB:
+inline constexpr int wrong_row = -1000;      ///< the checksum of a row is wrong (rows.hpp)
+inline constexpr int unknown_build = -1001;  ///< LMDB's structures are not those of its version
+
+/// LMDB's own table, which has a record for each other one.
+inline constexpr MDB_dbi main_table = 1;
 
 /// Converts an error number of LMDB or of the system. The message is "<doing>: <reason>". Requires: code != 0.
 Error error_of(int code, std::string_view doing);
@@ -26,12 +40,19 @@ inline std::string_view to_view(const MDB_val& value) noexcept {
   return {static_cast<const char*>(value.mv_data), value.mv_size};
 }
 
+inline std::size_t page_bytes_of(MDB_txn* txn) noexcept {
+  MDB_stat stat{};
+  mdb_env_stat(mdb_txn_env(txn), &stat);  // fails only for null pointers
+  return stat.ms_psize;
+}
+
 struct CloseEnv {
   void operator()(MDB_env* env) const noexcept { mdb_env_close(env); }
 };
 using Env = std::unique_ptr<MDB_env, CloseEnv>;
 
-/// Opens a database for reading only. It has at most `tables` tables. `flags` may be MDB_NOSUBDIR and MDB_NOLOCK.
+/// Opens a database for reading only, and maps no more than its size. It has at most `tables` tables. `flags` may be
+/// MDB_NOSUBDIR and MDB_NOLOCK.
 [[nodiscard]] Result<Env> open_read_only(const std::filesystem::path& path, unsigned flags, MDB_dbi tables);
 
 /// Begins a read transaction and returns LMDB's code. If the reader table is full, frees the slots of processes that
@@ -48,6 +69,8 @@ class Txn {
  public:
   static Result<Txn> begin_write(MDB_env* env);
   static Result<Txn> begin_read(MDB_env* env);
+  /// For a database that another process may have made larger than the map. Requires: `env` has no other transaction.
+  static Result<Txn> begin_only_read(MDB_env* env);
   Txn(Txn&& other) noexcept : txn_(std::exchange(other.txn_, nullptr)) {}
   Txn& operator=(Txn&& other) noexcept {
     std::swap(txn_, other.txn_);
@@ -57,7 +80,8 @@ class Txn {
 
   MDB_txn* get() const noexcept { return txn_; }
   std::size_t id() const noexcept { return mdb_txn_id(txn_); }
-  [[nodiscard]] Result<void> commit();
+  /// Returns LMDB's code. A transaction that has changed an existing database needs commit_writes() instead.
+  [[nodiscard]] int commit();
   void abort() noexcept {
     if (txn_ != nullptr) mdb_txn_abort(std::exchange(txn_, nullptr));
   }

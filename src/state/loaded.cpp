@@ -106,7 +106,7 @@ Result<Loaded> load_rows(std::shared_ptr<Environment> env, unsigned readers_max)
   if (code != 0) return fail(lmdb::error_of(code, "read the sessions and timers"));
   auto catalog = load_tables(txn->get(), rows);
   if (!catalog) return fail(catalog.error());
-  if (auto committed = txn->commit(); !committed) return fail(committed.error());
+  if (code = txn->commit(); code != 0) return fail(lmdb::error_of(code, "commit"));
   env->set_reserved(*dbi);
   loaded.database = std::make_shared<Database>(std::move(env), readers_max);
   loaded.database->publish(std::make_shared<const Catalog>(std::move(*catalog)));

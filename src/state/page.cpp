@@ -5,15 +5,6 @@
 #include "flotilla/txn.hpp"
 
 namespace flotilla::state {
-namespace {
-
-/// Bytes that LMDB reserves for a node. When it writes to a page, it moves nodes by this size.
-std::size_t bytes_of(const PageNode& node, bool leaf) {
-  const std::size_t value = !leaf ? 0 : (node.flags & node_big) != 0 ? sizeof(std::uint64_t) : node.data_size;
-  return (node_header_bytes + node.key.size() + value + 1) & ~std::size_t{1};
-}
-
-}  // namespace
 
 const char* parse_nodes(std::string_view page, bool leaf, std::vector<PageNode>& nodes) {
   nodes.clear();

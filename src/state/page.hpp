@@ -61,6 +61,31 @@ struct PageNode {
   std::string_view rest;  ///< the page from the end of the key on
 };
 
+/// Bytes that LMDB reserves for a node. When it writes to a page, it moves nodes by this size.
+inline std::size_t bytes_of(const PageNode& node, bool leaf) {
+  const std::size_t value = !leaf ? 0 : (node.flags & node_big) != 0 ? sizeof(std::uint64_t) : node.data_size;
+  return (node_header_bytes + node.key.size() + value + 1) & ~std::size_t{1};
+}
+
+inline std::size_t node_offset(std::string_view page, std::size_t position) noexcept {
+  return at<std::uint16_t>(page, page_header_bytes + 2 * position);
+}
+
+/// Returns false if the node is not inside the page.
+inline bool read_node(std::string_view page, std::size_t position, PageNode& node) noexcept {
+  const std::size_t offset = node_offset(page, position);
+  const std::size_t key_offset = offset + node_header_bytes;
+  if (key_offset > page.size()) return false;
+  const std::size_t key_end = key_offset + at<std::uint16_t>(page, offset + 6);
+  if (key_end > page.size()) return false;
+  node.data_size = at<std::uint32_t>(page, offset);
+  node.flags = at<std::uint16_t>(page, offset + 4);
+  node.child = node.data_size | std::uint64_t{node.flags} << 32;
+  node.key = {page.data() + key_offset, key_end - key_offset};
+  node.rest = {page.data() + key_end, page.size() - key_end};
+  return true;
+}
+
 /// Reads the nodes of a page, or of a page of values inside a leaf page. Returns nullptr, or what is wrong with the
 /// page.
 const char* parse_nodes(std::string_view page, bool leaf, std::vector<PageNode>& nodes);

@@ -1,12 +1,14 @@
 #include "state/rows.hpp"
 
 #include <algorithm>
+#include <array>
 
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "state/payload.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -176,12 +178,9 @@ std::optional<MemberRow> decode_node(std::string_view bytes) {
 }
 
 int Rows::put(std::string_view key, std::string_view value) const {
-  MDB_val key_val = lmdb::to_val(key);
-  MDB_val room{value.size() + checksum_bytes(key), nullptr};
-  if (const int code = mdb_put(txn_, dbi_, &key_val, &room, MDB_RESERVE); code != 0) return code;
-  char* const end = std::copy(value.begin(), value.end(), static_cast<char*>(room.mv_data));
-  if (checksum_bytes(key) > 0) put_fixed(end, row_checksum(key, value));
-  return 0;
+  std::array<char, sizeof(std::uint32_t)> checksum{};
+  put_fixed(checksum.data(), row_checksum(key, value));
+  return TableWriter(txn_, dbi_, TableKind::plain).put(key, value, {checksum.data(), checksum_bytes(key)});
 }
 
 int Rows::get_stored(std::string_view key, StoredRow& row) const {
@@ -224,8 +223,7 @@ int Rows::accept_damage() const {
 }
 
 int Rows::remove(std::string_view key) const {
-  MDB_val key_val = lmdb::to_val(key);
-  const int code = mdb_del(txn_, dbi_, &key_val, nullptr);
+  const int code = TableWriter(txn_, dbi_, TableKind::plain).remove(key);
   return code == MDB_NOTFOUND ? 0 : code;
 }
 

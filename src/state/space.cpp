@@ -26,6 +26,21 @@ Error cause_of_write_error(const Error& error, const std::filesystem::path& dire
   return !room && room.error() == Errc::disk_full ? room.error() : error;
 }
 
+std::size_t free_address_space(std::size_t wanted) {
+  // A map of a file, as LMDB makes it, needs no memory either.
+  const auto fits = [](std::size_t bytes) {
+    void* const probe = ::mmap(nullptr, bytes, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+    return probe != MAP_FAILED && ::munmap(probe, bytes) == 0;
+  };
+  if (fits(wanted)) return wanted;
+  std::size_t low = 0;
+  for (std::size_t high = wanted; high - low > probe_bytes;) {
+    const std::size_t middle = low + (high - low) / 2;
+    (fits(middle) ? low : high) = middle;
+  }
+  return low;
+}
+
 bool has_plenty_of_memory(std::size_t more_bytes) {
   const std::size_t bytes = plenty_of_memory + more_bytes;
   void* const probe = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);

@@ -30,6 +30,9 @@ inline bool lacks_space(const Error& error) {
 /// writes.
 Error cause_of_write_error(const Error& error, const std::filesystem::path& directory, files::FileSystem& files);
 
+/// The size of the largest map that this process could make now, to the nearest MiB; `wanted` if that fits.
+std::size_t free_address_space(std::size_t wanted);
+
 /// Whether this process can allocate much more memory than a command normally needs, and `more_bytes` besides.
 bool has_plenty_of_memory(std::size_t more_bytes);
 

@@ -25,6 +25,7 @@
 #include "state/state_machine.hpp"
 #include "state/timers.hpp"
 #include "state/txn_state.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::state {
 
@@ -73,6 +74,20 @@ Result<void> copy_open_file(const Environment& env, const std::filesystem::path&
     offset += bytes.size();
   }
   return env.check_nothing_lost().and_then([&] { return (*copy)->sync(); });
+}
+
+/// Changes rows of the reserved table in a transaction of their own. `write` returns LMDB's code.
+Result<void> change_rows(const Environment& env, std::string_view doing, const std::function<int(const Rows&)>& write) {
+  constexpr unsigned refusals_max = 8;
+  for (unsigned refusals = 0; refusals < refusals_max; ++refusals) {
+    auto txn = lmdb::Txn::begin_write(env.handle());
+    if (!txn) return fail(txn.error());
+    if (const int code = write(Rows(txn->get(), env.reserved())); code != 0) return fail(lmdb::error_of(code, doing));
+    const auto committed = commit_writes(*txn, env.reserved(), refusals);
+    if (!committed) return fail(committed.error());
+    if (*committed) return {};
+  }
+  return fail(lmdb::error_of(MDB_PAGE_FULL, doing));
 }
 
 /// Copies the newest transaction, without unused pages, to a new file.
@@ -142,7 +157,13 @@ Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options, Commands
 Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options, Commands commands) {
   if (auto checked = commands.check(); !checked) return fail(checked.error());
   const std::size_t map_bytes = options.map_size + map_reserve(options.map_size);
-  auto loaded = load({options.directory, map_bytes, options.readers_max, {}, options.verify_bytes_max, options.files},
+  auto loaded = load({options.directory,
+                      map_bytes,
+                      options.readers_max,
+                      {},
+                      options.verify_bytes_max,
+                      options.files,
+                      options.may_map_less},
                      options.sync);
   if (!loaded) return fail(loaded.error());
   auto parts = std::make_unique<Parts>(options, std::move(commands));
@@ -160,15 +181,15 @@ Result<void> Store::accept_damage(const std::filesystem::path& directory, const 
       open_database({.directory = directory, .map_size = map_size, .verify_bytes_max = 0, .files = &files}, {});
   if (!store) return fail(store.error());
   const Environment& env = (*store)->parts_->databases.current()->environment();
-  auto txn = lmdb::Txn::begin_write(env.handle());
-  if (!txn) return fail(txn.error());
-  const Rows rows(txn->get(), env.reserved());
-  for (const Content::Table& table : content.tables) {
-    const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
-    if (code != 0) return fail(lmdb::error_of(code, "record a checksum"));
-  }
-  if (const int code = rows.accept_damage(); code != 0) return fail(lmdb::error_of(code, "record a checksum"));
-  auto begun = txn->commit().and_then([&] { return (*store)->begin_checkpoint(); });
+  const auto record_checksums = [&](const Rows& rows) {
+    for (const Content::Table& table : content.tables) {
+      const int code = rows.put(table_key(table.name), encode(TableRow{table.kind, table.checksum}));
+      if (code != 0) return code;
+    }
+    return rows.accept_damage();
+  };
+  auto begun =
+      change_rows(env, "record a checksum", record_checksums).and_then([&] { return (*store)->begin_checkpoint(); });
   if (!begun) return fail(begun.error());
   // finish_checkpoint() would mark the database as wrong.
   const auto hurry = [] { return true; };
@@ -230,13 +251,11 @@ Result<void> Store::release_pages() {
   if (auto usable = check_usable(); !usable) return usable;
   parts_->databases.current()->release_idle_readers();
   const Environment& env = parts_->databases.current()->environment();
-  auto txn = lmdb::Txn::begin_write(env.handle());
-  if (!txn) return fail(txn.error());
   // LMDB ignores a transaction without writes, so this stores what is already there.
   const Applied& now = applied();
   const AppliedRow row{now.index, now.term, now.time, now.configuration_index, now.digest};
-  const int code = Rows(txn->get(), env.reserved()).put(applied_key, encode(row));
-  const Result<void> done = code == 0 ? txn->commit() : fail(lmdb::error_of(code, "release pages"));
+  const auto done =
+      change_rows(env, "release pages", [&](const Rows& rows) { return rows.put(applied_key, encode(row)); });
   if (done || lacks_space(cause_of_write_error(done.error(), env.directory(), env.files()))) return {};
   return done;
 }
@@ -341,6 +360,7 @@ Result<std::unique_ptr<Store>> Store::open_beside(const std::filesystem::path& d
   StoreOptions options = parts_->options;
   options.directory = directory;
   options.verify_bytes_max = 0;
+  options.may_map_less = true;  // the map of this store is still there
   return open_database(options, parts_->commands);
 }
 

@@ -57,6 +57,8 @@ struct StoreOptions {
   std::uint64_t verify_bytes_max = Options().verify_bytes_max;
   LogSink log_sink;
   files::FileSystem* files = &files::posix_file_system();
+  /// If the process lacks the address space for map_size, the store takes a part of what is left. See map_bytes().
+  bool may_map_less = false;
 };
 
 /// Thread: apply(), install(), adopt(), remembered(), release_pages() and begin_checkpoint() on the apply thread only; all other

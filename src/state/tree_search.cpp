@@ -25,25 +25,6 @@ int compare_keys(std::string_view left, std::string_view right) noexcept {
   return static_cast<int>(left.size()) - static_cast<int>(right.size());
 }
 
-std::size_t node_offset(std::string_view page, std::size_t position) noexcept {
-  return at<std::uint16_t>(page, page_header_bytes + 2 * position);
-}
-
-/// Returns false if the node is not inside the page.
-bool read_node(std::string_view page, std::size_t position, PageNode& node) noexcept {
-  const std::size_t offset = node_offset(page, position);
-  const std::size_t key_offset = offset + node_header_bytes;
-  if (key_offset > page.size()) return false;
-  const std::size_t key_end = key_offset + at<std::uint16_t>(page, offset + 6);
-  if (key_end > page.size()) return false;
-  node.data_size = at<std::uint32_t>(page, offset);
-  node.flags = at<std::uint16_t>(page, offset + 4);
-  node.child = node.data_size | std::uint64_t{node.flags} << 32;
-  node.key = {page.data() + key_offset, key_end - key_offset};
-  node.rest = {page.data() + key_end, page.size() - key_end};
-  return true;
-}
-
 /// Returns the map from the beginning of a page on; nothing if that page is not in use.
 std::string_view from_page(const MappedTree& tree, std::uint64_t number) noexcept {
   std::size_t offset = 0;

@@ -142,8 +142,7 @@ void ReadTxnState::forget_trees() noexcept {
 }
 
 state::MappedTree ReadTxnState::tree_of(std::string_view name) {
-  constexpr MDB_dbi main_table = 1;  // LMDB's own table, which has a record for each other one
-  const auto record = get(main_table, name);
+  const auto record = get(state::lmdb::main_table, name);
   if (!record || record->size() != state::tree_record_bytes) return {};
   const auto tree = state::TreeRecord::of(*record);
   const state::Environment& env = database_->environment();

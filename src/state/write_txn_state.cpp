@@ -18,8 +18,6 @@
 
 namespace flotilla::detail {
 
-using state::lmdb::to_val;
-using state::lmdb::to_view;
 using Operation = Write::Operation;
 
 namespace {
@@ -286,22 +284,13 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   return dbi;
 }
 
-/// Stores a pair, and takes the pair that it replaces out of the checksum. With a cursor, both need only one search.
-/// Returns LMDB's code.
-int WriteTxnState::store(MDB_dbi dbi, TableKind kind, std::string_view key, std::string_view value) {
-  MDB_cursor* raw = nullptr;
-  int code = mdb_cursor_open(txn_, dbi, &raw);
-  const state::lmdb::CursorOwner cursor(raw);
-  MDB_val key_val = to_val(key);
-  MDB_val value_val = to_val(value);
-  const bool plain = kind == TableKind::plain;
-  if (code == 0) code = mdb_cursor_put(raw, &key_val, &value_val, plain ? MDB_NOOVERWRITE : MDB_NODUPDATA);
-  if (code != MDB_KEYEXIST) return code;
-  // In a plain table, LMDB has returned the present value. With sorted duplicates, this exact pair already exists.
-  checksums_.remove(dbi, key, plain ? to_view(value_val) : value);
-  key_val = to_val(key);
-  value_val = to_val(value);
-  return plain ? mdb_cursor_put(raw, &key_val, &value_val, MDB_CURRENT) : 0;
+void WriteTxnState::replaces(MDB_dbi dbi, std::string_view key, std::string_view value) {
+  checksums_.remove(dbi, key, value);
+}
+
+void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) {
+  kept_.before_write();
+  kept_.changed(dbi, key, value_bytes);
 }
 
 Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
@@ -310,7 +299,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   if (!dbi) return fail(dbi.error());
   before_write();
   wrote_ = true;
-  if (const int code = store(*dbi, kind, key, value); code != 0) return failed(code, "put");
+  if (const int code = writer(*dbi, kind).put(key, value); code != 0) return failed(code, "put");
   if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
   const state::HashedPair hashed(key, value);
   checksums_.add(*dbi, hashed);
@@ -330,36 +319,14 @@ Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_
   return true;
 }
 
-/// Takes all values of a key out of the checksum of its table. Returns LMDB's code.
-int WriteTxnState::subtract_values(MDB_dbi dbi, TableKind kind, std::string_view key) {
-  MDB_val key_val = to_val(key);
-  MDB_val value{};
-  if (kind == TableKind::plain) {
-    const int code = mdb_get(txn_, dbi, &key_val, &value);
-    if (code == 0) checksums_.remove(dbi, key, to_view(value));
-    return code;
-  }
-  MDB_cursor* raw = nullptr;
-  int code = mdb_cursor_open(txn_, dbi, &raw);
-  const state::lmdb::CursorOwner cursor(raw);
-  if (code == 0) code = mdb_cursor_get(raw, &key_val, &value, MDB_SET);
-  if (code != 0) return code;
-  for (; code == 0; code = mdb_cursor_get(raw, &key_val, &value, MDB_NEXT_DUP)) {
-    checksums_.remove(dbi, key, to_view(value));
-  }
-  return code == MDB_NOTFOUND ? 0 : code;
-}
-
 Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key) {
   if (auto checked = check(handle, key); !checked) return fail(checked.error());
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   before_write();
-  int code = subtract_values(known, kind, key);
+  const int code = writer(known, kind).remove(key);
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
-  MDB_val key_val = to_val(key);
-  if (code == 0) code = mdb_del(txn_, known, &key_val, nullptr);
   if (code != 0) return failed(code, "remove");
   changed(Operation::remove, known, key, {}, {key});
   return true;
@@ -378,13 +345,10 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
     return remove(handle, kind, key);
   }
   before_write();
-  MDB_val key_val = to_val(key);
-  MDB_val value_val = to_val(value);
-  const int code = mdb_del(txn_, known, &key_val, &value_val);
+  const int code = writer(known, kind).remove(key, value);
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
   if (code != 0) return failed(code, "remove a pair");
-  checksums_.remove(known, key, value);
   changed(Operation::remove_pair, known, key, value, {key, value});
   return true;
 }

@@ -24,10 +24,11 @@
 #include "state/kept_views.hpp"
 #include "state/lmdb.hpp"
 #include "state/txn_state.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::detail {
 
-class WriteTxnState final : public TxnState {
+class WriteTxnState final : public TxnState, private state::WriteObserver {
  public:
   /// Does not own `txn`, which must live as long as this. `reserved` is the handle of the reserved table, and `map` the
   /// memory to which LMDB has mapped the file.
@@ -105,8 +106,9 @@ class WriteTxnState final : public TxnState {
   /// To be called after each write that has changed something.
   void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
                const state::HashedPair& hashed);
-  int store(MDB_dbi dbi, TableKind kind, std::string_view key, std::string_view value);
-  int subtract_values(MDB_dbi dbi, TableKind kind, std::string_view key);
+  state::TableWriter writer(MDB_dbi dbi, TableKind kind) noexcept { return {txn_, dbi, kind, this}; }
+  void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) override;
+  void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) override;
   tl::unexpected<Error> misused(Errc code, std::string message);
   tl::unexpected<Error> failed(int code, std::string_view doing);
   /// To be called before each call of LMDB that may write.

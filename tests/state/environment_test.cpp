@@ -415,7 +415,7 @@ struct Growing {
     MDB_val v{value.size(), value.data()};
     int code = mdb_dbi_open(txn.get(), nullptr, 0, &dbi);
     if (code == 0) code = mdb_put(txn.get(), dbi, &k, &v, 0);
-    if (code != 0 || !txn.commit()) return false;
+    if (code != 0 || txn.commit() != 0) return false;
     ++rows;
     return true;
   }
