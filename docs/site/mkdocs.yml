@@ -26,6 +26,7 @@ nav:
       - docs/reading.md
       - docs/services.md
       - docs/testing.md
+      - docs/upgrading.md
       - docs/http.md
       - docs/redis.md
       - docs/c.md
@@ -34,6 +35,7 @@ nav:
       - docs/operate.md
       - docs/troubleshooting.md
       - docs/recovery.md
+      - docs/disasters.md
       - SECURITY.md
       - docs/tuning.md
   - Evaluate:
