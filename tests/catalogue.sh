@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Known failures (tests/catalogue.md), promises (docs/design.md), and the tests that cite them.
+# Known failures (tests/catalogue.md), promises (docs/guarantees.md), and the tests that cite them.
 #
 #   catalogue.sh         checks that each cited code is in one of the lists, and that each test file that the catalogue
 #                        names exists and cites the code
@@ -7,7 +7,7 @@
 set -u
 cd "$(dirname "${BASH_SOURCE[0]}")/.." || exit 1
 code='[A-Z][0-9]+'
-lists=(tests/catalogue.md docs/design.md)
+lists=(tests/catalogue.md docs/guarantees.md)
 
 # Prints "CODES<tab>PLACE: NAME" for the ends of test names, the first lines of scenarios, and the headers of mutants.
 citations() {

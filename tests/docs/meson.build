@@ -7,4 +7,5 @@ test('docs_guide', executable('test_guide', 'guide_test.cpp', dependencies: [flo
 # The terminal sessions on these pages, which also run the examples.
 test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 120,
   args: [meson.project_build_root(),
-         files('../../README.md', '../../docs/start.md', '../../docs/http.md', '../../docs/migrating.md', '../../examples/README.md')])
+         files('../../README.md', '../../docs/start.md', '../../docs/http.md', '../../docs/redis.md',
+               '../../docs/migrating.md', '../../examples/README.md')])
