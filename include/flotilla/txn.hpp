@@ -292,7 +292,9 @@ class WriteTable : public Table {
 /// Move-only.
 ///
 /// Reads take place in the caller's thread, directly in the mapped database file. Any thread may use a ReadTxn, but
-/// only one at a time. It may outlive DB::close() and the DB itself.
+/// only one at a time. It may outlive DB::close() and the DB itself. The file lock.mdb then protects it from other
+/// processes. A process loses that lock if it opens and closes the file, for example to copy its own directory. Another
+/// process can then open the directory, and change what the transaction sees.
 ///
 /// End it soon. While it is open, the space of old data that it sees cannot be reused, so the database file grows.
 /// Status::oldest_reader_age and Status::pinned_bytes show this.
@@ -369,6 +371,9 @@ class WriteTxn {
   /// the meantime. If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database.
   /// If the command that calls schedule() fails, there is no timer. For "never", start none: a time such as
   /// sys_seconds::max() overflows when it becomes a LogTime.
+  ///
+  /// The earliest timers run first. For "as soon as possible", use time(), because an earlier time overtakes other
+  /// timers. While one timer waits for a voter, others can be about 100 ms late, or more if very many wait.
   ///
   /// The result is discarded. If the timer's command fails, its writes are rolled back, and Options::log_sink gets a
   /// warning. The command may start a new timer itself. As long as a voter lacks the command, the timer waits.

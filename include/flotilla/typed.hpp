@@ -26,6 +26,8 @@
 //   const flotilla::ReadTxn txn = db.read().value();
 //   for (const auto& [number, order] : orders(txn).all()) std::cout << number << ": " << order.customer << "\n";
 //
+// A lambda that can fail needs its return type spelled out, as above.
+//
 // encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
 #pragma once
 

@@ -37,7 +37,9 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
-SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.
+SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
+Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
+come from a pipe, and the start then waits for its writer.
 
 A file for --config is in the TOML format, with a line for each option:
   http = true

@@ -20,6 +20,13 @@ constexpr auto status_details =
     R"(The program asks every member itself. A member is `behind` by the committed entries that it still has to apply. `sync
 p99` is the time that its disk needs to make a write durable; 1 in 100 takes longer.
 
+Some faults show late. A member notices a failed disk only when it uses it, so an idle one may be healthy until the next
+command. It takes 10 seconds to report a follower that answers, but stores no new entries. For 10 seconds after a
+follower starts, failed connections between it and other followers are not reported, so use --wait after a restart.
+
+--wait ends when all members are up and connected, and have applied the commands up to that moment. It may print earlier
+states before the final one. It does not wait for a new member that has not yet asked to join.
+
 JSON has the names condition, summary, voters, working, needed, may_fail, leader, problems (what, next) and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.

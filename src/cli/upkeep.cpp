@@ -25,6 +25,9 @@ constexpr auto backup_details =
 file with `flotilla verify`. `flotilla restore` makes a new cluster from it. The backup is refused if the
 addresses in -c answer for different clusters. If a silent address is not a member's, there is only a warning.
 
+If the member that -c names has no leader or cannot catch up, another one makes the backup, unless you add --local. If it
+lacks room for the copy, or is lost during the transfer, the backup fails and you must repeat it.
+
 Exit status: 0 done; 1 failed, and the file does not exist; 64 wrong usage.)";
 
 constexpr auto upkeep_details = R"(This works on the member that -c names, and no other.
