@@ -117,8 +117,17 @@ check_lengths() {
   done < <(sources | xargs -r -d '\n' awk -v limit=$too_many_lines 'FNR == limit { print FILENAME }')
 }
 
+# LMDB's own writes can fail on a sound database (src/state/writes.hpp).
+check_writes() {
+  local line
+  while IFS= read -r line; do
+    breach "${line#"$root"/}: write through state::TableWriter"
+  done < <(grep -rnoE --exclude=writes.cpp '\bmdb_(cursor_)?(put|del)\(' "$root/src")
+}
+
 check() {
   check_includes
+  check_writes
   check_lengths
 }
 
@@ -137,6 +146,7 @@ self_test() {
     'src/files/a.hpp|#include "raft/entry.hpp"'
     'src/services/a.cpp|#include "member/node.hpp"'
     'src/state/a.cpp|#include "member/node.hpp"'
+    'src/state/b.cpp|mdb_put(txn, dbi, &key, &value, 0);'
     'src/member/a.cpp|#include "a.hpp"'
     'include/flotilla/a.hpp|#include "base/bytes.hpp"'
     'include/flotilla/b.hpp|#include <fmt/format.h>'

@@ -8,3 +8,8 @@ test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp',
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
+# Sanitizers need more address space than these tests allow.
+other_lmdb = shared_module('other_lmdb', 'other_lmdb.cpp', build_by_default: false,
+  dependencies: lmdb_dep.partial_dependency(compile_args: true, includes: true))
+test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: other_lmdb,
+  env: {'OTHER_LMDB': other_lmdb.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, suite: sanitized ? 'release' : 'process', timeout: 120)

@@ -10,6 +10,7 @@
 #include "flotilla/txn.hpp"
 #include "lmdb_file.hpp"
 #include "state/payload.hpp"
+#include "support/skewed.hpp"
 
 namespace crash {
 namespace {
@@ -60,6 +61,10 @@ void work(World& world, std::uint64_t number) {
       }
     }
   }
+  if (!random.one_in(16)) return;
+  const auto skewed = flotilla::test::skewed_pairs(random.next());
+  for (const auto& [key, value] : skewed) world.remove("skewed", key);
+  for (const auto& [key, value] : skewed) world.put("skewed", key, value);
 }
 
 std::string chained(std::uint64_t before, std::uint64_t number) {

@@ -251,6 +251,23 @@ TEST_CASE("an idle member compacts a database file that is nearly all free, but 
   CHECK_FALSE(due_within(5min));
 }
 
+TEST_CASE("a member whose map is smaller than map_size compacts before the database outgrows it") {
+  test::TempDir dir;
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop{scheduler};
+  const state::StoreOptions small{.directory = dir / "state", .map_size = 1u << 20, .sync = false};
+  const auto store = state::Store::open(small, test::test_commands()).value();
+  const Options larger;
+  const Options same{.map_size = store->map_bytes()};
+  for (std::uint64_t index = 1; store->file_bytes() <= store->map_bytes() / 2; ++index) {
+    CHECK_FALSE(member::IdleCompaction(loop, *store, larger).due({}));
+    const raft::Entry entry = test::command_entry(index, "put", {std::to_string(index), std::string(8u << 20, 'x')});
+    REQUIRE(store->apply({&entry, 1}));
+  }
+  CHECK(member::IdleCompaction(loop, *store, larger).due({}));
+  CHECK_FALSE(member::IdleCompaction(loop, *store, same).due({}));
+}
+
 TEST_CASE("a checkpoint counts only after the log is synced up to its index (E9)") {
   test::TempDir dir;
   testing::SimScheduler scheduler;

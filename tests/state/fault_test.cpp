@@ -249,6 +249,18 @@ TEST_CASE("if the map is full in any call of LMDB, the batch is applied in parts
   }
 }
 
+TEST_CASE("if LMDB refuses a commit for its list of free pages, the writes are made again, and take effect once") {
+  Rig rig;
+  commit_plan = {0, MDB_PAGE_FULL, 2};
+  CHECK(rig.command("count", {"t", "n"}).value() == "1");
+  CHECK(commit_plan.times == 0);
+  commit_plan = {0, MDB_PAGE_FULL, 2};
+  CHECK(rig.store().release_pages());
+  CHECK(commit_plan.times == 0);
+  rig.reopen();
+  CHECK(rig.table("t")->get("n") == "1");
+}
+
 TEST_CASE("if the disk has no room for a whole batch, its first part is applied, and the rest later") {
   Rig rig;
   const std::vector<Entry> entries{command_entry(1, "put", {"t", "k", "1"}), command_entry(2, "put", {"t", "k", "2"}),

@@ -158,6 +158,15 @@ TEST_CASE("a put succeeds below such a branch page if no key fits between the ti
   put_all(TableKind::plain, leaf_each(keys));
 }
 
+TEST_CASE("a put succeeds below such a branch page if the leaf that gets the fillers is lopsided too") {
+  Pairs pairs = leaf_each(lopsided_keys());
+  pairs.emplace_back("c", std::string(229, 'x'));
+  for (int number = 10; number < 25; ++number) pairs.emplace_back(fmt::format("c{}", number), std::string(227, 'x'));
+  for (char key = 'a'; key <= 'q'; ++key) pairs.emplace_back(std::string("c") + key, "1");
+  for (auto& pair : leaf_each({padded("A150", 240), padded("A151", 240)})) pairs.push_back(pair);
+  put_all(TableKind::plain, pairs);
+}
+
 TEST_CASE("a value can be added below such a branch page in the tree of a key's values") {
   // With these values, each of the keys is the last value that fits into a leaf. It then begins the next leaf.
   Pairs pairs;
