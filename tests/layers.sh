@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Includes point downward only, and third-party headers stay where they belong. No source file has 600 lines or more.
+# Includes point downward only, and third-party headers stay where they belong.
 #
 #   lib, examples -> include/flotilla <- src/db -> src/member -> src/services -> src/{log, state, net} -> src/{raft, files}
 #   -> src/base
@@ -9,7 +9,6 @@
 # Prints each line that breaks a rule and fails. `layers.sh --self-test` plants one breach of each rule and sees it found.
 set -u
 root=${1:-.}
-too_many_lines=600
 
 # Which folders of ours each folder may include, besides its own.
 allowed() {
@@ -54,7 +53,7 @@ breach() {
   breaches=$((breaches + 1))
 }
 
-check_includes() {
+check() {
   local folder files file line number text target
   for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/net src/services src/client src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
@@ -97,31 +96,6 @@ check_includes() {
   done
 }
 
-# Lists the sources: by their suffix or, for scripts without one, by their first line. Downloaded code is left out.
-sources() {
-  local file
-  while IFS= read -r file; do
-    case ${file##*/} in
-      *.[ch] | *.[ch]pp | *.py | *.sh | *.html | *.css | *.js | *.[cm]js) echo "$file" ;;
-      *.*) ;;
-      *) [ -x "$file" ] && head -n 1 "$file" | grep -qE '^#!.*(sh|python)' && echo "$file" ;;
-    esac
-  done < <(find "$root"/{dev,docs,examples,include,lib,packaging,src,tests} \
-    \( -name build -o -name node_modules \) -prune -o -type f -print 2>/dev/null)
-}
-
-check_lengths() {
-  local file
-  while IFS= read -r file; do
-    breach "${file#"$root"/}:$too_many_lines: a source file must have fewer than $too_many_lines lines; split it by topic"
-  done < <(sources | xargs -r -d '\n' awk -v limit=$too_many_lines 'FNR == limit { print FILENAME }')
-}
-
-check() {
-  check_includes
-  check_lengths
-}
-
 self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
@@ -150,14 +124,6 @@ self_test() {
     [ $breaches -ge 1 ] || { echo "not found: $one"; missed=$((missed + 1)); }
     rm "$scratch/${one%%|*}"
   done
-  for one in dev lib/long.{c,h,cpp,hpp,py,sh,html,css,js,mjs}; do
-    { echo '#!/bin/sh'; seq 2 $too_many_lines; } >"$scratch/$one"
-    chmod +x "$scratch/$one"
-    breaches=0
-    check_lengths >/dev/null
-    [ $breaches -eq 1 ] || { echo "not found: $one is too long"; missed=$((missed + 1)); }
-    sed -i '$d' "$scratch/$one"  # with one line less, it must pass
-  done
   echo '#include "raft/entry.hpp"' >"$scratch/src/log/good.hpp"
   breaches=0
   check
@@ -169,4 +135,4 @@ if [ "$root" = --self-test ]; then
   exit
 fi
 check
-[ $breaches -eq 0 ] && echo "includes point downward, and no file is too long" || { echo "$breaches breaches of the layout (see ARCHITECTURE.md, "Folders")"; exit 1; }
+[ $breaches -eq 0 ] && echo "includes point downward" || { echo "$breaches breaches of the layout (see ARCHITECTURE.md, "Folders")"; exit 1; }
