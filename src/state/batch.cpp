@@ -193,6 +193,9 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
     if (*before) return finish(entry, std::move(**before));
   }
+  if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
+    return execute(*command, entry, skipped_error(payload.name, entry.index));
+  }
   return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
 }
 
@@ -294,7 +297,10 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry));
   parts_.running.command.store(&command, std::memory_order_relaxed);
+  parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
+  CommandTrace* const trace = parts_.safeguards.trace.get();
+  if (trace != nullptr) trace->begin(entry, payload.name);
   const auto assertions = assertion_failures();
   const auto thrown = [&](std::string_view what) {
     // The text of an exception may say little. For example, that of std::stol is "stol".
@@ -318,6 +324,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   }
   ending.copied_bytes = state_.copied_bytes();
   state_.end_command();
+  if (trace != nullptr) trace->end();
   parts_.running.index.store(0, std::memory_order_release);
   // A failed assertion of the library throws an exception, which the command may have caught.
   if (assertion_failures() != assertions) {

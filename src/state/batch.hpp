@@ -25,6 +25,7 @@
 #include "state/payload.hpp"
 #include "state/replay_check.hpp"
 #include "state/requests.hpp"
+#include "state/safeguards.hpp"
 #include "state/sessions.hpp"
 #include "state/voter_shapes.hpp"
 #include "state/write_txn_state.hpp"
@@ -34,6 +35,7 @@ namespace flotilla::state {
 /// The command that runs now, for other threads. `index` is 0 between two commands.
 struct RunningNow {
   std::atomic<const CommandFn*> command{nullptr};
+  std::atomic<std::uint32_t> crc{0};  ///< of its entry
   std::atomic<std::uint64_t> index{0};
 };
 
@@ -77,6 +79,7 @@ class Batch {
     EarlierRuns& earlier_runs;
     CommandPayload& command;  ///< the command that runs; shared by all batches to reuse its memory
     RunningNow& running;
+    const Safeguards& safeguards;
     EventList* changes;  ///< gets what the batch changes; nullptr: nobody wants to know
   };
   /// `before`: what the database includes so far.

@@ -50,6 +50,7 @@ namespace flotilla::state {
 struct RunningCommandName {
   Index index;  ///< of its entry
   std::string name;
+  std::uint32_t crc = 0;  ///< of its entry
 };
 
 }  // namespace flotilla::state

@@ -55,6 +55,7 @@ void StateMachine::close() {
   sessions_ = {};
   earlier_runs_ = {};
   command_ = {};
+  safeguards_ = {};
 }
 
 Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<const raft::Entry> entries) {
@@ -106,7 +107,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, feed_.recording() ? &changes_ : nullptr},
+                 command_, running_, safeguards_, feed_.recording() ? &changes_ : nullptr},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());
@@ -170,9 +171,10 @@ std::optional<RunningCommandName> StateMachine::running() const {
   const Index index{running_.index.load(std::memory_order_acquire)};
   if (!index) return std::nullopt;
   const CommandFn* const command = running_.command.load(std::memory_order_relaxed);
+  const std::uint32_t crc = running_.crc.load(std::memory_order_relaxed);
   for (const auto& [name, versions] : commands_.all()) {
     for (const auto& [version, function] : versions) {
-      if (&function.run == command) return RunningCommandName{index, command_label(name, version)};
+      if (&function.run == command) return RunningCommandName{index, command_label(name, version), crc};
     }
   }
   return std::nullopt;

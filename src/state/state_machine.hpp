@@ -51,6 +51,8 @@ class StateMachine {
   const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
   /// See Store::replay_check().
   ReplayCheck& replay_check() noexcept { return replay_check_; }
+  /// See Store::safeguards().
+  Safeguards& safeguards() noexcept { return safeguards_; }
   /// Thread: any.
   Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
   std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
@@ -90,6 +92,7 @@ class StateMachine {
   std::uint64_t commits_ = 0;
   std::optional<Error> fault_;
   ReplayCheck replay_check_;
+  Safeguards safeguards_;
   std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:
   EarlierRuns earlier_runs_;

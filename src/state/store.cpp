@@ -216,6 +216,10 @@ ReplayCheck& Store::replay_check() {
   return parts_->machine.replay_check();
 }
 
+Safeguards& Store::safeguards() {
+  return parts_->machine.safeguards();
+}
+
 std::optional<std::vector<Outcome>> Store::remembered(std::uint64_t session) const {
   return parts_->machine.remembered(session);
 }
@@ -348,6 +352,7 @@ Result<std::unique_ptr<Store>> Store::open_compacted(const std::filesystem::path
   auto made = open_beside(directory);
   // No restart returns to the checkpoint that compact_to() made. So while the copy catches up, it may reuse its pages.
   if (made) (*made)->parts_->databases.current()->environment().let_go();
+  if (made) (*made)->safeguards() = parts_->machine.safeguards();  // it applies entries again
   return made;
 }
 

@@ -29,6 +29,7 @@
 #include "state/outcome.hpp"
 #include "state/replay_check.hpp"
 #include "state/running_command.hpp"
+#include "state/safeguards.hpp"
 #include "state/sessions.hpp"
 #include "state/snapshot.hpp"
 #include "state/space.hpp"
@@ -99,6 +100,9 @@ class Store {
   /// Set it before apply() runs entries that have run before. apply() then returns `diverged` if their commands do
   /// something else, and commits nothing of that batch. Thread: apply.
   ReplayCheck& replay_check();
+  /// Set them before the first apply(). They outlast install() and adopt(), and open_compacted() passes them on.
+  /// Thread: apply.
+  Safeguards& safeguards();
   /// The results that an open session still remembers; nullopt if the session is not open. Used for calls whose entries
   /// install() has skipped.
   std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
