@@ -100,8 +100,9 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   set_assert_handler(stop_on_broken_invariant);
 #endif
   auto pinned = std::make_unique<files::PinnedFileSystem>(options.data_dir);
-  auto member = member::Member::open({.files = *pinned, .random = random_bits(), .session = random_bits() | 1},
-                                     std::move(options), commands);
+  auto member = member::Member::open(
+      {.files = *pinned, .random = random_bits(), .session = random_bits() | 1, .traces_commands = true},
+      std::move(options), commands);
   if (!member) return fail(member.error());
   std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands.describe()));
   if (auto running = impl->run(std::move(secrets)); !running) {

@@ -80,6 +80,9 @@ Result<CommandEffect> effect_of(member::History& history, const raft::Entry& ent
   if (!outcomes) return fail(member::with_command_advice(outcomes.error()));
   CommandEffect effect{.result = std::move(outcomes->front().result), .writes = std::move(writes)};
   if (!ran) effect.run = why_not(payload, entry.time, remembered, effect.result);
+  if (!effect.result && effect.result.error().message() == state::skipped_error(payload.name, entry.index).message()) {
+    effect.run = CommandEffect::Run::refused;
+  }
   if (auto confirmed = history.confirm(**store); !confirmed) return fail(confirmed.error());
   return effect;
 }

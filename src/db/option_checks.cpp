@@ -10,6 +10,7 @@
 
 #include "net/address.hpp"
 #include "raft/entry.hpp"
+#include "state/skipped.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -196,6 +197,10 @@ bool must_stay_local(const Options& options) {
 
 Result<void> check_options(Options& options) {
   if (auto valid = limit_numbers(options); !valid) return valid;
+  for (const std::string& text : options.skip_entries) {
+    const auto id = state::parse_entry_id(text);
+    if (!id) return fail(Errc::invalid_argument, "Options::skip_entries: " + id.error().message());
+  }
   return check_combinations(options);
 }
 

@@ -16,6 +16,7 @@
 #include "member/replay.hpp"
 #include "member/runs.hpp"
 #include "member/salvage.hpp"
+#include "member/skipped_file.hpp"
 #include "member/space.hpp"
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
@@ -110,6 +111,7 @@ class Examiner {
 
   /// Reads only what stays valid while the member runs, and takes no lock that the member needs.
   void look_at_live() {
+    found_.running = state::CommandTrace::read_running(files_, trace_path(dir()));
     if (!look_at_directory() || !look_at_checkpoint()) return;
     auto content = state::read_live_content(database());
     if (!content) return problem("database", content.error());
@@ -137,12 +139,24 @@ class Examiner {
     if (found_.sound()) agree();
     if (options_.for_recovery && only_log_is_damaged()) salvage();
     look_at_checksums();
+    look_at_commands();
     if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
     if (found_.sound() && files_.exists(state::damage_marker(database())).value_or(false))
       then("may need the option accept_changed_replay, if a command had read the damage that this member has reported");
     if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
       then("fails while {} is on a read-only file system", dir().string());
+  }
+
+  void look_at_commands() {
+    const auto skipped = read_skipped(files_, dir());
+    if (!skipped) return problem("directory", skipped.error());
+    const Index checkpoint = found_.checkpointed().index;
+    for (const state::EntryId& id : *skipped) {
+      if (id.index > checkpoint) then("skips the entry {}, so that its command fails", state::to_text(id));
+    }
+    if (!log_ || !log_->read_newest_mark()) return;
+    found_.interruption = find_interruption(files_, dir(), *log_, checkpoint, *skipped);
   }
 
   void look_at_log() {

@@ -19,6 +19,7 @@
 #include "log/log.hpp"
 #include "log/recovery.hpp"
 #include "member/identity.hpp"
+#include "member/interruption.hpp"
 #include "raft/configuration.hpp"
 #include "state/checkpoint.hpp"
 #include "state/content.hpp"
@@ -78,6 +79,9 @@ struct Examination {
   raft::Configuration configuration;  ///< the newest one that this member has
   std::map<NodeId, state::Run> runs;  ///< the newest run of each member that this one knows
 
+  std::optional<Interruption> interruption;         ///< only for a member that does not run
+  std::optional<state::UnfinishedCommand> running;  ///< only for a live member
+
   std::vector<std::string> start;  ///< steps of a start, in order; empty for a live member
   std::vector<Problem> problems;
 
@@ -98,6 +102,8 @@ struct Examination {
   bool sound() const { return problems.empty(); }
   /// Whether the member would also keep running after its start.
   bool is_fit() const { return sound() && (live || !has_old_identity()); }
+  /// Whether a command has ended several runs. The files are sound then, so this is not among the problems.
+  bool has_fatal_entry() const { return interruption && interruption->is_repeated(); }
   /// Whether a start would fail.
   bool refused() const {
     return std::any_of(problems.begin(), problems.end(), [](const Problem& problem) { return problem.refused; });

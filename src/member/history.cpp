@@ -9,8 +9,10 @@
 
 #include "base/log_sink.hpp"
 #include "log/recovery.hpp"
+#include "member/interruption.hpp"
 #include "member/replay.hpp"
 #include "member/restore.hpp"
+#include "member/skipped_file.hpp"
 #include "member/unfinished.hpp"
 #include "state/backup.hpp"
 #include "state/directory.hpp"
@@ -317,8 +319,22 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
   }
   const auto last = last_wanted((*store)->applied());
   if (!last) return fail(last.error());
+  if (auto set = set_skipped(**store, *last); !set) return fail(set.error());
   if (auto applied = apply(**store, *last); !applied) return fail(applied.error());
   return store;
+}
+
+/// Makes the same entries fail as on the member, and warns of one that may end this process too.
+Result<void> History::set_skipped(state::Store& store, Index last) {
+  auto skipped = read_skipped(files_, options_.member_dir);
+  if (!skipped) return fail(skipped.error());
+  const auto interruption = find_interruption(files_, options_.member_dir, *log_, store.applied().index, *skipped);
+  // explain() runs the entry after `last`.
+  if (interruption && !interruption->was_applied && interruption->command.entry.index <= last.next()) {
+    log_line(log_sink_or_default(options_.log_sink), LogLevel::warning, "{}", interruption->text());
+  }
+  store.safeguards().skipped = std::move(*skipped);
+  return {};
 }
 
 Result<void> History::apply(state::Store& store, Index last) {

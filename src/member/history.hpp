@@ -59,6 +59,7 @@ class History {
                                const std::filesystem::path& to);
   Result<void> check_continues(Index index, Term term, std::string_view base);
   Result<Index> last_wanted(const state::Applied& base);
+  Result<void> set_skipped(state::Store& store, Index last);
   Result<void> apply(state::Store& store, Index last);
 
   const ReplayOptions options_;

@@ -17,8 +17,10 @@
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
 #include "member/inherited_files.hpp"
+#include "member/interruption.hpp"
 #include "member/other_databases.hpp"
 #include "member/replay.hpp"
+#include "member/skip.hpp"
 #include "member/space.hpp"
 #include "member/unfinished.hpp"
 #include "net/address.hpp"
@@ -491,6 +493,20 @@ Result<void> check_address(const Options& options, const Started& started) {
                   own->address, wanted));
 }
 
+/// Must come before the first command runs, because that may end the process.
+Result<void> set_safeguards(const Surroundings& surroundings, const Options& options, Started& started) {
+  files::FileSystem& files = surroundings.files;
+  const Index checkpoint = started.store->applied().index;
+  auto skipped = skip_at_start(files, options, *started.log, checkpoint);
+  if (!skipped) return fail(skipped.error());
+  state::Safeguards& safeguards = started.store->safeguards();
+  safeguards.skipped = std::move(*skipped);
+  if (!surroundings.traces_commands) return {};
+  const auto interruption = find_interruption(files, options.data_dir, *started.log, checkpoint, safeguards.skipped);
+  safeguards.trace = begin_trace(files, options, interruption);
+  return {};
+}
+
 Result<Started> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
   if (auto apart = check_not_nested(options.data_dir); !apart) return fail(apart.error());
@@ -522,6 +538,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   if (!started) return started;
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
+  if (auto set = set_safeguards(surroundings, options, *started); !set) return fail(set.error());
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;

@@ -55,6 +55,8 @@ struct Surroundings {
   std::uint64_t random = 0;   ///< for new ids
   std::uint64_t session = 1;  ///< number of this start's session: random, not 0
   bool prepare_ahead = true;  ///< see log::LogOptions
+  /// See state::CommandTrace. Its file is mapped, so simulated disks would not see its writes.
+  bool traces_commands = false;
 };
 
 /// Opens Options::data_dir and begins a new run of its member. If the directory holds no member yet, it creates one.

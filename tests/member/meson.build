@@ -60,3 +60,5 @@ test('feed',
      executable('test_feed', 'asio_test.cpp', 'feed_test.cpp', 'typed_calls_test.cpp', objects: simulator,
                 dependencies: [standard_dep, flotilla_testing_dep, test_dep], include_directories: include_directories('.')),
      suite: ['unit', 'threads'])
+test('skip', executable('test_skip', 'skip_test.cpp', dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
+     suite: ['unit', 'threads'], timeout: 120)

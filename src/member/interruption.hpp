@@ -1,0 +1,40 @@
+// Names the command in which the last run of a member has ended, because the next run may end there too.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "files/file.hpp"
+#include "flotilla/options.hpp"
+#include "log/log.hpp"
+#include "state/command_trace.hpp"
+#include "state/skipped.hpp"
+
+namespace flotilla::member {
+
+struct Interruption {
+  state::UnfinishedCommand command;
+  bool was_applied = false;  ///< the command had returned in an earlier run
+
+  /// One interruption proves nothing, because a process can be killed during any command.
+  bool is_repeated() const { return command.runs > 1; }
+  /// Says what has happened, and what the operator can do.
+  std::string text() const;
+};
+
+/// The file of state::CommandTrace.
+std::string trace_path(const std::filesystem::path& data_dir);
+
+/// Returns nullopt unless the member would run that command again. `checkpoint` is the last entry that the checkpoint
+/// includes. Requires: the member does not run, and `log` has read its newest mark.
+std::optional<Interruption> find_interruption(files::FileSystem& files, const std::filesystem::path& data_dir,
+                                              log::Log& log, Index checkpoint, const state::SkippedEntries& skipped);
+
+/// Logs the interruption, if there is one, and begins the trace of this run. Returns nullptr if that is impossible, for
+/// example on a full disk. The member runs without a trace then.
+std::shared_ptr<state::CommandTrace> begin_trace(files::FileSystem& files, const Options& options,
+                                                 const std::optional<Interruption>& interruption);
+
+}  // namespace flotilla::member
