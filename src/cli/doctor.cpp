@@ -14,6 +14,9 @@ It verifies:
   - the structure of every database page in use: its place, kind and bounds, the order of keys, and all counts
   - the checksum of every table, which shows a changed byte in a key or value
 
+If the member has crashed or was killed during a command, it names that command and its entry. If that has happened
+twice in the same entry, the directory does not count as sound: see `flotilla skip`.
+
 To find differences between members, compare their `hash` at the same entry.
 
 While a member is running in DIR, nothing is verified. The output then shows the member at one moment.
@@ -30,7 +33,7 @@ struct DoctorWords {
 int run_doctor(const DoctorWords& words) {
   const member::Examination found = member::examine(words.directory, {.content = !words.no_content});
   print(stdout, words.json ? doctor_json(found) : doctor_text(found));
-  return found.is_fit() ? Exit::done : Exit::refused;
+  return found.is_fit() && !found.has_fatal_entry() ? Exit::done : Exit::refused;
 }
 
 }  // namespace

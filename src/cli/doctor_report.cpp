@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "cli/report.hpp"
 #include "log/format.hpp"
 
@@ -53,6 +54,18 @@ std::string json(const member::Examination::Problem& problem) {
                  {"message", json_text(problem.error.message())}});
 }
 
+std::string json(const state::UnfinishedCommand& command, std::uint64_t ended_runs) {
+  return object({{"entry", json_text(state::to_text(command.entry))},
+                 {"index", json(command.entry.index.value)},
+                 {"command", json_text(command.label)},
+                 {"ended_runs", json(ended_runs)}});
+}
+
+std::string unfinished_json(const member::Examination& found) {
+  if (found.interruption) return json(found.interruption->command, found.interruption->command.runs);
+  return found.running ? json(*found.running, 0) : "null";
+}
+
 // --- Text
 
 void add_log_lines(Lines& lines, const member::Examination& found) {
@@ -91,6 +104,8 @@ std::string_view verdict(const member::Examination& found) {
   if (found.sound() && found.live) return "nothing wrong was seen, but only a stopped member can be verified";
   if (found.sound() && found.has_old_identity())
     return "the member would stop right after its start; nothing was changed";
+  if (found.sound() && found.has_fatal_entry())
+    return "the files are intact, but a command would probably stop the member again, see PROBLEM; nothing was changed";
   if (found.sound() && found.log && found.log->garbled_synced)
     return "a start would succeed, but the log may have lost its end";
   if (found.sound()) return "sound";
@@ -125,6 +140,11 @@ std::string doctor_text(const member::Examination& found) {
   add_versions(lines, found);
   for (const std::string& step : found.start) lines.add("a start", "{}", step);
   for (const auto& problem : found.problems) lines.add("PROBLEM", "{}: {}", problem.part, problem.error.message());
+  if (found.interruption) lines.add(found.has_fatal_entry() ? "PROBLEM" : "WARNING", "{}", found.interruption->text());
+  if (found.running) {
+    lines.add("running", "the command {} of entry {}, whose id is {}", printable(found.running->label),
+              found.running->entry.index.value, state::to_text(found.running->entry));
+  }
   if (found.identity && !found.live && !found.locked)
     lines.add("note", "the file LOCK does not exist, so a member could have started during the examination");
   lines.add("verdict", "{}", verdict(found));
@@ -135,7 +155,7 @@ std::string doctor_json(const member::Examination& found) {
   const auto print = [](const auto& value) { return json(value); };
   const std::string live = object({{"process", fmt::to_string(found.holder)}});
   return object({{"directory", json_text(found.directory.string())},
-                 {"sound", json(found.is_fit())},
+                 {"sound", json(found.is_fit() && !found.has_fatal_entry())},
                  {"live", found.live ? live : "null"},
                  {"locked", json(found.locked)},
                  {"identity", or_null(found.identity, print)},
@@ -146,6 +166,7 @@ std::string doctor_json(const member::Examination& found) {
                  {"checkpoint", or_null(found.checkpoint, print)},
                  {"content", or_null(found.content, print)},
                  {"start", list(found.start, [](const std::string& step) { return json_text(step); })},
+                 {"unfinished", unfinished_json(found)},
                  {"problems", list(found.problems, print)}}) +
          "\n";
 }

@@ -4,7 +4,8 @@
 // names, but never give one another meaning.
 //
 //   directory     the argument of the command
-//   sound         true if there are no problems, and `start` does not say that the member stops
+//   sound         true if there are no problems, `start` does not say that the member stops, and `ended_runs` of
+//                 `unfinished` is below 2
 //   live          null, or {process}: this process has the directory open. Then log is null, start is empty, and
 //                 content describes the newest transaction, without pages and hash
 //   locked        true if data/LOCK was held during the examination, so that no member could start
@@ -21,6 +22,9 @@
 //                 pages: {bytes, used, free}
 //                 hash: the same on all members with the same content at the same index
 //   start         [text]: what a start would do
+//   unfinished    null, or {entry, index, command, ended_runs}: a command that has begun and has not returned. entry is
+//                 its id for `flotilla skip`. ended_runs counts the runs of the member that have ended in it; for a
+//                 live member it is 0, and the command is the one that runs at this moment
 //   problems      [{part, code, message}]: why a start would fail; part is "directory", "identity", "log", "checkpoint",
 //                 "database" or "recovery", code the number of a flotilla::Errc
 // report.hpp says how ids and strings are written.

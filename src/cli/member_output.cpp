@@ -85,7 +85,11 @@ void print_without_blocking(std::FILE* to, std::string_view text) {
 }
 
 void finish_printing() {
-  for (std::FILE* const file : {stdout, stderr}) Output::of(file).finish();
+  for (std::FILE* const file : {stdout, stderr}) finish_printing(file);
+}
+
+void finish_printing(std::FILE* to) {
+  Output::of(to).finish();
 }
 
 }  // namespace flotilla::cli

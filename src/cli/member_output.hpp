@@ -10,5 +10,6 @@ namespace flotilla::cli {
 void print_without_blocking(std::FILE* to, std::string_view text);
 /// Waits for a few seconds at most, until everything is written.
 void finish_printing();
+void finish_printing(std::FILE* to);
 
 }  // namespace flotilla::cli

@@ -107,7 +107,11 @@ Options options_of(const ServeWords& words) {
   options.service_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
   options.connections_max = words.connections + 64;         // places that only members can take
   options.connections_per_address_max = words.connections;  // all clients may be on one machine, or behind a proxy
-  options.log_sink = log_to_stderr;
+  options.log_sink = [opener = std::this_thread::get_id()](LogLevel level, std::string_view line) {
+    log_to_stderr(level, line);
+    // A start names the command that has ended the last run, and then runs it again. The line must be out by then.
+    if (level >= LogLevel::warning && std::this_thread::get_id() == opener) finish_printing(stderr);
+  };
   return options;
 }
 

@@ -8,3 +8,6 @@ test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp',
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
+fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
+  dependencies: db_dep)
+test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)

@@ -1,0 +1,49 @@
+// The program `flotilla` with commands that end a member or hold it up forever. Each first writes its argument to the
+// table "t". With REPAIRED in the environment, that is all they do.
+#include <sys/mman.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdlib>
+
+#include "flotilla/redis.hpp"
+#include "flotilla/replay.hpp"
+#include "flotilla/standard.hpp"
+
+using namespace flotilla;
+
+namespace {
+
+void write_to_a_forbidden_page() {
+  std::signal(SIGSEGV, SIG_DFL);  // a sanitizer would report it, and exit in its own way
+  const rlimit no_core_file{};
+  ::setrlimit(RLIMIT_CORE, &no_core_file);
+  *static_cast<volatile char*>(::mmap(nullptr, 1, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0)) = 1;
+}
+
+[[noreturn]] void loop_forever() {
+  for (;;) ::pause();
+}
+
+CommandFn writing_before(void (*fatal)()) {
+  return [fatal](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    if (auto put = txn.table("t").put(args[0], "written"); !put) return fail(put.error());
+    if (std::getenv("REPAIRED") == nullptr) fatal();
+    return Bytes();
+  };
+}
+
+}  // namespace
+
+int main(int count, char** words) {
+  Commands commands = standard_commands();
+  commands.add(redis::data_types().for_database());
+  commands.add("crash", writing_before(write_to_a_forbidden_page));
+  commands.add("hang", writing_before(loop_forever));
+  commands.add("crash_twice_by_timer", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.schedule(txn.time(), "crash", {"first"});
+    return txn.schedule(txn.time(), "crash", {"second"});
+  });
+  return run_command_line(count, words, commands);
+}
