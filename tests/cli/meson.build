@@ -13,3 +13,6 @@ other_lmdb = shared_module('other_lmdb', 'other_lmdb.cpp', build_by_default: fal
   dependencies: lmdb_dep.partial_dependency(compile_args: true, includes: true))
 test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: other_lmdb,
   env: {'OTHER_LMDB': other_lmdb.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, suite: sanitized ? 'release' : 'process', timeout: 120)
+fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
+  dependencies: db_dep)
+test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
