@@ -86,6 +86,7 @@ class Examiner {
       look_at_unfinished();
     } else {
       look_at_member();
+      if (auto known = state::lmdb::check_library(); !known) problem("library", known.error());
       if (found_.sound()) return;
       found_.start.clear();
       Error& first = found_.problems.front().error;

@@ -84,6 +84,7 @@ class Lmdb(ProgramCase):
         self.assertNotEqual(refused.returncode, 0)
         self.assertIn('the library LMDB 1.0.1', ' '.join(refused.stderr.split()))
         self.assertNotRegex(refused.stderr, 'damaged|empty directory')
+        self.assertRegex(other.attempt('doctor', member.directory).stdout, '(?s)LMDB.*a start would fail')
         member.start(self.program)
         member.wait()
         self.check_has_all(member)
