@@ -306,6 +306,15 @@ TEST_CASE("a member that has applied an entry refuses to skip it, whether it was
   }
 }
 
+TEST_CASE("the verb also knows that a member has applied the last entry of its log") {
+  Scene scene;
+  const Path directory = scene.fresh();
+  DB db = scene.open(directory).value();
+  REQUIRE(db.command("fatal", {"a"}).get());
+  auto killed = member::StoppedMember::open(scene.killed(directory)).value();
+  CHECK_FALSE(killed.check(killed.command_at(db.status().applied_index).value().entry));
+}
+
 TEST_CASE("the list of skipped entries may come from any editor, but a wrong line stops the start") {
   Scene scene;
   const Path directory = scene.crash();
