@@ -18,7 +18,7 @@ struct EntryId {
   Index index;
   std::uint32_t crc = 0;
 
-  friend auto operator<=>(const EntryId&, const EntryId&) = default;
+  friend auto operator<=>(const EntryId&, const EntryId&) = default;  // NOLINT(modernize-use-nullptr)
 };
 inline EntryId id_of(const raft::Entry& entry) noexcept {
   return {entry.index, entry.crc};

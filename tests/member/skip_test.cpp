@@ -346,7 +346,7 @@ TEST_CASE("a program that was compiled for 1.0.0 works with its shorter Options"
   REQUIRE(static_cast<void*>(&options.skip_entries + 1) == &options + 1);
   // In such a program, other data follows on_event.
   std::destroy_at(&options.skip_entries);
-  std::memset(static_cast<void*>(&options.skip_entries), 0x5a, sizeof options.skip_entries);
+  std::memset(static_cast<void*>(&options.skip_entries), 0x5a, sizeof(std::vector<std::string>));
   CHECK_FALSE(db::set_option_1_0_0(options, "skip_entries", "4711-9f3a01c26b7c"));
   CHECK(db::set_option_1_0_0(options, "entry_bytes_max", "100"));
   auto opened = db::open_1_0_0(options, test_commands());
