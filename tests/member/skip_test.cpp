@@ -306,6 +306,15 @@ TEST_CASE("a member that has applied an entry refuses to skip it, whether it was
   }
 }
 
+TEST_CASE("the verb also knows that a member has applied the last entry of its log") {
+  Scene scene;
+  const Path directory = scene.fresh();
+  DB db = scene.open(directory).value();
+  REQUIRE(db.command("fatal", {"a"}).get());
+  auto killed = member::StoppedMember::open(scene.killed(directory)).value();
+  CHECK_FALSE(killed.check(killed.command_at(db.status().applied_index).value().entry));
+}
+
 TEST_CASE("the list of skipped entries may come from any editor, but a wrong line stops the start") {
   Scene scene;
   const Path directory = scene.crash();
@@ -337,7 +346,7 @@ TEST_CASE("a program that was compiled for 1.0.0 works with its shorter Options"
   REQUIRE(static_cast<void*>(&options.skip_entries + 1) == &options + 1);
   // In such a program, other data follows on_event.
   std::destroy_at(&options.skip_entries);
-  std::memset(static_cast<void*>(&options.skip_entries), 0x5a, sizeof options.skip_entries);
+  std::memset(static_cast<void*>(&options.skip_entries), 0x5a, sizeof(std::vector<std::string>));
   CHECK_FALSE(db::set_option_1_0_0(options, "skip_entries", "4711-9f3a01c26b7c"));
   CHECK(db::set_option_1_0_0(options, "entry_bytes_max", "100"));
   auto opened = db::open_1_0_0(options, test_commands());
