@@ -6,6 +6,8 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#elif defined(__AARCH64EL__)
+#include <sys/auxv.h>
 #endif
 
 namespace flotilla {
@@ -24,6 +26,20 @@ __attribute__((target("sse4.2"))) std::uint32_t crc32c_sse42(std::string_view by
   auto narrow = static_cast<std::uint32_t>(crc);
   for (; left > 0; --left, ++at) narrow = _mm_crc32_u8(narrow, static_cast<unsigned char>(*at));
   return ~narrow;
+}
+#elif defined(__AARCH64EL__)
+// In assembly, because GCC and Clang differ in how a single function may use the intrinsics of an extension.
+std::uint32_t crc32c_armv8(std::string_view bytes, std::uint32_t before) noexcept {
+  std::uint32_t crc = ~before;
+  const char* at = bytes.data();
+  std::size_t left = bytes.size();
+  for (; left >= 8; left -= 8, at += 8) {
+    std::uint64_t word;
+    std::memcpy(&word, at, sizeof word);
+    asm volatile(".arch_extension crc\n\tcrc32cx %w0, %w0, %x1" : "+r"(crc) : "r"(word));
+  }
+  for (; left > 0; --left, ++at) asm volatile(".arch_extension crc\n\tcrc32cb %w0, %w0, %w1" : "+r"(crc) : "r"(*at));
+  return ~crc;
 }
 #endif
 
@@ -46,6 +62,9 @@ std::uint32_t crc32c(std::string_view bytes, std::uint32_t before) noexcept {
 #if defined(__x86_64__)
   static const bool hardware = __builtin_cpu_supports("sse4.2");
   if (hardware) return crc32c_sse42(bytes, before);
+#elif defined(__AARCH64EL__)
+  static const bool hardware = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;
+  if (hardware) return crc32c_armv8(bytes, before);
 #endif
   return crc32c_portable(bytes, before);
 }

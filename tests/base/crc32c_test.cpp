@@ -16,7 +16,7 @@ TEST_CASE("the checksum has the published check values") {
   CHECK(crc32c("") == 0u);
 }
 
-TEST_CASE("the SSE4.2 and the portable checksum agree at every length and alignment") {
+TEST_CASE("the processor's and the portable checksum agree at every length and alignment") {
   std::string bytes;
   for (int i = 0; i < 200; ++i) bytes.push_back(static_cast<char>(i * 37 + 11));
   for (std::size_t offset = 0; offset < 9; ++offset) {
