@@ -243,12 +243,20 @@ void add_data(Program& program) {
       "the command, followed by its arguments. Put options before it, because every word after the first argument is "
       "an argument too. If the first argument looks like an option, put -- before NAME");
   // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
-  name->required()->check([call, name](const std::string&) {
+  name->check([call, name](const std::string&) {
     if (name->count() == 0 && call.verb.remaining_size() > 0) throw CLI::ExtrasError(call.verb.remaining());
     return std::string();
   });
   call.verb.validate_positionals()->prefix_command();
-  call.verb.parse_complete_callback([call] { call.words.arguments = without_options(call.verb.remaining()); });
+  call.verb.parse_complete_callback([call, name] {
+    std::vector<std::string>& words = call.words.arguments;
+    words = without_options(call.verb.remaining());
+    if (name->count() > 0) return;
+    // Newer versions of the parser also leave NAME among the arguments, if it follows "--".
+    if (words.empty()) throw CLI::RequiredError("NAME");
+    call.words.key = words.front();
+    words.erase(words.begin());
+  });
   add_output(call);
 
   const Part get = add("get", "print the value of a key", run_get);

@@ -22,11 +22,18 @@ namespace {
 /// Help with lines of at most 100 columns, in which an option names its value in capitals.
 class HelpFormatter : public CLI::Formatter {
  public:
-  HelpFormatter() {
-    label("Positionals", "Arguments");
-    label("OPTIONS", "OPTION...");
-    label("SUBCOMMAND", "VERB ...");
-    label("Subcommands", "Verbs");
+  /// The parser's own layout differs between its versions.
+  std::string make_help(const CLI::App* app, std::string name, CLI::AppFormatMode mode) const override {
+    const auto arguments = app->get_options([](const CLI::Option* option) { return option->get_positional(); });
+    const auto options = app->get_options([](const CLI::Option* option) { return option->nonpositional(); });
+    std::string text = fmt::format("{}\nUsage: {} [OPTION...]", app->get_description(), name);
+    for (const CLI::Option* argument : arguments) {
+      // `call` checks itself that it has its argument.
+      text += " " + (app->get_prefix_command() ? argument->get_name() : make_option_usage(argument));
+    }
+    text += app->get_parent() == nullptr ? " VERB ...\n" : "\n";
+    if (!arguments.empty()) text += make_group("Arguments", true, arguments);
+    return text + make_group("Options", false, options) + make_subcommands(app, mode) + "\n" + make_footer(app);
   }
   std::string make_option(const CLI::Option* option, bool is_positional) const override {
     std::string name = make_option_name(option, is_positional);
