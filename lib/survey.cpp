@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <chrono>
-#include <future>
 #include <set>
 #include <thread>
 #include <utility>
 #include <vector>
 
+#include "flotilla/thread.hpp"
 #include "symptoms.hpp"
 
 namespace flotilla {
@@ -51,7 +51,7 @@ Survey::Result Survey::ask() {
         if (asked.answer.status) wanted.insert(address);
       }
     }
-    std::vector<std::future<Asked>> answers;
+    std::vector<detail::Background<Asked>> answers;
     for (const Address& address : wanted) {
       if (!clients_.contains(address)) {
         ClientOptions one = options_;
@@ -68,7 +68,7 @@ Survey::Result Survey::ask() {
     // Only now, because these threads search clients_.
     for (const Address& address : wanted) {
       if (!clients_.contains(address)) continue;
-      answers.push_back(std::async(std::launch::async, [this, &address] { return ask(address); }));
+      answers.emplace_back("flotilla-ask", [this, &address] { return ask(address); });
     }
     for (auto& answer : answers) {
       Asked asked = answer.get();

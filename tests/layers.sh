@@ -36,7 +36,7 @@ allowed() {
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
   ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
-  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
+  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp lib/redis/sum.cpp'
   ['nlohmann']='lib/http/'
   ['msgpack']='src/state/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'
@@ -117,8 +117,16 @@ check_lengths() {
   done < <(sources | xargs -r -d '\n' awk -v limit=$too_many_lines 'FNR == limit { print FILENAME }')
 }
 
+check_threads() {
+  local place starts='std::(jthread|async)\b|std::thread\b([^:]|$)|pthread_create|asio::(thread_pool|thread)\b'
+  while IFS= read -r place; do
+    breach "${place#"$root"/}: start threads with flotilla/thread.hpp"
+  done < <(grep -rnE --include='*.[ch]pp' --exclude=thread.cpp "^[^/]*($starts)" "$root"/{include,lib,src} | cut -d : -f 1,2)
+}
+
 check() {
   check_includes
+  check_threads
   check_lengths
 }
 
@@ -141,6 +149,8 @@ self_test() {
     'include/flotilla/a.hpp|#include "base/bytes.hpp"'
     'include/flotilla/b.hpp|#include <fmt/format.h>'
     'lib/a.cpp|#include "state/store.hpp"'
+    'lib/b.cpp|std::thread([] {}).detach();'
+    'src/net/c.cpp|auto result = std::async(work);'
   )
   local one missed=0
   for one in "${planted[@]}"; do

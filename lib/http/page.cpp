@@ -104,7 +104,7 @@ Observer::Observer(DB& db) : db_(db), survey_(std::in_place, db.client_options()
   for (const Recent& recent : history) {
     samples_.push_back(sample_json(time_ms += 1000, recent.applied_entries, recent.reads, &recent, {}));
   }
-  thread_ = std::thread([this] { run(); });
+  thread_ = detail::Thread("flotilla-page", [this] { run(); });
 }
 
 Observer::~Observer() {

@@ -9,9 +9,9 @@
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "flotilla/survey.hpp"
+#include "flotilla/thread.hpp"
 #include "http/exchange.hpp"
 
 namespace flotilla::http {
@@ -73,7 +73,7 @@ class Observer {
   std::weak_ptr<const Observer> held_;
   Message newest_;
   std::deque<std::string> samples_;
-  std::thread thread_;
+  detail::Thread thread_;
 };
 
 /// All who look at the page share one observer.

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/thread.hpp"
 #include "redis/catalogue.hpp"
 #include "redis/scripts.hpp"
 #include "redis/session.hpp"
@@ -230,7 +231,7 @@ void Session::sentinel(const Words& words, Writer& out) {
 /// The change may take a while, and only this connection waits for it. Its result is a future, which needs a thread.
 asio::awaitable<Result<void>> Session::remove_member(NodeId id) {
   const std::shared_future<Result<void>> removed = db_.remove(id).share();
-  std::thread([removed, mailbox = mailbox_] {
+  detail::Thread("flotilla-remove", [removed, mailbox = mailbox_] {
     removed.wait();
     mailbox->ring();
   }).detach();

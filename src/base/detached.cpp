@@ -6,6 +6,8 @@
 #include <thread>
 #include <utility>
 
+#include "flotilla/thread.hpp"
+
 namespace flotilla {
 
 void run_detached(Task task) {
@@ -14,7 +16,7 @@ void run_detached(Task task) {
   auto* const moved = new Task(std::move(task));
   for (;;) {
     try {
-      std::thread([moved] {
+      detail::Thread("flotilla-task", [moved] {
         const std::unique_ptr<Task> owned(moved);
         (*owned)();
       }).detach();

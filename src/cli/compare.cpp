@@ -11,6 +11,7 @@
 #include "cli/connection.hpp"
 #include "cli/report.hpp"
 #include "cli/table.hpp"
+#include "flotilla/thread.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -48,9 +49,9 @@ Result<void> reach(Client& client, Index at) {
 
 /// Members that had applied the entry `at` before they were asked answer with invalid_argument.
 Contents read_all(Members& members, Index at) {
-  std::map<Address, std::future<Result<Content>>> asked;
+  std::map<Address, detail::Background<Result<Content>>> asked;
   for (auto& [address, member] : members) {
-    asked.emplace(address, std::async(std::launch::async, [&member = member, at] { return member.content(at); }));
+    asked.try_emplace(address, "flotilla-ask", [&member = member, at] { return member.content(at); });
   }
   if (const auto reached = reach(members.begin()->second, at); !reached) {
     print(stderr,

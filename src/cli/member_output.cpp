@@ -1,6 +1,5 @@
 #include "cli/member_output.hpp"
 
-#include <signal.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -45,9 +44,6 @@ class Output {
     run_detached([this] { run(); });
   }
   [[noreturn]] void run() {
-    sigset_t all;
-    sigfillset(&all);
-    ::pthread_sigmask(SIG_BLOCK, &all, nullptr);  // SIGPIPE must not end the member if its reader has gone
     for (std::unique_lock lock(mutex_);;) {
       changed_.wait(lock, [this] { return busy_; });
       std::string text = std::exchange(waiting_, {});

@@ -253,7 +253,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);
   std::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` then fails with a message
-  // All threads of the member inherit this, so only sigwait() receives the signals.
+  // The threads of the member block these too, so only sigwait() receives the signals.
   sigset_t end;
   sigemptyset(&end);
   sigaddset(&end, SIGINT);

@@ -15,6 +15,7 @@
 
 #include "cli/connection.hpp"
 #include "cli/report.hpp"
+#include "flotilla/thread.hpp"
 #include "state/backup.hpp"
 
 namespace flotilla::cli {
@@ -58,8 +59,9 @@ std::map<Address, Status> ask_each(const ConnectionWords& words) {
     auto client = connect_to_one(words.at(address));
     return client ? client->status({.timeout = std::chrono::milliseconds(1500)}) : fail(client.error());
   };
-  std::map<Address, std::future<Result<Status>>> asked;
-  for (const Address& address : words.addresses) asked.emplace(address, std::async(std::launch::async, ask, address));
+  std::map<Address, detail::Background<Result<Status>>> asked;
+  for (const Address& address : words.addresses)
+    asked.try_emplace(address, "flotilla-ask", [&] { return ask(address); });
   std::map<Address, Status> answers;
   for (auto& [address, answer] : asked) {
     if (auto status = answer.get(); status && status->cluster_id) answers.emplace(address, std::move(*status));

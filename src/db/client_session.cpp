@@ -7,7 +7,6 @@
 #include <memory>
 #include <string>
 #include <string_view>
-#include <thread>
 #include <utility>
 #include <vector>
 
@@ -18,6 +17,7 @@
 #include "db/client_backup.hpp"
 #include "db/client_feed.hpp"
 #include "db/db_impl.hpp"
+#include "flotilla/thread.hpp"
 #include "services/change.hpp"
 #include "state/read_ahead.hpp"
 #include "state/read_value.hpp"
@@ -379,8 +379,8 @@ void ClientSession::summarize(const Request& request, Index at) {
     auto claim = self->db_.claim_copying();  // only now, because the entry may never come
     if (!claim) return self->answer(request, fail(claim.error()));
     try {
-      std::thread([self, request, claim = std::move(*claim),
-                   txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
+      detail::Thread("flotilla-sum", [self, request, claim = std::move(*claim),
+                                      txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
         const auto content = content_of(*txn, *self->frames_);
         claim.reset();  // the client may ask again as soon as it has the answer
         self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));

@@ -15,10 +15,10 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
-#include "base/default_arithmetic.hpp"
 #include "base/log_sink.hpp"
 #include "db/client_session.hpp"
 #include "db/option_checks.hpp"
+#include "db/replay_thread.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
 
@@ -73,7 +73,6 @@ DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const 
       feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
 
 Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& commands) {
-  const DefaultArithmetic arithmetic;
   fill_standard_descriptors();
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   if (auto valid = db::check_options(options); !valid) return fail(valid.error());
@@ -100,8 +99,10 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   set_assert_handler(stop_on_broken_invariant);
 #endif
   auto pinned = std::make_unique<files::PinnedFileSystem>(options.data_dir);
-  auto member = member::Member::open({.files = *pinned, .random = random_bits(), .session = random_bits() | 1},
-                                     std::move(options), commands);
+  auto member = db::on_replay_thread([&] {
+    return member::Member::open({.files = *pinned, .random = random_bits(), .session = random_bits() | 1},
+                                std::move(options), commands);
+  });
   if (!member) return fail(member.error());
   std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands.describe()));
   if (auto running = impl->run(std::move(secrets)); !running) {

@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
-#include "base/default_arithmetic.hpp"
+#include "db/replay_thread.hpp"
 #include "flotilla/replay.hpp"
 #include "member/history.hpp"
 #include "state/observed_commands.hpp"
@@ -96,10 +96,7 @@ Result<void> explain_command(member::History& history, const raft::Entry& entry,
   return {};
 }
 
-}  // namespace
-
-Result<Explanation> explain(const ReplayOptions& options, Index index, const Commands& commands) {
-  const DefaultArithmetic arithmetic;
+Result<Explanation> explain_here(const ReplayOptions& options, Index index, const Commands& commands) {
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   if (!index) return fail(Errc::invalid_argument, "the first entry has index 1");
   ReplayOptions before = options;
@@ -129,6 +126,12 @@ Result<Explanation> explain(const ReplayOptions& options, Index index, const Com
   }
   if (auto done = explain_command(**history, *entry, commands, explained); !done) return fail(done.error());
   return explained;
+}
+
+}  // namespace
+
+Result<Explanation> explain(const ReplayOptions& options, Index index, const Commands& commands) {
+  return db::on_replay_thread([&] { return explain_here(options, index, commands); });
 }
 
 }  // namespace flotilla

@@ -5,8 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "base/default_arithmetic.hpp"
 #include "db/option_checks.hpp"
+#include "db/replay_thread.hpp"
 #include "member/history.hpp"
 #include "member/restore.hpp"
 
@@ -45,10 +45,7 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
   return replayed;
 }
 
-}  // namespace
-
-Result<Replayed> replay(const ReplayOptions& options, const Commands& commands) {
-  const DefaultArithmetic arithmetic;
+Result<Replayed> replay_here(const ReplayOptions& options, const Commands& commands) {
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   if (options.new_dir.empty()) return fail(Errc::invalid_argument, "ReplayOptions::new_dir is not set");
   auto history = member::History::open(options);
@@ -71,6 +68,12 @@ Result<Replayed> replay(const ReplayOptions& options, const Commands& commands) 
   };
   if (auto made = member::make_cluster(surroundings, options.new_dir, "replay", make); !made) return fail(made.error());
   return replayed;
+}
+
+}  // namespace
+
+Result<Replayed> replay(const ReplayOptions& options, const Commands& commands) {
+  return db::on_replay_thread([&] { return replay_here(options, commands); });
 }
 
 }  // namespace flotilla

@@ -1,9 +1,6 @@
 #include "db/thread_executor.hpp"
 
-#include <pthread.h>
-
 #include <algorithm>
-#include <csignal>
 #include <exception>
 #include <utility>
 
@@ -12,12 +9,6 @@
 namespace flotilla::db {
 
 void ThreadPool::run() {
-  pthread_setname_np(pthread_self(), settings_.name.c_str());
-  // A log line to a closed pipe must not end the host, as on the own thread of the loop.
-  sigset_t broken_pipe;
-  sigemptyset(&broken_pipe);
-  sigaddset(&broken_pipe, SIGPIPE);
-  pthread_sigmask(SIG_BLOCK, &broken_pipe, nullptr);
   if (settings_.started) settings_.started();
   std::unique_lock lock(mutex_);
   for (;;) {
@@ -54,7 +45,7 @@ void ThreadPool::serve(ThreadExecutor& executor, std::unique_lock<std::mutex>& l
 ThreadExecutor::ThreadExecutor(ThreadPool& pool) : pool_(pool) {
   const std::lock_guard lock(pool_.mutex_);
   pool_.waiting_.reserve(pool_.executors_ + 1);  // so that post() cannot fail half-way
-  pool_.threads_.emplace_back([&pool] { pool.run(); });
+  pool_.threads_.emplace_back(pool_.settings_.name.c_str(), [&pool] { pool.run(); });
   ++pool_.executors_;
 }
 
@@ -86,7 +77,7 @@ void ThreadExecutor::continue_with(Loop& loop) {
 
 void ThreadExecutor::stop() {
   FLOTILLA_ASSERT(!is_current());
-  std::vector<std::thread> threads;
+  std::vector<detail::Thread> threads;
   {
     std::unique_lock lock(pool_.mutex_);
     if (std::exchange(stopping_, true)) return;
@@ -95,7 +86,7 @@ void ThreadExecutor::stop() {
     threads.swap(pool_.threads_);
   }
   pool_.has_work_.notify_all();
-  for (std::thread& thread : threads) thread.join();
+  for (detail::Thread& thread : threads) thread.join();
 }
 
 Loop* ThreadExecutor::run_batch() {

@@ -16,6 +16,7 @@
 
 #include "base/executor.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/thread.hpp"
 
 namespace flotilla::db {
 
@@ -45,7 +46,7 @@ class ThreadPool {
   std::vector<ThreadExecutor*> waiting_;  ///< have tasks, but no thread yet
   std::size_t returning_ = 0;             ///< threads that take a turn of a loop, and look at waiting_ after it
   std::size_t executors_ = 0;             ///< that have not stopped; the threads end with the last one
-  std::vector<std::thread> threads_;
+  std::vector<detail::Thread> threads_;
 };
 
 /// Runs posted tasks in order, one at a time, on any thread of its pool. Thread: any.

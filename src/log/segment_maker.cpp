@@ -26,7 +26,7 @@ SegmentMaker::SegmentMaker(files::FileSystem& files, std::string directory, bool
     : files_(files), directory_(std::move(directory)), ahead_(ahead), next_(next), ready_(std::move(ready)) {
   FLOTILLA_ASSERT(!ready_ || ready_->id == next_);
   stage_ = ready_ ? Stage::ready : Stage::idle;
-  if (ahead_) thread_ = std::jthread([this](const std::stop_token& stop) { run(stop); });
+  if (ahead_) thread_ = detail::Thread("flotilla-zeros", [this] { run(stop_.get_token()); });
 }
 
 std::uint64_t SegmentMaker::bytes_ready() const {

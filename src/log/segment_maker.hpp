@@ -8,10 +8,10 @@
 #include <optional>
 #include <stop_token>
 #include <string>
-#include <thread>
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/thread.hpp"
 
 namespace flotilla::log {
 
@@ -34,7 +34,7 @@ class SegmentMaker {
   /// The next segment gets the id `next`. `ready` is that segment, if it exists already.
   SegmentMaker(files::FileSystem& files, std::string directory, bool ahead, std::uint64_t next,
                std::optional<Segment> ready);
-  ~SegmentMaker() = default;  ///< waits for the thread, which stops at its next slice
+  ~SegmentMaker() { stop_.request_stop(); }  ///< waits for the thread, which stops at its next slice
 
   /// Orders the next segment, which will be needed soon. Returns immediately. Does nothing without `ahead`, or if the
   /// segment was ordered before.
@@ -68,7 +68,8 @@ class SegmentMaker {
   bool making_now_ = false;  ///< take() is naming segment `next_`, so the thread must not name a later one
   std::uint64_t next_;
   std::optional<Segment> ready_;
-  std::jthread thread_;  // last: it uses all of the above
+  std::stop_source stop_;
+  detail::Thread thread_;  // last: it uses all of the above
 };
 
 }  // namespace flotilla::log

@@ -21,6 +21,7 @@
 
 #include "base/executor.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/thread.hpp"
 #include "net/asio.hpp"
 
 namespace flotilla::net {
@@ -109,7 +110,7 @@ class AsioLoop final : public Loop, public std::enable_shared_from_this<AsioLoop
   std::atomic<std::thread::id> thread_id_;
   std::mutex turn_mutex_;  // held by the thread that takes a turn
   std::mutex stop_mutex_;
-  std::thread thread_;  // under stop_mutex_
+  detail::Thread thread_;  // under stop_mutex_
 
   std::unique_lock<std::mutex> awake_{turn_mutex_, std::defer_lock};  // used by thread_ only
 

@@ -2,11 +2,12 @@
 
 #include <cerrno>
 #include <exception>
-#include <thread>
 #include <utility>
 
 #include <fcntl.h>
 #include <fmt/format.h>
+
+#include "flotilla/thread.hpp"
 
 namespace flotilla::net {
 
@@ -30,7 +31,9 @@ void DialFunction::call(const std::shared_ptr<AsioLoop>& loop, const Address& ad
     }
   };
   try {
-    std::thread([self = shared_from_this(), address, finish] { finish(self->run(address)); }).detach();
+    detail::Thread("flotilla-dial", [self = shared_from_this(), address, finish] {
+      finish(self->run(address));
+    }).detach();
   } catch (const std::system_error& error) {
     finish(fail(Errc::io_error, error.what()));
   }

@@ -6,12 +6,13 @@
 #include <map>
 #include <mutex>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 #include <fmt/format.h>
 #include <netdb.h>
 #include <sys/un.h>
+
+#include "flotilla/thread.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -107,7 +108,7 @@ void look_up_later(const std::shared_ptr<AsioLoop>& loop, const HostPort& wanted
     all->running[name].push_back({loop, std::move(done)});
   }
   try {
-    std::thread([all, name, wanted] {
+    detail::Thread("flotilla-lookup", [all, name, wanted] {
       std::string why;
       const std::vector<SocketAddress> found = look_up(wanted, false, false, why);
       all->finish(name, found, why);

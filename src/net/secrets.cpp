@@ -10,7 +10,6 @@
 #include <iterator>
 #include <mutex>
 #include <optional>
-#include <thread>
 #include <tuple>
 
 #include <fmt/format.h>
@@ -19,6 +18,7 @@
 
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
+#include "flotilla/thread.hpp"
 #include "net/tls_connection.hpp"
 
 namespace flotilla::net {
@@ -212,7 +212,7 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
   }
   void start() {
     const std::lock_guard lock(mutex_);
-    if (!thread_.joinable()) thread_ = std::thread([self = shared_from_this()] { self->run(); });
+    if (!thread_.joinable()) thread_ = detail::Thread("flotilla-keys", [self = shared_from_this()] { self->run(); });
   }
   /// Leaves the thread behind if the file system does not let it go.
   void stop() {
@@ -262,7 +262,7 @@ class SecretFile::Reader : public std::enable_shared_from_this<Reader> {
   std::mutex mutex_;
   std::condition_variable wake_;
   // Guarded by mutex_:
-  std::thread thread_;
+  detail::Thread thread_;
   Changes changes_;
   bool stopping_ = false;
   bool stopped_ = false;

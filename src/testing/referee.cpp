@@ -7,6 +7,7 @@
 
 #include "base/printable.hpp"
 #include "state/timers.hpp"
+#include "testing/default_arithmetic.hpp"
 
 namespace flotilla::testing {
 namespace {
@@ -44,7 +45,15 @@ bool same_result(const Result<Bytes>& one, bool one_threw, const Result<Bytes>& 
 }  // namespace
 
 Commands Referee::watch(const Commands& commands, const std::string& runner) {
-  return state::observed(commands, [this, runner](state::CommandRun run) {
+  // A simulation runs on the thread of its caller.
+  const Commands as_in_a_member =
+      state::wrapped(commands, [](const std::string&, const CommandFn& command) -> CommandFn {
+        return [command](WriteTxn& txn, const Args& args) {
+          const DefaultArithmetic arithmetic;
+          return command(txn, args);
+        };
+      });
+  return state::observed(as_in_a_member, [this, runner](state::CommandRun run) {
     compare({runner, std::string(run.command), std::move(run.result), run.threw, std::move(run.writes),
              std::move(run.timer_arguments)},
             run.index, run.args);

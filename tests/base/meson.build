@@ -1,1 +1,1 @@
-test('base', executable('test_base', 'command_test.cpp', 'crc32c_test.cpp', 'codec_test.cpp', 'histogram_test.cpp', 'log_sink_test.cpp', 'queue_test.cpp', 'rare_line_test.cpp', 'task_test.cpp', 'sequence_map_test.cpp', dependencies: [base_dep, test_dep]), suite: 'unit')
+test('base', executable('test_base', 'command_test.cpp', 'crc32c_test.cpp', 'codec_test.cpp', 'histogram_test.cpp', 'log_sink_test.cpp', 'queue_test.cpp', 'rare_line_test.cpp', 'task_test.cpp', 'thread_test.cpp', 'sequence_map_test.cpp', dependencies: [base_dep, test_dep]), suite: 'unit')

@@ -46,7 +46,7 @@ class DbTest(Case):
             commands = flotilla.Commands()
             @commands.add
             def third(txn):
-                signal.raise_signal(signal.SIGUSR1)
+                os.kill(os.getpid(), signal.SIGUSR1)
                 txn.table("t")["k"] = f"{len(signals)} {decimal.Decimal(1) / 3}"
             db = flotilla.DB(sys.argv[1] + "/data", commands)
             print(db.get("t", "k"), "handled" if signals else "", flush=True)

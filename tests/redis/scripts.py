@@ -109,7 +109,7 @@ class Scripts(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.directory = cls.enterClassContext(tempfile.TemporaryDirectory())
-        resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, 1 << 20))  # the threads of the member get stacks of this size
+        resource.setrlimit(resource.RLIMIT_STACK, (1 << 20, 1 << 20))  # the threads of the member must not depend on it
         cls.cluster = cls.enterClassContext(Cluster(program, cls.directory))
 
     def setUp(self):

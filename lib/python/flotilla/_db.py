@@ -2,8 +2,10 @@
 import contextlib
 import json
 import os
-import signal
+import sys
 import threading
+import traceback
+from collections.abc import Iterator
 from concurrent.futures import Future
 from ctypes import c_uint32
 
@@ -13,19 +15,25 @@ from ._commands import Commands, threads_in_commands
 from ._txn import ReadLease, ReadTxn
 
 
-@contextlib.contextmanager
-def _signals_postponed():
-    """Runs the handlers of signals afterwards. Python runs them only on the main thread."""
-    def postpone(number, frame):
-        afterwards.callback(handlers[number], number, frame)
+class _OutsideOfCommands:
+    """Is true on every thread that runs no command."""
 
-    is_main = threading.current_thread() is threading.main_thread()
-    handlers = {number: signal.getsignal(number) for number in signal.valid_signals() if is_main}
-    with contextlib.ExitStack() as afterwards, contextlib.ExitStack() as restoring:
-        for number, handler in handlers.items():
-            if callable(handler):
-                restoring.callback(signal.signal, number, handler)
-                signal.signal(number, postpone)
+    def __bool__(self) -> bool:
+        return threading.get_ident() not in threads_in_commands
+
+
+@contextlib.contextmanager
+def _imports_open_to_commands() -> Iterator[None]:
+    """Lets commands import the modules whose import this thread has begun. They would wait for it, and it for them.
+
+    Python lets other threads wait for a module while the `_initializing` of its specification is true.
+    """
+    with contextlib.ExitStack() as afterwards:
+        for frame, _ in traceback.walk_stack(sys._getframe()):
+            spec = frame.f_globals.get("__spec__")
+            if frame.f_code.co_name == "<module>" and getattr(spec, "_initializing", False) is True:
+                afterwards.callback(setattr, spec, "_initializing", True)
+                setattr(spec, "_initializing", _OutsideOfCommands())
         yield
 
 
@@ -49,9 +57,7 @@ class DB(_c.Uncopyable):
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
             try:
-                # Opening runs commands of the log again. Signals of the caller must not change them. On another
-                # thread, they would wait for an import that calls this.
-                with _signals_postponed():
+                with _imports_open_to_commands():  # opening runs commands of the log again, on another thread
                     self._open({"data_dir": data_dir, **options}, commands or Commands())
                 _exit.databases.add(self)
             except BaseException:

@@ -6,7 +6,7 @@
 
 namespace flotilla {
 
-/// While it exists, this thread has the default floating-point environment. Threads that it starts keep that.
+/// While it exists, this thread has the default floating-point environment.
 class DefaultArithmetic {
  public:
   DefaultArithmetic() {
