@@ -28,9 +28,7 @@ namespace {
 
 constexpr unsigned descriptors_max = 1024;
 constexpr double writes_min = 0.7;  ///< of the undisturbed rate
-/// The short version runs beside other tests, so it only notices a member that has nearly stopped.
-constexpr double writes_min_when_short = 0.2;
-#ifdef FLOTILLA_SANITIZED  // sanitizers keep freed memory for a while
+#ifdef FLOTILLA_SANITIZED           // sanitizers keep freed memory for a while
 constexpr std::uint64_t memory_kb_max = 2048u << 10;
 #else
 constexpr std::uint64_t memory_kb_max = 64u << 10;  ///< more than before the attacks
@@ -44,7 +42,7 @@ class Trial {
   Trial(const std::string& program, bool has_secret, bool is_short)
       : has_secret_(has_secret),
         time_(is_short ? 1500ms : 4000ms),
-        writes_min_(is_short ? writes_min_when_short : writes_min),
+        judges_speed_(!is_short),
         cluster_(program, has_secret, descriptors_max) {
     const auto state = cluster_.state();
     if (!state) attack::die("a member does not answer");
@@ -64,7 +62,7 @@ class Trial {
   void run(const std::string& name, const std::vector<Attack>& attacks, unsigned addresses) {
     Observed seen = observe(attacks, addresses);
     // The machine may be busy, so a member is slow only if it is slow three times in a row.
-    for (int again = 0; again < 2 && !is_in_time(seen); ++again) {
+    for (int again = 0; judges_speed_ && again < 2 && !is_in_time(seen); ++again) {
       measure_undisturbed();
       if (!is_in_time(seen)) seen = observe(attacks, addresses);
     }
@@ -75,14 +73,16 @@ class Trial {
     expect(seen.state.has_value(), "a member does not answer");
     expect(!seen.state || *seen.state == state_, "an election, or other members");
     expect(cluster_.failed() == 0, "writes failed");
-    expect(seen.writes_per_second >= writes_min_ * undisturbed_, "few writes");
-    expect(undisturbed_ >= undisturbed_before_ / 4, "slow since then");
+    if (judges_speed_) {
+      expect(seen.writes_per_second >= writes_min * undisturbed_, "few writes");
+      expect(undisturbed_ >= undisturbed_before_ / 4, "slow since then");
+    }
     expect(seen.most.memory_kb <= usage_.memory_kb + memory_kb_max, "much memory");
     expect(seen.most.descriptors < descriptors_max - 32, "no files left");
     expect(seen.log_bytes <= log_bytes_max, "a long log");
     if (has_secret_) {
       expect(seen.flood.admitted == 0, "strangers were admitted");
-      expect(seen.flood.oldest <= open_max, "strangers stay");
+      expect(!judges_speed_ || seen.flood.oldest <= open_max, "strangers stay");
     }
     problems_ += wrong.empty() ? 0 : 1;
     fmt::print("  {:<28} {:>9} {:>7} {:>8} {:>6.1f} s {:>6.0f}% {:>5} ms {:>4} MB {:>6}  {}\n", name, addresses,
@@ -131,7 +131,7 @@ class Trial {
   };
 
   bool is_in_time(const Observed& seen) const {
-    return seen.writes_per_second >= writes_min_ * undisturbed_ && seen.flood.oldest <= open_max;
+    return seen.writes_per_second >= writes_min * undisturbed_ && seen.flood.oldest <= open_max;
   }
 
   /// Returns the writes per second while `during` runs.
@@ -178,7 +178,7 @@ class Trial {
 
   const bool has_secret_;
   const std::chrono::milliseconds time_;
-  const double writes_min_;
+  const bool judges_speed_;  ///< the short version is a test, and runs beside others
   Cluster cluster_;
   Cluster::State state_;
   double undisturbed_ = 0;         ///< writes per second

@@ -1,9 +1,9 @@
 # ./dev bench micro
 if get_option('bench_micro')
   executable('micro', 'micro.cpp', 'codec_bench.cpp', 'core_bench.cpp', 'executor_bench.cpp', 'log_bench.cpp', 'net_bench.cpp',
-    'read_bench.cpp', 'store_bench.cpp',
+    'read_bench.cpp', 'simulation_bench.cpp', 'store_bench.cpp',
     include_directories: include_directories('..'),
-    dependencies: [flotilla_dep, db_dep, lmdb_dep, dependency('benchmark', include_type: 'system')])
+    dependencies: [flotilla_testing_dep, db_dep, lmdb_dep, dependency('benchmark', include_type: 'system')])
 endif
 
 # ./dev bench allocations. Sanitizers replace operator new themselves.

@@ -532,15 +532,13 @@ TEST_CASE("commands continue while the leader is closed and after it returns, an
 }
 
 TEST_CASE("without a majority a call ends by its deadline, and calls succeed once there is one again (C1)") {
-  Cluster cluster(3);
+  Cluster cluster(3, [](Options& options) { options.command_timeout = 1h; });  // only the call's own timeout can end it
   const std::size_t survivor = cluster.follower();
   for (std::size_t i = 0; i < 3; ++i) {
     if (i != survivor) cluster.stop(i);
   }
   eventually([&] { return !cluster[survivor].leader().has_value(); });
-  const auto begun = std::chrono::steady_clock::now();
   const auto refused = cluster[survivor].command("append", {"k", "x"}, {.timeout = 300ms}).get();
-  CHECK(std::chrono::steady_clock::now() - begun < 5s);
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::no_leader);
   CHECK(cluster[survivor].read(Consistency::linearizable, {.timeout = 100ms}).error() == Errc::no_leader);

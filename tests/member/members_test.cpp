@@ -23,6 +23,11 @@ void slow_elections(Options& options) {
   options.election_timeout = 3s;
 }
 
+/// Only a transfer can change the leader while a test runs.
+void no_elections(Options& options) {
+  options.election_timeout = 1h;
+}
+
 std::optional<MemberInfo> line_of(DB& db, NodeId id) {
   const auto members = db.status().members;
   const auto at = std::find_if(members.begin(), members.end(), [id](const MemberInfo& line) { return line.id == id; });
@@ -51,6 +56,11 @@ void check_refused(const Result<void>& result, std::string_view reason) {
 void eventually_removed(DB& db) {
   eventually([&] { return db.status().fault.has_value(); });
   CHECK(*db.status().fault == Errc::removed);
+}
+
+/// With no_elections(), the last member to close would wait an hour for another voter to take over.
+void leave_one_voter(Cluster& cluster, std::size_t kept, std::size_t removed) {
+  check_ok(cluster[kept].remove(cluster.id(removed)).get());
 }
 
 }  // namespace
@@ -212,18 +222,17 @@ TEST_CASE("a transfer without a target avoids a voter that lacks disk space") {
 }
 
 TEST_CASE("a removed leader transfers its leadership, so commands need not wait for an election timeout") {
-  Cluster cluster(3, slow_elections);
+  Cluster cluster(3, no_elections);
   const std::size_t leader = cluster.leader();
   const std::size_t other = cluster.follower();
-  const auto begin = std::chrono::steady_clock::now();
   check_ok(cluster[other].remove(cluster.id(leader)).get());
   REQUIRE(cluster[other].command("put", {"a", "1"}).get());
-  CHECK(std::chrono::steady_clock::now() - begin < 3s);  // the shortest election timeout
   CHECK(voters_of(cluster[other]).size() == 2);
+  leave_one_voter(cluster, other, 3 - leader - other);
 }
 
 TEST_CASE("a removed leader transfers its leadership without an election timeout even under load") {
-  Cluster cluster(3, slow_elections);
+  Cluster cluster(3, no_elections);
   const std::size_t leader = cluster.leader();
   const std::size_t other = cluster.follower();
   std::atomic<bool> removed = false;
@@ -239,24 +248,21 @@ TEST_CASE("a removed leader transfers its leadership without an election timeout
   auto one = std::async(std::launch::async, [&] { write(cluster[other]); });
   auto two = std::async(std::launch::async, [&] { write(cluster[3 - leader - other]); });
   eventually([&] { return rounds >= 40; });
-  const auto begin = std::chrono::steady_clock::now();
   check_ok(cluster[other].remove(cluster.id(leader)).get());
   removed = true;
   REQUIRE(cluster[other].command("put", {"a", "1"}).get());
-  CHECK(std::chrono::steady_clock::now() - begin < 3s);  // the shortest election timeout
+  two.get();
+  leave_one_voter(cluster, other, 3 - leader - other);
 }
 
 TEST_CASE("close() transfers the leadership, so commands need not wait for an election timeout") {
-  Cluster cluster(3, slow_elections);
+  Cluster cluster(3, no_elections);
   const std::size_t leader = cluster.leader();
   const std::size_t other = cluster.follower();
-  const auto begin = std::chrono::steady_clock::now();
   REQUIRE(cluster[leader].close());
   REQUIRE(cluster[other].command("put", {"a", "1"}).get());
-  const auto pause = std::chrono::steady_clock::now() - begin;
-  MESSAGE("closing the leader and the next command took ",
-          std::chrono::duration_cast<std::chrono::milliseconds>(pause).count(), " ms");
-  CHECK(pause < 3s);
+  check_ok(cluster[other].remove(cluster.id(leader)).get());
+  leave_one_voter(cluster, other, 3 - leader - other);
 }
 
 TEST_CASE("close() lets a command in flight complete") {
@@ -351,15 +357,13 @@ TEST_CASE("the status shows a change that is in the log, but not committed") {
 }
 
 TEST_CASE("without a majority a change fails by its deadline") {
-  Cluster cluster(3);
+  Cluster cluster(3, [](Options& options) { options.command_timeout = 1h; });  // only the call's own timeout can end it
   const std::size_t left = cluster.follower();
   for (std::size_t i = 0; i < 3; ++i) {
     if (i != left) cluster.stop(i);
   }
   eventually([&] { return !cluster[left].leader() || cluster[left].is_leader(); });
-  const auto begin = std::chrono::steady_clock::now();
   const auto result = cluster[left].add_learner(absent, "127.0.0.1:1", soon).get();
-  CHECK(std::chrono::steady_clock::now() - begin < 5s);
   REQUIRE_FALSE(result);
   CHECK((result.error() == Errc::no_leader || result.error() == Errc::timeout ||
          result.error() == Errc::outcome_unknown));
