@@ -24,7 +24,7 @@ redis_types_lib = static_library('redis_types',
   'redis/sorted_set_ranges.cpp', 'redis/sorted_set_unions.cpp', 'redis/sorted_sets.cpp', 'redis/string_edits.cpp', 'redis/strings.cpp',
   'redis/settings.cpp', 'redis/stored_stream.cpp', 'redis/stream_groups.cpp', 'redis/stream_id.cpp', 'redis/stream_info.cpp',
   'redis/stream_reads.cpp', 'redis/streams.cpp', 'redis/wait.cpp', 'redis/bits.cpp', 'redis/dumps.cpp', 'redis/geo.cpp', 'redis/globe.cpp',
-  'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp',
+  'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp', 'redis/sum.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
   # Only some processors can multiply and add without rounding in between, and all members must get the same numbers.
   cpp_args: outer_args + '-ffp-contract=off', override_options: 'unity_size=19')

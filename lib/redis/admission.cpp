@@ -132,10 +132,10 @@ void Session::track(std::span<const std::string_view> words) {
   for (const KeyUse& key : keys_of(words)) server_->tracking.remember(id_, words[key.position]);
 }
 
-std::string Session::caller() const {
+std::string Session::caller(std::string_view entry) const {
   const bool marked = tracking_ && tracking_->no_loop;
   const std::string mark = marked ? server_->tracking.mark_of(id_) : "";
-  return Caller{user_id(), mark, server_->channels.is_monitored()}.encode();
+  return Caller{user_id(), mark, server_->channels.is_monitored(), entry.starts_with("redis:")}.encode();
 }
 
 void Session::record(std::string_view name, std::span<const std::string_view> words, Clock::duration time,

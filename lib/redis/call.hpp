@@ -15,6 +15,7 @@
 #include "flotilla/command.hpp"
 #include "redis/elements.hpp"
 #include "redis/space.hpp"
+#include "redis/sum.hpp"
 #include "redis/writer.hpp"
 
 namespace flotilla::redis {
@@ -40,6 +41,7 @@ struct Context {
   const CommandTable& table;
   const User* user = nullptr;                       ///< whose rights their scripts have; nullptr: all rights
   bool monitored = false;                           ///< see Caller
+  Precision precision = Precision::portable;        ///< of their sums
   std::uint64_t steps = 0;                          ///< that their scripts have used
   std::set<std::string, std::less<>> scripts = {};  ///< whose compilation is included in `steps`
   std::string scanned = {};                         ///< the name of the row at which their last SCAN has ended
@@ -68,9 +70,10 @@ struct Call {
   }
   /// The arguments from `position` on. Requires: position <= args.size().
   std::span<const std::string_view> from(std::size_t position) const { return {args.begin() + position, args.end()}; }
+  /// Returns the text of a sum, and charges the time for it, which grows with the square of its length. Refuses a sum
+  /// that is not finite.
+  std::string format(const Sum& sum) const;
   /// Stores a string, and publishes the keyspace notification `event`.
-  /// Returns plain_text_of(value), and charges the time for it, which grows with the square of its length.
-  std::string format(long double value) const;
   void put_string(std::string_view key, std::string_view bytes, std::int64_t expires, std::string_view event) const;
 };
 

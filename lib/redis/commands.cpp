@@ -209,10 +209,10 @@ bool adds_nothing(const Command& command, std::span<const std::string_view> word
 
 flotilla::Commands Commands::for_database() const {
   flotilla::Commands commands;
-  const auto entries_of = [](std::shared_ptr<const CommandTable> table) {
-    return [table = std::move(table)](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+  const auto entries_of = [](std::shared_ptr<const CommandTable> table, Precision precision = Precision::native) {
+    return [table = std::move(table), precision](WriteTxn& txn, const Args& args) -> Result<Bytes> {
       try {
-        return run_entry(*table, txn, args);
+        return run_entry(*table, precision, txn, args);
       } catch (const Exceeded& exceeded) {
         return tl::unexpected(Error(Errc::command_failed, exceeded.what()));
       } catch (const LimitReached& limit) {
@@ -227,9 +227,12 @@ flotilla::Commands Commands::for_database() const {
     if (command.entry == scripts_entry) common.remove(name);
   }
   const auto runs_scripts = [](const auto& named) { return named.second.entry == scripts_entry; };
-  if (std::ranges::any_of(table_->all(), runs_scripts))
-    commands.add(std::string(scripts_entry), entries_of(with_scripts));
-  commands.add(std::string(common_entry), entries_of(std::make_shared<const CommandTable>(common)));
+  const auto add_versions = [&](std::string_view entry, const std::shared_ptr<const CommandTable>& table) {
+    commands.add(std::string(entry), 1, entries_of(table));
+    commands.add(std::string(entry), 2, entries_of(table, Precision::portable));
+  };
+  if (std::ranges::any_of(table_->all(), runs_scripts)) add_versions(scripts_entry, with_scripts);
+  add_versions(common_entry, std::make_shared<const CommandTable>(common));
   const auto removing = std::make_shared<CommandTable>();
   for (const auto& [name, command] : common.all()) {
     if (reads_or_removes(command)) removing->add(command.kind < Command::writes ? with_small_reply(command) : command);

@@ -78,17 +78,18 @@ bool allow_all(const CurrentRights& rights, const CommandTable& table, Reader in
 
 std::string Caller::encode() const {
   std::string bytes;
-  if (user.name.empty() && mark.empty() && !monitored) return bytes;
+  if (user.name.empty() && mark.empty() && !monitored && !portable) return bytes;
   append_word(bytes, user.name);
   append_word(bytes, user.origin);
   append_word(bytes, mark);
-  return bytes + static_cast<char>(monitored);
+  bytes += static_cast<char>(monitored);
+  return portable ? bytes + '\1' : bytes;  // Flotilla 1.0 ignores this byte
 }
 
 Caller Caller::decode(std::string_view bytes) {
   if (bytes.empty()) return {};
   Reader in(bytes);
-  return {{std::string(in.word()), std::string(in.word())}, in.word(), in.number(1) != 0};
+  return {{std::string(in.word()), std::string(in.word())}, in.word(), in.number(1) != 0, in.more()};
 }
 
 CurrentRights::CurrentRights(WriteTxn& txn, const Caller& caller) {
@@ -110,7 +111,7 @@ void Entry::add(std::span<const std::string_view> words) {
   for (const std::string_view word : words) append_word(commands_, word);
 }
 
-Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& args) {
+Result<Bytes> run_entry(const CommandTable& table, Precision precision, WriteTxn& txn, const Args& args) {
   if (auto ok = args.expect(2, 3); !ok) return tl::unexpected(ok.error());
   const std::string_view head = args[0];
   const std::size_t digits = std::min(head.find_first_not_of("0123456789"), head.size());
@@ -138,7 +139,10 @@ Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& ar
   std::size_t count = 0;
   Words words;
   if (!caller.mark.empty()) txn.notify(marks_topic, caller.mark);
-  Context context{.table = table, .user = rights.user(), .monitored = caller.monitored};
+  Context context{.table = table,
+                  .user = rights.user(),
+                  .monitored = caller.monitored,
+                  .precision = caller.portable ? Precision::portable : precision};
   for (Reader in(args[1]); in.more(); ++count) {
     in.command(words);
     const Command* command = words.empty() ? nullptr : table.find(words[0]);

@@ -35,6 +35,8 @@ struct Caller {
   UserId user;
   std::string_view mark;   ///< the entry first sends it on marks_topic, so that tracking with NOLOOP knows who wrote
   bool monitored = false;  ///< scripts show their commands to MONITOR
+  /// Asks for Precision::portable. Only for entries of the application's commands, whose versions are not ours to raise.
+  bool portable = false;
 
   /// Returns nothing for an ordinary client.
   std::string encode() const;
@@ -77,7 +79,7 @@ class Entry {
 };
 
 /// Runs an entry, and returns the replies as Writer::take() does. Large ones go to a table: see whole_replies().
-Result<Bytes> run_entry(const CommandTable& table, WriteTxn& txn, const Args& args);
+Result<Bytes> run_entry(const CommandTable& table, Precision precision, WriteTxn& txn, const Args& args);
 
 /// Returns the replies of an entry, and reads them from the table if they were too large for a result.
 Result<Bytes> whole_replies(DB& db, Bytes result);

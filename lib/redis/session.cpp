@@ -461,7 +461,7 @@ asio::awaitable<bool> Session::run_writes() {
     co_return false;
   }
   const Clock::time_point begin = Clock::now();
-  const std::string from = caller();
+  const std::string from = caller(group_.entry());
   const Result<Bytes> replies = co_await async_write(*shared_, database_, from, group_, client_.get_executor());
   if (replies) {
     for (std::size_t i = 0; i < group_.writes(); ++i) note_written(group_.words(i));
@@ -489,7 +489,7 @@ asio::awaitable<void> Session::run_alone(const Command& command, std::span<const
 }
 
 asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::string_view command) {
-  const std::string from = caller();
+  const std::string from = caller(command);
   const Words arguments = entry.arguments(from);
   Result<Bytes> result = co_await async_run(db_, command, arguments);
   if (result) result = whole_replies(db_, std::move(*result));

@@ -95,7 +95,7 @@ class Session : public std::enable_shared_from_this<Session> {
   /// To be called before a command runs.
   void announce(std::span<const std::string_view> words);
   void track(std::span<const std::string_view> words);
-  std::string caller() const;
+  std::string caller(std::string_view entry = common_entry) const;
   void record(std::string_view name, std::span<const std::string_view> words, Clock::duration time, bool failed);
   /// Records a command, and appends its reply.
   void finish(const Command& command, std::span<const std::string_view> words, Clock::duration time, char form,

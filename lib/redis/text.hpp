@@ -13,11 +13,10 @@ namespace flotilla::redis {
 std::optional<std::int64_t> integer_of(std::string_view text);
 /// Reads a number that may have a fraction or be infinite. nullopt: the text is no number.
 std::optional<double> number_of(std::string_view text);
-std::optional<long double> long_number_of(std::string_view text);
 /// 17 significant digits, as in scores.
 std::string text_of(double value);
-/// Digits after the point without trailing zeros, as in the result of INCRBYFLOAT.
-std::string plain_text_of(long double value);
+/// Digits after the point without trailing zeros, as in coordinates.
+std::string plain_text_of(double value);
 
 std::string lower(std::string_view text);
 std::string upper(std::string_view text);

@@ -1,5 +1,5 @@
 # As for the HTTP server, the thread sanitizer cannot follow its coroutines.
-test('redis', executable('test_redis', 'redis_test.cpp', 'collections_test.cpp', 'exit_test.cpp', 'rows_test.cpp', 'sweep_test.cpp', 'upgrade_test.cpp',
+test('redis', executable('test_redis', 'redis_test.cpp', 'collections_test.cpp', 'exit_test.cpp', 'rows_test.cpp', 'sum_test.cpp', 'sweep_test.cpp', 'upgrade_test.cpp',
   include_directories: include_directories('../../lib'),
   dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit', timeout: 120)
 # The same random commands for a real redis-server.
