@@ -1,8 +1,7 @@
 # Each example is built against the public headers alone, as an application would be. README.md describes them. They spend
 # their time in the library, so optimising them would only slow the build down.
 ladder = {}
-# clang 14 cannot compile Asio's coroutines with sanitizers.
-asio_dep = declare_dependency(dependencies: boost_dep, compile_args: cpp.get_supported_arguments('-fno-sanitize=all'))
+asio_dep = declare_dependency(dependencies: boost_dep, compile_args: coroutine_args)
 ladder_programs = [flotilla_program]
 foreach name, parts : {
   'hello': ['hello.cpp', []],
@@ -28,6 +27,7 @@ configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
   'version': meson.project_version(),
   'source': meson.project_source_root(),
   'libraries': flotilla_testing_lib.full_path() + ' ' + flotilla_lib.full_path(),
+  'cflags': ' '.join(arithmetic_args),
   'requires': ' '.join(needed),
 })
 

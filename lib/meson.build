@@ -15,9 +15,8 @@ http_api = configure_file(input: 'http/openapi_text.hpp.in', output: 'openapi_te
 http_lib = static_library('http', 'http/admission.cpp', 'http/backup.cpp', 'http/batch.cpp', 'http/call_json.cpp', 'http/commands.cpp',
   'http/exchange.cpp', 'http/input.cpp', 'http/members.cpp', 'http/operations.cpp', 'http/page.cpp', 'http/server.cpp', 'http/tables.cpp',
   'http/text.cpp', 'http/value.cpp', 'http/watch.cpp', http_api, http_page, include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
-  # GCC 12 warns wrongly about Asio's coroutines, and clang 14 cannot compile them with sanitizers.
-  cpp_args: outer_args + cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
-# The data types of the Redis server. They need no Asio, so sanitizers check them.
+  cpp_args: outer_args + coroutine_args)
+# The data types of the Redis server.
 redis_types_lib = static_library('redis_types',
   'redis/call.cpp', 'redis/catalogue.cpp', 'redis/catalogue_replies.cpp', 'redis/elements.cpp', 'redis/space.cpp', 'redis/text.cpp',
   'redis/writer.cpp', 'redis/hashes.cpp', 'redis/keys.cpp', 'redis/list_moves.cpp', 'redis/lists.cpp', 'redis/scans.cpp', 'redis/sets.cpp',
@@ -26,8 +25,7 @@ redis_types_lib = static_library('redis_types',
   'redis/stream_reads.cpp', 'redis/streams.cpp', 'redis/wait.cpp', 'redis/bits.cpp', 'redis/dumps.cpp', 'redis/geo.cpp', 'redis/globe.cpp',
   'redis/hyperloglog.cpp', 'redis/payload.cpp', 'redis/sort.cpp', 'redis/stream_payload.cpp', 'redis/sum.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
-  # Only some processors can multiply and add without rounding in between, and all members must get the same numbers.
-  cpp_args: outer_args + '-ffp-contract=off', override_options: 'unity_size=19')
+  cpp_args: outer_args, override_options: 'unity_size=19')
 flotilla_parts += redis_types_lib
 # The scripts of the Redis server. Lua must be the build for C: the one for C++ would let scripts catch our exceptions.
 lua_dep = dependency('lua5.1', 'lua-5.1', 'lua51', version: '==5.1.5', required: get_option('lua'), include_type: 'system')
@@ -46,7 +44,7 @@ redis_lib = static_library('redis', 'redis/admission.cpp', 'redis/blocking.cpp',
   'redis/channels.cpp', 'redis/commands.cpp', 'redis/entry.cpp', 'redis/mailbox.cpp', 'redis/parser.cpp', 'redis/statistics.cpp',
   'redis/tracking.cpp', 'redis/user.cpp', 'redis/waiters.cpp',
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, xxhash_dep, openssl_dep],
-  cpp_args: outer_args + cpp.get_supported_arguments('-Wno-mismatched-new-delete', '-fno-sanitize=all'))
+  cpp_args: outer_args + coroutine_args)
 flotilla_parts += [standard_lib, http_lib, redis_lib]
 # The C interface is a library of its own, because its name must not change with the C++ interface.
 flotilla_c_lib = static_library('flotilla-c', 'c/boundary.cpp', 'c/db.cpp', 'c/options.cpp', 'c/txn.cpp',

@@ -34,9 +34,10 @@ endforeach
 
 pkg = import('pkgconfig')
 pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++20',
-  libraries: [flotilla_shared, '-pthread'], requires_private: needed)
+  libraries: [flotilla_shared, '-pthread'], requires_private: needed, extra_cflags: arithmetic_args)
 pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',
-  libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla')
+  libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla',
+  extra_cflags: arithmetic_args)
 pkg.generate(name: 'flotilla-testing', version: version,
   description: 'Tests of the commands of a Flotilla application, in a simulated cluster',
   libraries: ['-L${libdir}', '-lflotilla-testing'], requires: ['flotilla', needed_by_testing])
@@ -45,6 +46,7 @@ foreach name : ['flotilla-config.cmake', 'flotilla-config-version.cmake']
   configure_file(input: name + '.in', output: name, install_dir: libdir / 'cmake/flotilla', configuration: {
     'version': version,
     'abi_version': abi_version,
+    'compile_options': ';'.join(arithmetic_args),
     'needed': ' '.join(needed),
     'libdir': get_option('prefix') / libdir,
     'includedir': get_option('prefix') / get_option('includedir'),

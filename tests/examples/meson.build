@@ -13,8 +13,7 @@ endforeach
 snippet_source = custom_target('snippets', output: 'snippets.cpp', capture: true,
   command: [snippets, snippet_headers, files('../../lib/flotilla/call_json.hpp', '../../lib/flotilla/health.hpp', '../../lib/flotilla/http.hpp', '../../lib/flotilla/redis.hpp', '../../lib/flotilla/standard.hpp', '../../lib/flotilla/survey.hpp')])
 snippet_program = executable('snippets', snippet_source, dependencies: [standard_dep, flotilla_testing_dep, boost_dep],
-  # clang 14 cannot sanitize a coroutine that is a lambda.
-  cpp_args: cpp.get_supported_arguments('-O0', '-Wno-shadow', '-Wno-shadow=local', '-fno-sanitize=all'))
+  cpp_args: cpp.get_supported_arguments('-O0', '-Wno-shadow', '-Wno-shadow=local') + coroutine_args)
 test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')
 test('asio', find_program('asio.py'), args: [ladder['chat'], ladder['web']], suite: 'release')
 test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false, priority: -1)

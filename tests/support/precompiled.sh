@@ -11,7 +11,7 @@ libraries=(/usr/include/fmt/format.h /usr/include/tl/expected.hpp)
 
 flags=(-pthread)
 for word in "$@"; do
-  case $word in -O* | -g* | -std=* | -fPIC | -fvisibility* | -Wpedantic | -D_* | -DFMT_*) flags+=("$word") ;; esac
+  case $word in -O* | -g* | -std=* | -fPIC | -ffp-* | -fvisibility* | -Wpedantic | -D_* | -DFMT_*) flags+=("$word") ;; esac
 done
 folder=precompiled/$(cksum <<<"${flags[*]} $versions" | cut -d ' ' -f 1)
 made=$folder/$header.gch
