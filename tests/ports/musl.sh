@@ -4,7 +4,7 @@
 set -euo pipefail
 prefix=/opt/musl
 [ ! -e $prefix/complete ] || exit 0
-./dev setup --only dpkg-dev make perl
+./dev setup --only make perl
 echo "deb-src $(sed -n 's/^deb //p' /etc/apt/sources.list)" >/etc/apt/sources.list.d/sources.list
 apt-get update
 rm -rf $prefix
@@ -32,14 +32,21 @@ library() {
 }
 
 cd $prefix/sources
-apt-get source lmdb lua5.1 openssl xxhash
-library lmdb lmdb-*/libraries/liblmdb/{mdb,midl}.c
-library xxhash xxhash-*/xxhash.c
-rm lua5.1-*/src/{lua,luac,print}.c
-library lua -DLUA_USE_POSIX lua5.1-*/src/*.c
-cp lua5.1-*/src/{lua,luaconf,lualib,lauxlib}.h /usr/include/lua5.1/lua.hpp $prefix/include
+# The index may list several versions, of which a mirror has only some.
+for package in lmdb lua5.1 openssl xxhash; do
+  for version in $(apt-cache showsrc --only-source $package | sed -n 's/^Version: //p'); do
+    if apt-get source --download-only "$package=$version"; then break; fi
+  done
+  mkdir $package
+  tar -x -f "$package"_*.orig.tar.?z -C $package --strip-components=1 --no-same-owner
+done
+library lmdb lmdb/libraries/liblmdb/{mdb,midl}.c
+library xxhash xxhash/xxhash.c
+rm lua5.1/src/{lua,luac,print}.c
+library lua -DLUA_USE_POSIX lua5.1/src/*.c
+cp lua5.1/src/{lua,luaconf,lualib,lauxlib}.h /usr/include/lua5.1/lua.hpp $prefix/include
 (
-  cd openssl-*/
+  cd openssl
   CC=$prefix/bin/musl-cc CFLAGS=-O0 ./Configure linux-x86_64 --prefix=$prefix --libdir=lib no-apps no-async no-dso \
     no-engine no-legacy no-shared no-tests
   make -j "${JOBS:-$(nproc)}" install_dev

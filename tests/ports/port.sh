@@ -71,7 +71,7 @@ conda() {
 in_debian() {
   [ "$(id -u)" -eq 0 ] || die "$name needs root, for debootstrap and chroot"
   make_once "$cache/$1" bootstrap "$1"
-  unshare --mount $self --enter "$cache/$1" --install "$name"
+  unshare --mount $self --enter "$cache/$1" --install "$name" "${wanted[@]}"
   # A namespace of users has its own table of interpreters (Linux 6.7), so qemu is registered only for this run.
   local -a users=()
   [ "$name" != aarch64 ] || users=(--map-root-user)
@@ -98,6 +98,7 @@ install_packages() {
   quietly "ending an interrupted installation" dpkg --configure --pending
   quietly "installing packages" ./dev setup --main
   ./dev setup --check
+  [[ " ${wanted[*]} " != *" python "* ]] || quietly "installing pip" ./dev setup --only python3-pip
   case $name in
     aarch64)
       dpkg --add-architecture arm64
