@@ -7,6 +7,10 @@
 # Assertions are calls instead of inline try blocks, which halves the compile time of the tests. An exception from a
 # checked expression then ends its test case, which is also a failure.
 doctest_args = ['-DDOCTEST_CONFIG_SUPER_FAST_ASSERTS']
+# With Clang 22, doctest names its functions by their lines, which repeat in a unity build.
+if cpp.get_id() == 'clang' and cpp.version().version_compare('>=22')
+  doctest_args += ['-DDOCTEST_COUNTER=__COUNTER__', '-Wno-c2y-extensions']
+endif
 # These four checks of UndefinedBehaviorSanitizer precede every memory access and take half of the tests' compile time.
 # The library is built with all checks, and AddressSanitizer still checks the memory accesses of the tests.
 if get_option('b_sanitize').contains('undefined')

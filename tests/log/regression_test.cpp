@@ -1,4 +1,6 @@
 // Each of these tests failed once. They stay, so that the same bugs do not return.
+#include <unistd.h>
+
 #include <algorithm>
 #include <random>
 
