@@ -21,6 +21,7 @@
 #include "db/replay_thread.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
+#include "flotilla/stream_limits.hpp"
 
 namespace flotilla::detail {
 namespace {
