@@ -9,8 +9,9 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/flotilla/ports
 unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has on the other system
 ports='debian12 debian13 newest libcxx aarch64 musl'
 
-# Besides the main tests of the library: what depends on the C library or the processor, the program, and the servers.
-usual_tests=(members kill client state raft log content recovery api demo base surroundings cli_usage http redis)
+# The main tests of the library, and what depends on the C library or the processor.
+main_tests=(members kill client state raft log content recovery api demo base surroundings float_sums)
+program_tests=(cli_usage http redis)
 conda_libraries=(meson ninja pkg-config cli11 cpp-expected doctest fmt libboost-headers lmdb msgpack-cxx nlohmann_json
   openssl tomlplusplus xxhash)
 
@@ -179,7 +180,10 @@ for word in "$@"; do
     *) wanted+=("$word") ;;
   esac
 done
-[ ${#wanted[@]} -gt 0 ] || wanted=("${usual_tests[@]}")
+if [ ${#wanted[@]} -eq 0 ]; then
+  wanted=("${main_tests[@]}")
+  [ "$name" = aarch64 ] || wanted+=("${program_tests[@]}")  # under qemu, their largest commands miss their deadlines
+fi
 mkdir -p build
 case $stage in
   --install) install_packages ;;

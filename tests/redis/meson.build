@@ -1,7 +1,9 @@
 # As for the HTTP server, the thread sanitizer cannot follow its coroutines.
-test('redis', executable('test_redis', 'redis_test.cpp', 'collections_test.cpp', 'exit_test.cpp', 'rows_test.cpp', 'sum_test.cpp', 'sweep_test.cpp', 'upgrade_test.cpp',
+redis_tests = executable('test_redis', 'redis_test.cpp', 'collections_test.cpp', 'exit_test.cpp', 'rows_test.cpp', 'sum_test.cpp', 'sweep_test.cpp', 'upgrade_test.cpp',
   include_directories: include_directories('../../lib'),
-  dependencies: [flotilla_testing_dep, test_dep]), suite: 'unit', timeout: 120)
+  dependencies: [flotilla_testing_dep, test_dep])
+test('redis', redis_tests, args: '--test-suite-exclude=redis.sum', suite: 'unit', timeout: 120)
+test('float_sums', redis_tests, args: '--test-suite=redis.sum', suite: 'unit', timeout: 120)
 # The same random commands for a real redis-server.
 test('redis_compare', find_program('compare.py'), args: [flotilla_program, '20000', '1'], suite: 'release', timeout: 120, priority: 1)
 test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program, '5000', '1', '4'], suite: 'release', timeout: 120)
