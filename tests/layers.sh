@@ -35,7 +35,7 @@ allowed() {
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
   ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
-  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
+  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp lib/redis/sum.cpp'
   ['nlohmann']='lib/http/'
   ['msgpack']='src/state/encoding.cpp'
   ['fmt/']='src/ examples/ lib/'
@@ -55,6 +55,7 @@ breach() {
 
 check() {
   check_writes
+  check_threads
   local folder files file line number text target
   for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/net src/services src/client src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
@@ -105,6 +106,13 @@ check_writes() {
   done < <(grep -rnoE --exclude=writes.cpp '\bmdb_(cursor_)?(put|del)\(' "$root/src")
 }
 
+check_threads() {
+  local place starts='std::(jthread|async)\b|std::thread\b([^:]|$)|pthread_create|asio::(thread_pool|thread)\b'
+  while IFS= read -r place; do
+    breach "${place#"$root"/}: start threads with flotilla/thread.hpp"
+  done < <(grep -rnE --include='*.[ch]pp' --exclude=thread.cpp "^[^/]*($starts)" "$root"/{include,lib,src} | cut -d : -f 1,2)
+}
+
 self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
@@ -125,6 +133,8 @@ self_test() {
     'include/flotilla/a.hpp|#include "base/bytes.hpp"'
     'include/flotilla/b.hpp|#include <fmt/format.h>'
     'lib/a.cpp|#include "state/store.hpp"'
+    'lib/b.cpp|std::thread([] {}).detach();'
+    'src/net/c.cpp|auto result = std::async(work);'
   )
   local one missed=0
   for one in "${planted[@]}"; do
