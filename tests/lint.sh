@@ -1,0 +1,128 @@
+#!/usr/bin/env bash
+# Lints the files that were added after release 1.0.0, including untracked ones. Older files are exempt, also after they move.
+#
+#   lint.sh [FILE...]    checks all new files, or those of them that are named
+#   lint.sh --list       prints the new files
+#   lint.sh --packages   prints the Debian packages that it needs, besides those that build the tests
+set -euo pipefail
+release=f676c2e0
+build=build/lint
+jobs=${JOBS:-$(nproc)}
+
+die() {
+  echo "lint: $*" >&2
+  exit 2
+}
+
+# Prints each addition and rename since the release, oldest first. One comparison with the release would not recognise a
+# file that moved and was then rewritten.
+changes() {
+  local -a what=(--name-status --find-renames -l0 --diff-filter=AR -z)
+  git log --reverse --topo-order --format= --no-show-signature "${what[@]}" "$release..HEAD"
+  cp "$(git rev-parse --git-path index)" "$work/index"
+  GIT_INDEX_FILE=$work/index git add --intent-to-add .
+  GIT_INDEX_FILE=$work/index git diff "${what[@]}" HEAD
+}
+
+new_files() {
+  local -A old=()
+  local change file target
+  git ls-tree -r --name-only -z $release >"$work/released"
+  changes >"$work/changes"
+  while read -r -d '' file; do old[$file]=1; done <"$work/released"
+  while read -r -d '' change && read -r -d '' file; do
+    if [ "$change" = A ]; then old[$file]=; else read -r -d '' target && old[$target]=${old[$file]:-}; fi
+  done <"$work/changes"
+  git ls-files --cached --others --exclude-standard --deduplicate -z | while read -r -d '' file; do
+    if [[ -z ${old[$file]:-} && -f $file && ! -L $file ]]; then printf '%s\0' "$file"; fi
+  done
+}
+
+language() {
+  local first=
+  case $1 in
+    *.cpp | *.cc | *.c) echo source ;;
+    *.hpp | *.h) echo header ;;
+    *.py | *.pyi) echo python ;;
+    *.sh | *.bash) echo shell ;;
+    *)
+      read -r -n 100 first <"$1" || true
+      if [[ $first =~ ^#!.*[/\ ](ba|da)?sh($|\ ) ]]; then echo shell; elif [[ $first == '#!'*python* ]]; then echo python; fi
+      ;;
+  esac
+}
+
+# check COMMAND... -- FILE...: runs the command on each file, and shows the output of the runs that fail.
+check() {
+  local -a command=()
+  while [ "$1" != -- ]; do command+=("$1") && shift; done
+  shift
+  [ $# -gt 0 ] || return 0
+  command -v "${command[0]}" >/dev/null || die "${command[0]} is missing. ./dev lint installs it."
+  # shellcheck disable=SC2016  # for the inner shell
+  printf '%s\0' "$@" | xargs -0 -n 1 -P "$jobs" bash -c \
+    'output=$("$@" 2>&1) || { printf "%s\nlint: %s FAILED on %s\n" "$output" "$1" "${!#}"; exit 1; }' - "${command[@]}" || failed=1
+}
+
+# clang-tidy needs the flags of each source, which a unity build does not list. For a header, or a source that Meson does
+# not build, it borrows those of a neighbour.
+configure() {
+  local -a how=(env CXX=clang++ CC=clang meson setup "$build" -Dtests=true -Dexamples=true -Dfuzz=true)
+  [ ! -f $build/build.ninja ] || how=(ninja -C "$build" build.ninja)
+  "${how[@]}" >"$work/meson.log" 2>&1 </dev/null || die "Meson could not configure $build:"$'\n'"$(tail -n 20 "$work/meson.log")"
+}
+
+if [ "${1:-}" = --packages ]; then
+  echo clang clang-format clang-tidy flake8 git mypy shellcheck
+  exit
+fi
+root=$(realpath "$(dirname "$0")/..")
+declare -A named=()
+if [ "$*" != --list ]; then
+  for file in "$@"; do
+    [ -f "$file" ] || die "\"$file\" is no file. usage: lint.sh [--list | --packages | FILE...]"
+    named[$(realpath --relative-to="$root" -- "$file")]=1
+  done
+fi
+cd "$root"
+git merge-base --is-ancestor $release HEAD 2>/dev/null ||
+  die "the history must reach back to commit $release. In a shallow clone, run: git fetch --unshallow"
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+new_files >"$work/new"
+if [ "$*" = --list ]; then
+  tr '\0' '\n' <"$work/new"
+  exit
+fi
+
+sources=() headers=() python=() typed=() shell=()
+while read -r -d '' file; do
+  [[ $# -eq 0 || -n ${named[$file]:-} ]] || continue
+  case $(language "$file") in
+    source) sources+=("$file") ;;
+    header) headers+=("$file") ;;
+    shell) shell+=("$file") ;;
+    python)
+      python+=("$file")
+      [[ /$file =~ /tests/|/test_[^/]*$|_test\.py$ ]] || typed+=("$file")
+      ;;
+  esac
+done <"$work/new"
+
+failed=0
+check clang-format --dry-run -Werror -- "${sources[@]}" "${headers[@]}"
+check shellcheck --external-sources --source-path=SCRIPTDIR -- "${shell[@]}"
+check flake8 -- "${python[@]}"
+# One at a time, because the runs share a cache, and two scripts may have the same name.
+jobs=1 check mypy --strict --follow-imports=silent --cache-dir=build/mypy -- "${typed[@]}"
+if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
+  configure
+  own=$(printf '%s\n' "${headers[@]}" | sed 's/[^[:alnum:]_/-]/[&]/g' | paste -s -d '|')
+  tidy=(clang-tidy -p "$build" --quiet '--warnings-as-errors=*' "--header-filter=/(${own:-/})\$")
+  for folder in include lib src tests; do tidy+=("--extra-arg=-I$root/$folder"); done
+  check "${tidy[@]}" -- "${sources[@]}"
+  # A header declares names for others to use.
+  check "${tidy[@]}" --checks=-misc-unused-using-decls,-misc-unused-alias-decls -- "${headers[@]}"
+fi
+[ $failed -eq 0 ] || exit 1
+echo "lint: ok (new files: $((${#sources[@]} + ${#headers[@]})) C++, ${#python[@]} Python, ${#shell[@]} shell)"
