@@ -28,7 +28,7 @@ for kind, name in re.findall(r"(?m)^  ([\w:<>]+) (\w+)", read("include/flotilla/
         problems.append(f"src/db/option_names.cpp lacks the option {name}")
 header = read("include/flotilla/version.h")
 version = ".".join(re.findall(r"(?:MAJOR|MINOR|PATCH) (\d+)", header))
-for path in ["include/flotilla/version.h", "meson.build", "lib/python/pyproject.toml"]:
+for path in ["include/flotilla/version.h", "meson.build"]:
     if not re.search(f"['\"]{version}['\"]", read(path)):
         problems.append(f"{path} does not have the version {version}")
 sys.exit("\n".join(problems) or 0)

@@ -95,9 +95,14 @@ FUNCTIONS = {
 
 
 def load():
+    bundled = os.path.join(os.path.dirname(__file__), "libraries", "libflotilla-python.so")
+    path = os.environ.get("FLOTILLA_LIBRARY", bundled if os.path.exists(bundled) else "libflotilla-c.so.1")
     try:
-        loaded = ctypes.CDLL(os.environ.get("FLOTILLA_LIBRARY", "libflotilla-c.so.1"))
+        loaded = ctypes.CDLL(path)
     except OSError as cause:
+        if path == bundled:
+            raise ImportError(f"{cause}. This wheel needs OpenSSL, and C and C++ libraries as new as on the system that "
+                              "built it. Install them, or build the wheel on this system") from None
         raise ImportError(f"{cause}. Install Flotilla and run ldconfig, or set FLOTILLA_LIBRARY to the path of "
                           "libflotilla-c.so.1") from None
     for name, (result, *parameters) in FUNCTIONS.items():

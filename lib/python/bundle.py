@@ -1,0 +1,83 @@
+#!/usr/bin/env python3
+"""Builds the wheel that contains the library. For pip (PEP 517), it compiles the library first.
+
+usage: bundle.py BUILD_DIRECTORY OUTPUT_DIRECTORY    makes the wheel of a finished build, and prints its path
+"""
+import os
+import re
+import shutil
+import subprocess
+import sys
+import sysconfig
+import tempfile
+from pathlib import Path
+
+import backend
+
+LIBRARY = "packaging/libflotilla-python.so"
+# Python loads its own C library and OpenSSL into the same process, and the system keeps them up to date.
+FROM_THE_SYSTEM = re.compile(r"ld-|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto)\.")
+
+
+def output_of(*command: str | Path) -> str:
+    return subprocess.check_output(command, text=True, env={**os.environ, "LC_ALL": "C"})
+
+
+def libraries_for(library: Path) -> dict[str, Path]:
+    """Returns the libraries that `library` needs and that another machine may lack, by the names that it asks for."""
+    found = dict(re.findall(r"(\S+) => (/.*) \(0x", output_of("ldd", library)))
+    needed = re.findall(r"NEEDED +(\S+)", output_of("objdump", "-p", library))
+    return {name: Path(found[name]) for name in needed if not FROM_THE_SYSTEM.match(name)}
+
+
+def notices_for(library: Path) -> list[Path]:
+    """Returns the copyright notice of a library that comes from a Debian package."""
+    if not shutil.which("dpkg-query"):
+        return []
+    owners = subprocess.run(["dpkg-query", "-S", f"*/{library.resolve().name}"], capture_output=True, text=True).stdout
+    paths = [Path("/usr/share/doc", package, "copyright") for package in re.findall(r"(?m)^([^:\s]+):", owners)]
+    return [path for path in paths if path.exists()]
+
+
+def wheel_of(build: Path, directory: str) -> str:
+    library = build / LIBRARY
+    licenses = f"{backend.name}.dist-info/licenses"
+    paths = {f"{licenses}/LICENSE": backend.root / "LICENSE"}
+    for name, path in libraries_for(library).items():
+        paths[f"flotilla/libraries/{name}"] = path
+        paths |= {f"{licenses}/{notice.parent.name}": notice for notice in notices_for(path)}
+    with tempfile.TemporaryDirectory() as work:
+        stripped = paths[f"flotilla/libraries/{library.name}"] = Path(work, library.name)
+        output_of("strip", "--strip-unneeded", "-o", stripped, library)
+        files = {name: path.read_bytes() for name, path in paths.items()}
+    return backend.write_wheel(directory, re.sub(r"\W", "_", sysconfig.get_platform()), files)
+
+
+def build_wheel(wheel_directory: str, config_settings: object = None, metadata_directory: object = None) -> str:
+    advice = "docs/install.md lists what the build needs, under \"From source\"."
+    if not shutil.which("meson"):
+        sys.exit(f"Flotilla's library is built with Meson, which is not on the PATH. {advice}")
+    with tempfile.TemporaryDirectory() as build:
+        setup = ["meson", "setup", build, str(backend.root), "-Dunity=on", "-Dunity_size=8", "-Dlua=disabled"]
+        for command in [setup, ["meson", "compile", "-C", build, "flotilla-python"]]:
+            if subprocess.call(command, env=outside_of_pip()) != 0:
+                sys.exit(f"Meson could not build Flotilla's library. {advice}")
+        return wheel_of(Path(build), wheel_directory)
+
+
+def outside_of_pip() -> dict[str, str]:
+    """Meson is a Python program, and pip's isolation of the build would hide its modules from it."""
+    return {name: value for name, value in os.environ.items() if name not in ("PYTHONPATH", "PYTHONNOUSERSITE")}
+
+
+def build_sdist(sdist_directory: str, config_settings: object = None) -> str:
+    patterns = ("LICENSE", "meson.build", "meson_options.txt", "pyproject.toml", "include", "lib", "packaging", "src",
+                "subprojects/*.wrap", "subprojects/packagefiles")
+    paths = [path for pattern in patterns for path in sorted(backend.root.glob(pattern))]
+    return backend.write_sdist(sdist_directory, backend.root, paths)
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 3:
+        sys.exit(__doc__)
+    print(Path(sys.argv[2], wheel_of(Path(sys.argv[1]), sys.argv[2])).resolve())

@@ -1,0 +1,31 @@
+#!/usr/bin/env bash
+# Installs the wheel in a new virtual environment, and runs a program that finds no other copy of Flotilla.
+#
+#   wheel.sh BUILD_DIRECTORY   makes the wheel of that build
+#   wheel.sh git+URL           lets pip compile it
+set -euo pipefail
+source=$(realpath "$(dirname "$0")/../..")
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+trap 'echo "wheel: FAILED in line $LINENO"' ERR
+unset FLOTILLA_LIBRARY LD_LIBRARY_PATH PYTHONPATH
+wanted=$1
+[[ $wanted == git+* ]] || wanted=$("$source/lib/python/bundle.py" "$1" "$work")
+cd "$work"
+python3 -m venv --without-pip venv
+python3 -m pip --python venv/bin/python install --quiet --no-index --no-cache-dir "$wanted"
+for run in 1 2; do [ "$(venv/bin/python "$source/tests/install/hello.py")" = "hello, visit number $run" ]; done
+
+venv/bin/python - <<'PYTHON'
+import importlib.metadata
+import re
+import sys
+
+import flotilla
+
+assert importlib.metadata.version("flotilla-db") == flotilla.__version__
+with open("/proc/self/maps") as maps:
+    loaded = set(re.findall(r"/.*/lib(?:flotilla|fmt|lmdb|lua|xxhash).*", maps.read()))
+assert loaded and all(path.startswith(sys.prefix) for path in loaded), loaded
+PYTHON
+echo "wheel: ok"
