@@ -16,22 +16,34 @@ meson install -C "$build" --destdir "$work/installed" --no-rebuild --strip --qui
 mv "installed$(pkg-config --variable=prefix "$(find installed -name flotilla.pc)")" $tree/usr
 find $tree -name '*.pc' -exec sed -i 's|^prefix=.*|prefix=/usr|' {} +
 install -D -m 644 -t $tree/usr/lib/python3/dist-packages/flotilla "$source"/lib/python/flotilla/*.py
+find $tree/usr/lib -type f -name '*.so.*' -exec chmod 644 {} +
 install -D -m 644 "$source/LICENSE" $tree/usr/share/doc/flotilla/copyright
-gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/changelog.gz
+gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/NEWS.gz
+"$source/packaging/manual.py" $tree/usr/bin/flotilla | gzip -9n | install -D -m 644 /dev/stdin $tree/usr/share/man/man1/flotilla.1.gz
+install -D -m 644 -t $tree/usr/lib/systemd/system "$source/packaging/systemd/flotilla.service"
+install -D -m 644 "$source/packaging/systemd/sysusers.conf" $tree/usr/lib/sysusers.d/flotilla.conf
+install -D -m 644 -t $tree/etc/flotilla "$source/packaging/systemd/flotilla.toml"
+install -D -m 644 "$source/packaging/deb/lintian-overrides" $tree/usr/share/lintian/overrides/flotilla
 $tree/usr/bin/flotilla completion | install -D -m 644 /dev/stdin $tree/usr/share/bash-completion/completions/flotilla
 
 description=$(find $tree -name flotilla.pc)
 version=$(pkg-config --modversion "$description")
 architecture=$(dpkg --print-architecture)
+maintainer="${DEBFULLNAME:-The Flotilla authors} <${DEBEMAIL:-flotilla@localhost}>"
+printf 'flotilla (%s) unstable; urgency=medium\n\n  * NEWS.gz lists the changes.\n\n -- %s  %s\n' "$version" "$maintainer" \
+  "$(date -R -d "@${SOURCE_DATE_EPOCH:-$(date +%s)}")" | gzip -9n >$tree/usr/share/doc/flotilla/changelog.gz
 printf '%s\n' "libflotilla ${version%.*} flotilla (>= $version), flotilla (<< ${version%.*}.999)" \
   "libflotilla-c 1 flotilla (>= $version)" >$tree/DEBIAN/shlibs
 echo 'activate-noawait ldconfig' >$tree/DEBIAN/triggers
-printf '#!/bin/sh\nset -e\nrm -rf /usr/lib/python3/dist-packages/flotilla/__pycache__\n' | install /dev/stdin $tree/DEBIAN/prerm
+echo /etc/flotilla/flotilla.toml >$tree/DEBIAN/conffiles
+install -t $tree/DEBIAN "$source"/packaging/deb/{postinst,prerm,postrm}
 (cd $tree && find usr -type f -exec md5sum {} + | sort -k 2 >DEBIAN/md5sums)
 
 mapfile -t binaries < <(find $tree/usr/bin/flotilla $tree/usr/lib -type f \( -name flotilla -o -name '*.so.*' \))
+# The library reads LMDB's pages itself. From 0.9.70 on, they have another format, even under the same soname.
+echo 'liblmdb 0 liblmdb0 (>= 0.9.22), liblmdb0 (<< 0.9.70)' >debian/shlibs.local
 to_run=$(dpkg-shlibdeps -O -xflotilla "${binaries[@]}")
-to_compile="libexpected-dev, pkg-config"
+to_compile="libexpected-dev, pkgconf | pkg-config"
 for module in $(pkg-config --print-requires-private "$description"); do
   to_compile+=", $(dpkg-query -S "$(pkg-config --variable=pcfiledir "$module")/$module.pc" | cut -d : -f 1)"
 done
@@ -40,7 +52,7 @@ cat >$tree/DEBIAN/control <<TEXT
 Package: flotilla
 Version: $version
 Architecture: $architecture
-Maintainer: ${DEBFULLNAME:-The Flotilla authors} <${DEBEMAIL:-flotilla@localhost}>
+Maintainer: $maintainer
 Installed-Size: $(du -sk $tree/usr | cut -f 1)
 Depends: ${to_run#shlibs:Depends=}
 Recommends: $to_compile
@@ -49,7 +61,8 @@ Section: database
 Priority: optional
 Description: embedded, replicated, programmable database
  Flotilla replicates an LMDB database with Raft. This package has the program,
- the libraries and headers for C++ and C, and the module for Python.
+ the libraries and headers for C++ and C, and the module for Python. It also
+ has a systemd unit, which it neither enables nor starts.
 TEXT
 package=$output/flotilla_${version}_$architecture.deb
 dpkg-deb --root-owner-group -Zgzip -z6 --build $tree "$package" >/dev/null
