@@ -3,3 +3,8 @@ test('symbols', find_program('symbols.py'), args: [flotilla_shared, flotilla_c_s
   timeout: 60)
 test('install', find_program('consumers.sh'), args: meson.project_build_root(), depends: installed_targets, suite: 'release',
   timeout: 120, priority: 1)
+test('package', find_program('package.sh'), args: meson.project_build_root(), depends: installed_targets, suite: 'release',
+  timeout: 120, priority: 1)
+test('wheel', find_program('wheel.sh'), args: meson.project_build_root(), depends: flotilla_python_shared, suite: 'release',
+  timeout: 60)
+test('containers', find_program('containers.sh'), args: flotilla_program, suite: 'release', timeout: 300)
