@@ -54,7 +54,7 @@ Version: $version
 Architecture: $architecture
 Maintainer: $maintainer
 Installed-Size: $(du -sk $tree/usr | cut -f 1)
-Depends: ${to_run#shlibs:Depends=}
+Depends: ${to_run#shlibs:Depends=}, systemd-standalone-sysusers | systemd-sysusers
 Recommends: $to_compile
 Suggests: libboost-dev, python3 (>= 3.11)
 Section: database
