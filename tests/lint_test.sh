@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # In a scratch clone, sees each check of lint.sh fail on a new file, and sees old files stay exempt.
-set -euo pipefail
+set -Eeuo pipefail
 source=$(realpath "$(dirname "$0")/..")
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
