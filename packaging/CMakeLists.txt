@@ -15,7 +15,7 @@ endif()
 execute_process(RESULT_VARIABLE failed OUTPUT_VARIABLE output ERROR_VARIABLE output
   COMMAND "${CMAKE_COMMAND}" -E env "CXX=${CMAKE_CXX_COMPILER_LAUNCHER} ${CMAKE_CXX_COMPILER}" "CXXFLAGS=${CMAKE_CXX_FLAGS}"
     "${FLOTILLA_MESON}" setup ${again} "${build}" "${CMAKE_CURRENT_SOURCE_DIR}/.." "--prefix=${prefix}" --libdir=lib
-    ${FLOTILLA_MESON_OPTIONS})
+    -Dunity=on -Dunity_size=8 ${FLOTILLA_MESON_OPTIONS})
 if(failed)
   message(FATAL_ERROR "Meson could not configure Flotilla. docs/install.md lists what it needs.\n${output}")
 endif()

@@ -2,7 +2,8 @@
 # Builds and runs the three projects in this folder, as applications outside this tree.
 #
 #   consumers.sh BUILD_DIRECTORY   They use the files of the Debian package, which is unpacked to another place.
-#   consumers.sh --from-source     They compile the library themselves, as a Meson subproject and by FetchContent.
+#   consumers.sh --from-source     They compile the library themselves from a git URL, as a Meson subproject and by
+#                                  FetchContent. So does pip.
 set -eu
 source=$(realpath "$(dirname "$0")/../..")
 work=$(mktemp -d)
@@ -10,13 +11,21 @@ trap 'rm -rf "$work"' EXIT
 trap 'echo "consumers: FAILED in line $LINENO"' ERR
 cp -r "$source/tests/install" "$source/tests/c" "$work"
 version=$(sed -n "s/^  version: '\(.*\)',/\1/p" "$source/meson.build")
+awk '/^```/ { if (found) exit; text = ""; next } { text = text $0 "\n" } /^int main/ { found = 1 } END { printf "%s", text }' \
+  "$source/README.md" >"$work/install/readme.cpp"
 meson_options=(--buildtype=plain) cmake_options=(-G Ninja)
 
 if [ "$1" = --from-source ]; then
+  # A repository with the files as they are now, even if they are not committed.
+  git init --quiet --initial-branch=main "$work/repository"
+  git -C "$work/repository" --work-tree="$source" add --all
+  git -C "$work/repository" -c user.name=test -c user.email=test@example.org commit --quiet --no-gpg-sign -m test
+  url=file://$work/repository
+  CXXFLAGS=-O0 "$source/tests/install/wheel.sh" "git+$url"
   mkdir "$work/install/meson/subprojects"
-  ln -s "$source" "$work/install/meson/subprojects/flotilla"
+  printf '[wrap-git]\nurl = %s\nrevision = main\n' "$url" >"$work/install/meson/subprojects/flotilla.wrap"
   meson_options+=(--force-fallback-for=flotilla -Dunity=on -Dunity_size=8)
-  cmake_options+=("-DFETCH=$source" "-DFLOTILLA_MESON_OPTIONS=-Doptimization=0;-Dunity=on;-Dunity_size=8")
+  cmake_options+=("-DFETCH=$url" -DFLOTILLA_MESON_OPTIONS=-Doptimization=0)
 else
   dpkg-deb --extract "$("$source/packaging/deb.sh" "$1" "$work")" "$work/root"
   libdir=$(dirname "$(find "$work/root" -name libflotilla.so)")
@@ -35,9 +44,11 @@ fi
 cd "$work"
 meson setup meson install/meson "${meson_options[@]}"
 cmake -B cmake -S install/cmake "${cmake_options[@]}"
+[ "$1" != --from-source ] || grep -q 'unity0\.cpp' cmake/_deps/flotilla-build/meson/compile_commands.json
 for project in meson cmake; do
   ninja -C $project -j "${JOBS:-2}"
   [ "$($project/hello $project/data)" = "hello from $version" ]
+  for run in 1 2; do [ "$(cd $project && ./readme)" = "hello, visit number $run" ]; done
   $project/simulated
 done
 [ "$(cmake/hello_static cmake/data)" = "hello from $version" ]

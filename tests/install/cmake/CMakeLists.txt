@@ -1,10 +1,10 @@
-# Uses the installed library or, with -DFETCH=DIRECTORY, builds it from its sources. It does not ask for C++20 itself.
+# Uses the installed library or, with -DFETCH=GIT_URL, builds it from its sources. It does not ask for C++20 itself.
 cmake_minimum_required(VERSION 3.18)
 project(consumer LANGUAGES C CXX)
 
 if(FETCH)
   include(FetchContent)
-  FetchContent_Declare(flotilla SOURCE_DIR "${FETCH}" SOURCE_SUBDIR packaging)
+  FetchContent_Declare(flotilla GIT_REPOSITORY "${FETCH}" GIT_TAG main SOURCE_SUBDIR packaging)
   FetchContent_MakeAvailable(flotilla)
 else()
   find_package(flotilla 0.0 QUIET)
@@ -16,6 +16,8 @@ endif()
 
 add_executable(hello ../hello.cpp)
 target_link_libraries(hello flotilla::flotilla)
+add_executable(readme ../readme.cpp)  # consumers.sh takes it from README.md
+target_link_libraries(readme flotilla::flotilla)
 add_executable(hello_static ../hello.cpp)
 target_link_libraries(hello_static flotilla::static)
 add_executable(simulated ../simulated.cpp)
