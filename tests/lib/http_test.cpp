@@ -484,7 +484,9 @@ TEST_CASE("a body may come in chunks, but the line before a chunk has a limit") 
   CHECK(status_of(server.raw(head + "10000\r\n" + text + "\r\n1\r\ny\r\n0\r\n\r\n")) == 204);
   CHECK(server.db().get("t", "k").value() == text + 'y');
   CHECK(status_of(server.raw(head + "1\r\ny\r\n0\r\nIf-None-Match: *\r\n\r\n")) == 204);  // a trailer is no header
-  CHECK(status_of(server.raw(head + "1;" + text + "\r\ny\r\n0\r\n\r\n")) == 413);
+  // Newer versions of Beast have a limit of their own, beyond which they call the line malformed.
+  const int status = status_of(server.raw(head + "1;" + text + "\r\ny\r\n0\r\n\r\n"));
+  CHECK((status == 413 || status == 400));
 }
 
 TEST_CASE("an empty key or a second prefix does not reveal other rows") {

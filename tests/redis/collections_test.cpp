@@ -14,6 +14,7 @@ std::string result_of_script(std::string_view script) {
 }  // namespace
 
 TEST_CASE("SRANDMEMBER is fair after SPOP has taken most of a large set") {
+  if (!flotilla::test::has_scripts()) return;
   // With ten draws for each member, a fair choice gives one of them fifty less than once in 10^15 runs.
   CHECK(std::stoi(result_of_script(R"(
     for i = 1, 10000 do redis.call('sadd', 's', i) end
@@ -27,6 +28,7 @@ TEST_CASE("SRANDMEMBER is fair after SPOP has taken most of a large set") {
 }
 
 TEST_CASE("a union of many small sets stays within the limit of reads") {
+  if (!flotilla::test::has_scripts()) return;
   CHECK(result_of_script(R"(
     local keys = {}
     for i = 1, 4000 do
@@ -37,6 +39,7 @@ TEST_CASE("a union of many small sets stays within the limit of reads") {
 }
 
 TEST_CASE("intersections and excluded scores do not read a whole sorted set") {
+  if (!flotilla::test::has_scripts()) return;
   CHECK(result_of_script(R"(
     for i = 1, 4000 do redis.call('zadd', 'z', 0, i) end
     redis.call('sadd', 'one', 7)

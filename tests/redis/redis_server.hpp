@@ -139,6 +139,11 @@ inline redis::Commands redis_test_commands() {
   return commands;
 }
 
+/// False in a build without Lua.
+inline bool has_scripts() {
+  return redis::data_types().for_database().find("redis_scripts") != nullptr;
+}
+
 class RedisServer {
  public:
   explicit RedisServer(redis::Options redis = redis::Options(), std::size_t map_size = 512u << 20)

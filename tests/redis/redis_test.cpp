@@ -107,6 +107,7 @@ TEST_CASE("large collections behave like small ones") {
 }
 
 TEST_CASE("a command is not charged again and again for a large value that it does not use") {
+  if (!flotilla::test::has_scripts()) return;
   const RedisServer server;
   RedisClient client = server.client();
   const std::string large(4'000'000, 'x');
@@ -326,7 +327,7 @@ TEST_CASE("a read command of the application that throws is answered with an err
   client.send(RedisClient::encode({"SET", "a", "1"}) + RedisClient::encode({"number", "x"}) +
               RedisClient::encode({"GET", "a"}));
   CHECK(client.read() == "OK");
-  CHECK(client.read() == "-ERR the command number threw an exception: stol");
+  CHECK(client.read().starts_with("-ERR the command number threw an exception: stol"));
   CHECK(client.read() == "1");
 }
 

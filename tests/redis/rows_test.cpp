@@ -64,6 +64,7 @@ TEST_CASE("a malformed row does not keep other keys from expiring") {
 }
 
 TEST_CASE("pcall in a script does not catch the error of a malformed row") {
+  if (!flotilla::test::has_scripts()) return;
   RedisServer server;
   RedisClient client = server.client();
   CHECK(client.ask({"damage", std::string("bad\0", 4), "x"}) == "OK");

@@ -92,7 +92,7 @@ TEST_CASE("every way to add to a number gives what Redis gives on x86-64") {
   client.ask({"HSET", "hash", "field", "1000"});
   CHECK(client.ask({"INCRBYFLOAT", "alone", "0.1"}) == with_64_bits);
   CHECK(client.ask({"HINCRBYFLOAT", "hash", "field", "0.1"}) == with_64_bits);
-  if (redis::data_types().for_database().find("redis_scripts") != nullptr) {
+  if (test::has_scripts()) {
     CHECK(client.ask({"EVAL", "return redis.call('INCRBYFLOAT', 'script', '0.1')", "0"}) == with_64_bits);
   }
   client.ask({"MULTI"});
