@@ -26,7 +26,7 @@ Bytes flag(bool value) {
 
 /// The rows of the Redis server depend on each other, and some of them hold the permissions of its users.
 Result<void> check_changeable(std::string_view table) {
-  if (!table.starts_with("redis:")) return {};
+  if (!table.starts_with("redis:") || detail::Api0::is_followed()) return {};  // 0.1.0 had no Redis server
   return fail(
       Errc::invalid_argument,
       "tables that begin with \"redis:\" belong to the Redis server, so nothing was changed. Use Redis commands");
@@ -216,6 +216,21 @@ Commands standard_commands() {
       .add_removing("remove_batch", remove_batch)
       .add_removing("noop", noop);
   return commands;
+}
+
+Commands detail::standard_commands_of_0_1() {
+  const Commands standard = standard_commands();
+  Commands commands;
+  for (const auto& [name, versions] : standard.all()) {
+    Commands::Version first = versions.at(1);
+    if (!name.ends_with("batch")) first.run = Api0::command(std::move(first.run));  // 0.1.0 had no batches
+    commands.insert(name, 1, std::move(first));
+  }
+  return commands;
+}
+
+Result<bool> detail::flag_of(Result<Bytes> result) {
+  return decode_flag(std::move(result));
 }
 
 Changed decode_flag(Result<Bytes> result) {

@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Includes point downward only, and third-party headers stay where they belong. No source file has 600 lines or more.
 #
-#   lib, examples -> include/flotilla <- src/db -> src/member -> src/services -> src/{log, state, net} -> src/{raft, files}
-#   -> src/base
+#   lib, examples -> include/flotilla <- src/db -> src/member -> src/{services, convert} -> src/{log, state, net}
+#   -> src/{raft, files} -> src/base
 #
 # src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
@@ -21,10 +21,11 @@ allowed() {
     src/files) echo 'flotilla base files' ;;
     src/raft) echo 'flotilla base raft' ;;
     src/log | src/state) echo "flotilla base raft files ${1#src/}" ;;
+    src/convert) echo 'flotilla base files raft log state convert' ;;
     src/net) echo 'flotilla base raft net' ;;
     src/services) echo 'flotilla base raft state net services' ;;
     src/client) echo 'flotilla base files raft state net services client' ;;
-    src/member) echo 'flotilla base files raft log state net services member' ;;
+    src/member) echo 'flotilla base files raft log state convert net services member' ;;
     src/db) echo 'flotilla base files raft log state net services client member db' ;;
     src/cli) echo 'flotilla base files raft log state net client member db cli' ;;
     src/testing) echo 'flotilla base files raft log state net services member db testing' ;;
@@ -38,7 +39,7 @@ declare -A home=(
   ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp'
   ['nlohmann']='lib/http/'
-  ['msgpack']='src/state/encoding.cpp'
+  ['msgpack']='src/state/encoding.cpp include/flotilla/deprecated.hpp'
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
@@ -56,7 +57,7 @@ breach() {
 
 check_includes() {
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/net src/services src/client src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/net src/services src/client src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "

@@ -17,6 +17,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <span>
 #include <stdexcept>
 #include <string>
@@ -24,6 +25,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -147,7 +149,13 @@ class Commands {
   /// such as "@2". If the same version is registered twice, the last function is used. DB::open() logs a warning
   /// about it. To replace a standard command, add yours as version 2, because the log may have calls of version 1. If the
   /// name or the version is invalid, or if `run` is empty, DB::open() fails.
+#if !FLOTILLA_HAS_API_0
   Commands& add(std::string name, CommandFn run);
+#else
+  FLOTILLA_AS_IN_0_1 Commands& add(const std::string& name, CommandFn run) {
+    return add(detail::Api0::name_of(name), 1, detail::Api0::command(std::move(run)));
+  }
+#endif
   /// Registers one version of a command. Versions are numbered from 1 to version_max, and all take the same arguments.
   Commands& add(std::string name, unsigned version, CommandFn run);
   /// Registers a typed command (typed.hpp). `run` takes a WriteTxn& and the declared parameters, and returns the
@@ -177,7 +185,14 @@ class Commands {
   Commands& add(const Commands& other);
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.
+#if !FLOTILLA_HAS_API_0
   const CommandFn* find(std::string_view name, unsigned version = 1) const;
+#else
+  const CommandFn* find(std::string_view name, unsigned version) const;
+  const CommandFn* find(std::string_view name) const {
+    return find(detail::Api0::name_of(name), 1);
+  }
+#endif
   /// Returns whether a version was registered by add_removing().
   bool removes(std::string_view name, unsigned version = 1) const;
   /// Describes all commands, sorted by name. All versions of a command take the same arguments.
@@ -193,10 +208,23 @@ class Commands {
   using Versions = std::map<unsigned, Version>;
   /// Registers a version in the form in which all() returns it.
   Commands& insert(std::string name, unsigned version, Version added);
+#if !FLOTILLA_HAS_API_0
   /// Returns the versions of all commands, sorted by name.
-  const std::map<std::string, Versions, std::less<>>& all() const noexcept { return commands_; }
+  const std::map<std::string, Versions, std::less<>>& all() const noexcept {
+    return commands_;
+  }
   /// Returns what was registered more than once: "transfer" for version 1 of a command, "transfer@2" for version 2.
-  const std::vector<std::string>& replaced() const noexcept { return replaced_; }
+  const std::vector<std::string>& replaced() const noexcept {
+    return replaced_;
+  }
+#else
+  FLOTILLA_AS_IN_0_1 const std::map<std::string, CommandFn, std::less<>>& all() const noexcept {
+    return firsts_;
+  }
+  FLOTILLA_AS_IN_0_1 const std::set<std::string, std::less<>>& replaced() const noexcept {
+    return replaced_set_;
+  }
+#endif
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
   /// invalid, or if there are more than commands_max versions.
   [[nodiscard]] Result<void> check() const;
@@ -207,6 +235,9 @@ class Commands {
   std::map<std::string, Versions, std::less<>> commands_;
   std::vector<std::string> replaced_;
   std::string wrong_;  ///< what is invalid; empty if nothing is
+  // For FLOTILLA_API=0:
+  std::map<std::string, CommandFn, std::less<>> firsts_;  ///< version 1 of each command
+  std::set<std::string, std::less<>> replaced_set_;
 };
 
 }  // namespace flotilla

@@ -28,9 +28,11 @@
 #include <system_error>
 #include <utility>
 
+#include "flotilla/api.hpp"
+
 // Makes the compiler warn about every ignored Result, including one from a future or from the application's own
 // function. Newer versions of tl::expected do that by themselves.
-#ifndef TL_EXPECTED_HPP
+#if !defined(TL_EXPECTED_HPP) && !FLOTILLA_HAS_API_0
 namespace tl {
 template <class T, class E>
 class [[nodiscard]] expected;
@@ -139,6 +141,10 @@ enum class Errc {
   /// the cause, check that commands depend only on their arguments and their transaction, and that all members run the
   /// same program.
   diverged = 49,
+
+#if FLOTILLA_HAS_DEPRECATED
+  not_founded FLOTILLA_DEPRECATED("use Errc::not_bootstrapped") = not_bootstrapped,
+#endif
 };
 
 const std::error_category& category() noexcept;
@@ -202,10 +208,10 @@ template <class T>
 using Result = tl::expected<T, Error>;
 
 /// Makes an error to return from a function that returns a Result: `return fail(Errc::invalid_argument, "...");`.
-[[nodiscard]] inline tl::unexpected<Error> fail(Errc code, std::string message) {
+FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Errc code, std::string message) {
   return tl::unexpected<Error>(Error(code, std::move(message)));
 }
-[[nodiscard]] inline tl::unexpected<Error> fail(Error error) {
+FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));
 }
 

@@ -18,6 +18,7 @@
 #include <string>
 #include <vector>
 
+#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 

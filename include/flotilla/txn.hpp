@@ -56,6 +56,7 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/deprecated.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
@@ -178,10 +179,13 @@ class Range {
     friend class Range;
     explicit Iterator(Range* range) : range_(range) {}
     Range* range_;
+    std::shared_ptr<Range> kept_;  ///< set if the Range was a temporary
   };
 
   Iterator begin() &;
-  /// A loop moves the cursor of its Range, which therefore needs a name and must not be const.
+  /// The iterator of a temporary Range keeps that Range.
+  Iterator begin() &&;
+  /// A loop moves the cursor of its Range, which therefore must not be const.
   Iterator begin() const& = delete;
   static std::default_sentinel_t end() { return {}; }
 
@@ -245,6 +249,7 @@ class Table {
   unsigned handle_;
   TableKind kind_;
   bool in_command_;
+  bool is_shared_ = false;  ///< its cursors keep its read transaction open
 };
 
 /// The result of a write. It is the only Result that may be ignored without a warning, because a failed write fails its
@@ -271,6 +276,7 @@ class WriteResult : public Result<void> {
 /// then fails with command_failed, on every member.
 class WriteTable : public Table {
  public:
+#if !FLOTILLA_HAS_API_0
   /// Inserts the pair, or replaces the value of its key. With sorted duplicates, it adds the value to those of the key.
   WriteResult put(std::string_view key, std::string_view value);
   /// Inserts the pair unless the key exists; with sorted duplicates, unless the pair exists. Returns whether it
@@ -282,10 +288,77 @@ class WriteTable : public Table {
   bool remove(std::string_view key, std::string_view value);
   /// Removes all pairs. The empty table remains and still counts towards the limit of 1,000 tables.
   WriteResult clear();
+#else
+  FLOTILLA_AS_IN_0_1 Result<void> put(std::string_view key, std::string_view value) {
+    return detail::Api0::put(*this, key, value);
+  }
+  FLOTILLA_AS_IN_0_1 Result<bool> insert(std::string_view key, std::string_view value) {
+    return detail::Api0::insert(*this, key, value);
+  }
+  FLOTILLA_AS_IN_0_1 Result<bool> remove(std::string_view key) {
+    return detail::Api0::remove(*this, key);
+  }
+  FLOTILLA_AS_IN_0_1 Result<bool> remove(std::string_view key, std::string_view value) {
+    return detail::Api0::remove(*this, key, value);
+  }
+  FLOTILLA_AS_IN_0_1 Result<void> clear() {
+    return detail::Api0::clear(*this);
+  }
+#endif
 
  private:
   friend class WriteTxn;
   using Table::Table;
+};
+
+/// What TemporaryTable::get() returns: a view of a copy, which lives as long as this object. A temporary one gives its
+/// value as Bytes.
+class KeptValue : public std::optional<std::string_view> {
+ public:
+  using View = std::optional<std::string_view>;
+  explicit KeptValue(const View& found);
+
+  const std::string_view& operator*() const& { return View::operator*(); }
+  Bytes operator*() const&& { return Bytes(View::operator*()); }
+  const std::string_view& value() const& { return View::value(); }
+  Bytes value() const&& { return Bytes(View::value()); }
+  std::string_view value_or(std::string_view other) const& { return View::value_or(other); }
+  Bytes value_or(std::string_view other) const&& { return Bytes(View::value_or(other)); }
+
+  // The operators of std::optional would take this class for a value, so two missing ones would differ.
+  friend bool operator==(const KeptValue& left, const KeptValue& right) { return View(left) == View(right); }
+  friend bool operator!=(const KeptValue& left, const KeptValue& right) { return View(left) != View(right); }
+  template <class T>
+  friend bool operator==(const KeptValue& left, const std::optional<T>& right) {
+    return View(left) == right;
+  }
+  template <class T>
+  friend bool operator==(const std::optional<T>& left, const KeptValue& right) {
+    return left == View(right);
+  }
+  template <class T>
+  friend bool operator!=(const KeptValue& left, const std::optional<T>& right) {
+    return View(left) != right;
+  }
+  template <class T>
+  friend bool operator!=(const std::optional<T>& left, const KeptValue& right) {
+    return left != View(right);
+  }
+
+ private:
+  std::shared_ptr<const Bytes> copy_;
+};
+
+/// A table of a temporary ReadTxn, as in `db.read()->table("accounts")`. The transaction stays open as long as this
+/// object, or one of its ranges or cursors, lives.
+class TemporaryTable : public Table {
+ public:
+  KeptValue get(std::string_view key) const { return KeptValue(Table::get(key)); }
+
+ private:
+  friend class ReadTxn;
+  explicit TemporaryTable(const Table& table);
+  std::shared_ptr<detail::ReadTxnState> kept_;
 };
 
 /// A read transaction: all tables as they were after one log entry. Later commands do not change what it sees.
@@ -306,11 +379,9 @@ class ReadTxn {
   ReadTxn& operator=(ReadTxn&&) noexcept;
   ~ReadTxn();
 
-  /// Returns a table, which can be used as long as the transaction lives. This does not compile for a temporary
-  /// ReadTxn, which would end too early. Name the transaction first, as in `const ReadTxn txn = db.read().value();`, or
-  /// use DB::get().
+  /// Returns a table, which can be used as long as the transaction lives.
   Table table(std::string_view name) const&;
-  Table table(std::string_view name) const&& = delete;
+  TemporaryTable table(std::string_view name) const&&;
   /// Returns the names of all tables, in order.
   std::vector<std::string> tables() const;
   /// Returns the index of the newest log entry whose effects are visible.
@@ -329,14 +400,27 @@ class ReadTxn {
   detail::ReadTxnStateOwner state_;
 };
 
-/// What DB::read() returns: a Result<ReadTxn>. Its `->` does not compile on a temporary, because the transaction would
-/// end before its table is read.
+/// What DB::read() returns: a Result<ReadTxn>. If it is a temporary, its `->` treats the transaction as one, too.
 class [[nodiscard]] ReadResult : public Result<ReadTxn> {
  public:
+  class Temporary {
+   public:
+    explicit Temporary(const ReadTxn& txn) : txn_(txn) {}
+    const Temporary* operator->() const { return this; }
+    TemporaryTable table(std::string_view name) const { return static_cast<const ReadTxn&&>(txn_).table(name); }
+    std::vector<std::string> tables() const { return txn_.tables(); }
+    Index index() const { return txn_.index(); }
+    std::uint64_t digest() const { return txn_.digest(); }
+    std::optional<Error> error() const { return txn_.error(); }
+
+   private:
+    const ReadTxn& txn_;
+  };
+
   ReadResult(Result<ReadTxn> result);  // NOLINT: meant to be implicit
 
   const ReadTxn* operator->() const&;
-  const ReadTxn* operator->() const&& = delete;
+  Temporary operator->() const&& { return Temporary(**this); }
 };
 
 /// The transaction of the command that is running. It sees the command's own writes and those of all commands before

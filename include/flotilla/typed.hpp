@@ -442,12 +442,13 @@ class RowsOf {
   }
   /// Returns whether the key is new. If the key exists, nothing changes.
   bool insert(const K& key, const V& value) {
-    return writable().insert(encode_key(key), detail::encode_row_value(value));
+    return flag(writable().insert(encode_key(key), detail::encode_row_value(value)));
   }
-  bool remove(const K& key) { return writable().remove(encode_key(key)); }
+  bool remove(const K& key) { return flag(writable().remove(encode_key(key))); }
   void clear() { static_cast<void>(writable().clear()); }
 
  private:
+  static bool flag(const Result<bool>& done) { return done.value(); }  // it is a Result only with FLOTILLA_API=0
   WriteTable& writable() {
     static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
     return static_cast<WriteTable&>(table_);
@@ -504,3 +505,6 @@ class TableOf {
 };
 
 }  // namespace flotilla
+
+#define FLOTILLA_WANTS_ADD_TYPED
+#include "flotilla/deprecated.hpp"

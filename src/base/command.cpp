@@ -78,8 +78,9 @@ Commands& Commands::add_removing(std::string name, unsigned version, CommandFn r
 Commands& Commands::insert(std::string name, unsigned version, Version added) {
   if (wrong_.empty()) wrong_ = find_wrong(name, version, added.run);
   const auto at = commands_.try_emplace(std::move(name)).first;
+  if (version == 1) firsts_.insert_or_assign(at->first, added.run);
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
-  if (!is_new) replaced_.push_back(command_label(at->first, version));
+  if (!is_new) replaced_set_.insert(replaced_.emplace_back(command_label(at->first, version)));
   return *this;
 }
 

@@ -16,5 +16,7 @@ struct CommandLabel {
 std::string command_label(std::string_view name, unsigned version);
 /// The name is a part of `label`.
 CommandLabel parse_label(std::string_view label);
+/// Version 0.1.0 allowed names such as "transfer@2". They get another "@" at their end, and all others stay as they are.
+std::string name_from_0_1(std::string_view name);
 
 }  // namespace flotilla

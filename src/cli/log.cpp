@@ -53,7 +53,7 @@ std::string line_of(const raft::Entry& entry, std::string_view name, std::span<c
 /// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
 std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted,
                      const Commands& commands) {
-  const std::string label = command_label(command.name, entry.revision + 1u);
+  const std::string label = command_label(command.name, entry.version());
   const bool all = wanted.empty() || command.name == wanted || label == wanted;
   const auto redis = decode_redis_entry(command.name, command.args);
   if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";

@@ -15,6 +15,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "base/command_label.hpp"
 #include "base/default_arithmetic.hpp"
 #include "base/log_sink.hpp"
 #include "db/client_session.hpp"
@@ -40,6 +41,11 @@ void fill_standard_descriptors() {
   int descriptor = 0;
   while (descriptor >= 0 && descriptor <= STDERR_FILENO) descriptor = ::open("/dev/null", O_RDWR | O_CLOEXEC);
   if (descriptor >= 0) ::close(descriptor);
+}
+
+/// Version 0.1.0 reported Options::state_bytes_max as a full disk.
+void as_in_0_1(Error& refusal) {
+  if (refusal == Errc::map_full) refusal = Error(Errc::disk_full, refusal.message());
 }
 
 /// Adds what the system says about this process, in pages.
@@ -179,7 +185,13 @@ std::optional<Error> DbImpl::refuse() const {
 void DbImpl::command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                      const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->command(name, args, std::move(done), call, until);
+  if (!follows_0_1_.load(std::memory_order_relaxed)) return member_->command(name, args, std::move(done), call, until);
+  done.log_sink = &options().log_sink;
+  member::Done translated(Completion([done = std::move(done)](Result<Bytes> result) mutable {
+    if (!result) as_in_0_1(result.error());
+    done(std::move(result));
+  }));
+  member_->command(name_from_0_1(name), args, std::move(translated), call, until);
 }
 
 void DbImpl::barrier(IndexCompletion done, const CallOptions& call) {
@@ -208,6 +220,7 @@ Result<ReadTxn> DbImpl::read_after(Index at_least, const CallOptions& call) {
 
 void DbImpl::change(member::Change change, Done done, const CallOptions& call, files::Cancelled cancelled) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
+  if (follows_0_1_) change.seen.clear();  // a complete list of members counted, whatever its caller had seen
   member_->change(std::move(change), std::move(done), call, std::move(cancelled));
 }
 
@@ -266,6 +279,8 @@ Status DbImpl::status() const {
     status = last_ ? last_->status : member_->status();
   }
   add_memory(status);
+  if (follows_0_1_ && status.refusing) as_in_0_1(*status.refusing);
+  if (follows_0_1_ && !status.next_members.empty()) status.members = status.next_members;
   if (const auto secrets = secrets_.lock()) {
     status.bad_credentials = secrets->problem();
     status.expiring_certificate = secrets->expiring(std::chrono::system_clock::now());

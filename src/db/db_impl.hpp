@@ -2,6 +2,7 @@
 // that would wait for themselves or that come from a forked process.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <filesystem>
 #include <functional>
@@ -67,6 +68,8 @@ class DbImpl {
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
   Result<void> close();
+  /// Makes commands and status() behave as in 0.1.0. See flotilla/api.hpp.
+  void follow_0_1() { follows_0_1_ = true; }
 
  private:
   struct Threads {
@@ -100,6 +103,7 @@ class DbImpl {
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
   std::optional<StreamMux> streams_;
+  std::atomic<bool> follows_0_1_ = false;
   std::mutex copying_mutex_;
   std::weak_ptr<void> copying_;  // guarded by copying_mutex_
   std::mutex close_mutex_;

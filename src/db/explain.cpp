@@ -88,7 +88,7 @@ Result<void> explain_command(member::History& history, const raft::Entry& entry,
                              Explanation& explained) {
   const auto payload = state::decode_command(entry.payload.view());
   if (!payload) return fail(Errc::damaged, fmt::format("command entry {} is malformed", entry.index.value));
-  explained.command = command_label(payload->name, entry.revision + 1u);
+  explained.command = command_label(payload->name, entry.version());
   explained.args.assign(payload->args.begin(), payload->args.end());
   explained.request_id = payload->request.id;
   explained.timer = payload->request.is_timer();

@@ -1,6 +1,6 @@
 # A broken invariant stops the member that met it, or, where developers look on, the process.
 db_args = get_option('broken_invariant') == 'stop' ? ['-DFLOTILLA_STOP_ON_BROKEN_INVARIANT'] : []
-db_lib = static_library('db', 'client_backup.cpp', 'client_feed.cpp', 'client_session.cpp', 'db.cpp', 'db_impl.cpp', 'explain.cpp', 'option_checks.cpp', 'option_names.cpp', 'replay.cpp', 'thread_executor.cpp', 'unsent_backup.cpp', cpp_args: db_args,
+db_lib = static_library('db', 'client_backup.cpp', 'client_feed.cpp', 'client_session.cpp', 'db.cpp', 'db_impl.cpp', 'deprecated.cpp', 'explain.cpp', 'option_checks.cpp', 'option_names.cpp', 'replay.cpp', 'thread_executor.cpp', 'unsent_backup.cpp', cpp_args: db_args,
   override_options: large_units,
   dependencies: [member_dep, client_dep])
 db_dep = declare_dependency(link_with: db_lib, dependencies: [member_dep, client_dep])

@@ -195,6 +195,7 @@ bool must_stay_local(const Options& options) {
 }
 
 Result<void> check_options(Options& options) {
+  if (options.found) options.bootstrap = true;
   if (auto valid = limit_numbers(options); !valid) return valid;
   return check_combinations(options);
 }

@@ -49,6 +49,12 @@ enum class HeaderState : std::uint8_t {
 };
 HeaderState parse_block_header(std::string_view bytes, BlockHeader& header) noexcept;
 
+/// How recovery and reads find the records of a block. Only the conversion of an old log uses another one.
+struct BlockLayout {
+  std::size_t header_bytes = block_header_bytes;
+  HeaderState (*parse)(std::string_view bytes, BlockHeader& header) noexcept = parse_block_header;
+};
+
 /// Rounds `bytes` up to whole sectors.
 constexpr std::uint64_t whole_sectors(std::uint64_t bytes) noexcept {
   return (bytes + sector_bytes - 1) / sector_bytes * sector_bytes;

@@ -464,7 +464,7 @@ Result<void> Log::trim(Index first, Trailing trailing) {
 Result<std::vector<raft::Entry>> Log::read(Index first, std::size_t bytes_max) {
   if (impl_->failure) return fail(*impl_->failure);
   if (first < impl_->map.first_index()) return fail(Errc::not_found, fmt::format("entry {} was trimmed", first.value));
-  LogReader reader(impl_->segments, impl_->map, impl_->end.stream, impl_->options.payload_bytes_max);
+  LogReader reader(impl_->segments, impl_->map, impl_->end.stream, impl_->options);
   return impl_->run([&]() -> Result<std::vector<raft::Entry>> {
     auto entries = reader.read(first, bytes_max);
     if (entries || entries.error() != Errc::damaged) return entries;

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "flotilla/options.hpp"
+#include "log/format.hpp"
 #include "raft/entry.hpp"
 
 namespace flotilla::log {
@@ -26,6 +27,8 @@ struct LogOptions {
   bool creates = true;
   /// Id of a new log, which no other log has. 0: drawn at random.
   std::uint64_t stream_id = 0;
+  /// For walk() and Log::read_only().
+  BlockLayout layout = {};
 };
 
 /// How much of the log a trim keeps although it is not needed. The lower limit applies.

@@ -37,7 +37,7 @@ Result<void> LogReader::read_run(const Mark& mark) {
       const std::uint64_t next = header->offset + whole_sectors(header->bytes);
       header = header_at(buffer, mark.segment, next);
       if (!header) return fail(std::move(header.error()));
-      at = next + block_header_bytes;
+      at = next + layout_.header_bytes;
     }
     Result<raft::Entry> entry = record_at(buffer, mark.segment, at);
     if (!entry) return fail(std::move(entry.error()));
@@ -54,11 +54,11 @@ Result<void> LogReader::read_run(const Mark& mark) {
 }
 
 Result<BlockHeader> LogReader::header_at(ReadBuffer& buffer, std::uint64_t segment, std::uint64_t at) const {
-  Result<std::string_view> bytes = buffer.view(at, block_header_bytes);
+  Result<std::string_view> bytes = buffer.view(at, layout_.header_bytes);
   if (!bytes) return fail(std::move(bytes.error()));
   BlockHeader header;
-  const bool right = parse_block_header(*bytes, header) == HeaderState::valid && header.stream == stream_ &&
-                     header.segment == segment && header.offset == at && header.bytes >= block_header_bytes;
+  const bool right = layout_.parse(*bytes, header) == HeaderState::valid && header.stream == stream_ &&
+                     header.segment == segment && header.offset == at && header.bytes >= layout_.header_bytes;
   if (!right) return fail(segments_.damage(segment, at, "the block that was written there is missing"));
   return header;
 }

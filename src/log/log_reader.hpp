@@ -9,6 +9,7 @@
 #include "flotilla/types.hpp"
 #include "log/format.hpp"
 #include "log/log_map.hpp"
+#include "log/log_options.hpp"
 #include "log/read_buffer.hpp"
 #include "log/segments.hpp"
 #include "raft/entry.hpp"
@@ -20,8 +21,12 @@ namespace flotilla::log {
 class LogReader {
  public:
   /// `stream` is the id that every block of this log carries.
-  LogReader(Segments& segments, const LogMap& map, std::uint64_t stream, std::size_t payload_bytes_max)
-      : segments_(segments), map_(map), stream_(stream), payload_bytes_max_(payload_bytes_max) {}
+  LogReader(Segments& segments, const LogMap& map, std::uint64_t stream, const LogOptions& options)
+      : segments_(segments),
+        map_(map),
+        stream_(stream),
+        payload_bytes_max_(options.payload_bytes_max),
+        layout_(options.layout) {}
 
   /// See Log::read(). Requires: first >= map.first_index().
   Result<std::vector<raft::Entry>> read(Index first, std::size_t bytes_max);
@@ -36,6 +41,7 @@ class LogReader {
   const LogMap& map_;
   const std::uint64_t stream_;
   const std::size_t payload_bytes_max_;
+  const BlockLayout layout_;
 
   Index wanted_;               ///< the next entry to return
   std::size_t bytes_max_ = 0;  ///< of records

@@ -111,10 +111,10 @@ class Walker {
     for (Found& found : segments_) {
       const auto file = open(found.segment.id);
       if (!file) return fail(file.error());
-      Result<std::string> bytes = (*file)->read_at(0, block_header_bytes);
+      Result<std::string> bytes = (*file)->read_at(0, layout_.header_bytes);
       if (!bytes) return fail(std::move(bytes.error()));
       BlockHeader header;
-      const HeaderState state = parse_block_header(*bytes, header);
+      const HeaderState state = layout_.parse(*bytes, header);
       if (state == HeaderState::other_version) return unknown_version(found, 0);
       if (state != HeaderState::valid) continue;
       if (header.segment != found.segment.id || header.offset != 0) {
@@ -133,6 +133,7 @@ class Walker {
 
   // The log creates this file before its first segment and never removes it.
   Result<void> read_synced(SyncedFile file) {
+    if (file == SyncedFile::none) return {};
     const Result<SyncedPosition> synced = read_synced_position(files_, options_.directory);
     if (!synced && synced.error() == Errc::not_found) {
       chain_.lacks_synced = true;
@@ -158,9 +159,9 @@ class Walker {
   // Treats the block at `offset` as the first one of the oldest segment, unless an earlier recovery has cut it off.
   bool begin_within(std::uint64_t offset) {
     const auto file = open(segments_.front().segment.id);
-    const auto bytes = file ? (*file)->read_at(offset, block_header_bytes) : fail(file.error());
+    const auto bytes = file ? (*file)->read_at(offset, layout_.header_bytes) : fail(file.error());
     BlockHeader header;
-    if (!bytes || parse_block_header(*bytes, header) != HeaderState::valid || header.number == 0) return false;
+    if (!bytes || layout_.parse(*bytes, header) != HeaderState::valid || header.number == 0) return false;
     if (chain_.stream == 0) chain_.stream = header.stream;
     segments_.front().first = header;
     begin_offset_ = offset;
@@ -222,11 +223,11 @@ class Walker {
 
   // Returns true if the block is good and belongs to the chain. Otherwise the chain ends here, and broken_ says why.
   Result<bool> walk_block(const Found& in, ReadBuffer& buffer) {
-    Result<std::string_view> head = buffer.view(end_offset_, block_header_bytes);
+    Result<std::string_view> head = buffer.view(end_offset_, layout_.header_bytes);
     if (!head) return fail(std::move(head.error()));
     written_whole_ = false;
     BlockHeader header;
-    switch (parse_block_header(*head, header)) {
+    switch (layout_.parse(*head, header)) {
       case HeaderState::invalid:
         if (head->empty()) return broken("the file ends");
         written_whole_ = !all_zero(*head);
@@ -235,7 +236,7 @@ class Walker {
       case HeaderState::valid: break;
     }
     if (const std::string_view wrong = contradiction(header, in); !wrong.empty()) return damage(in, end_offset_, wrong);
-    const bool fits = header.bytes >= block_header_bytes && header.bytes <= in.segment.bytes &&
+    const bool fits = header.bytes >= layout_.header_bytes && header.bytes <= in.segment.bytes &&
                       whole_sectors(header.bytes) <= in.segment.bytes - end_offset_;
     if (!fits) return broken("the block reaches beyond the end of the file");
     Result<std::string_view> bytes = buffer.view(end_offset_, whole_sectors(header.bytes));
@@ -304,7 +305,7 @@ class Walker {
   }
 
   std::string_view parse_records(const BlockHeader& header, std::string_view bytes) {
-    std::size_t at = block_header_bytes;
+    std::size_t at = layout_.header_bytes;
     std::uint32_t crc = 0;
     for (std::uint32_t count = 0; count < header.records; ++count) {
       raft::Entry entry;
@@ -419,7 +420,7 @@ class Walker {
     FLOTILLA_ASSERT(offset % sector_bytes == 0);
     for (std::size_t at = 0; at < chunk.size(); at += sector_bytes) {
       BlockHeader header;
-      if (parse_block_header(chunk.substr(at), header) != HeaderState::valid) continue;
+      if (layout_.parse(chunk.substr(at), header) != HeaderState::valid) continue;
       if (header.segment != in.segment.id || header.offset != offset + at) continue;
       if (chain_.stream == 0) chain_.stream = header.stream;
       if (header.stream == chain_.stream) durable_through = std::max(durable_through, header.durable_through);
@@ -434,6 +435,7 @@ class Walker {
 
   files::FileSystem& files_;
   const LogOptions& options_;
+  const BlockLayout layout_ = options_.layout;
   std::vector<Found> segments_;
   SyncedPosition synced_;
   Chain chain_;
@@ -467,7 +469,8 @@ Result<std::optional<std::uint64_t>> next_header(files::FileSystem& files, const
 
 }  // namespace
 
-Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const std::string& directory) {
+Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const std::string& directory,
+                                                const BlockLayout& layout) {
   const Result<std::vector<std::string>> names = files.list(directory);
   if (!names) return fail(names.error());
   std::vector<SegmentStart> segments;
@@ -479,10 +482,10 @@ Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const 
     if (!file) return fail(file.error());
     const Result<std::uint64_t> size = (*file)->size();
     if (!size) return fail(size.error());
-    const Result<std::string> head = (*file)->read_at(0, block_header_bytes);
+    const Result<std::string> head = (*file)->read_at(0, layout.header_bytes);
     if (!head) return fail(head.error());
     BlockHeader header;
-    const bool valid = parse_block_header(*head, header) == HeaderState::valid;
+    const bool valid = layout.parse(*head, header) == HeaderState::valid;
     segments.push_back({{*id, *size}, valid ? std::optional(header) : std::nullopt});
   }
   return segments;

@@ -58,10 +58,11 @@ struct SegmentStart {
 };
 
 /// Lists the segments as they are now, oldest first. The log may be in use or damaged.
-Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const std::string& directory);
+Result<std::vector<SegmentStart>> list_segments(files::FileSystem& files, const std::string& directory,
+                                                const BlockLayout& layout = {});
 
-/// Whether a log without the file `synced` is damaged.
-enum class SyncedFile : std::uint8_t { required, optional };
+/// Whether a log without the file `synced` is damaged. `none`: its format has no such file.
+enum class SyncedFile : std::uint8_t { required, optional, none };
 
 /// Errors: `damaged` with the file, the offset and what was found there; version_unsupported; io_error.
 Result<Chain> walk(files::FileSystem& files, const LogOptions& options, SyncedFile synced = SyncedFile::required);

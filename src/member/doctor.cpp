@@ -9,6 +9,9 @@
 
 #include <fmt/format.h>
 
+#include "convert/convert.hpp"
+#include "convert/old_database.hpp"
+#include "convert/old_log.hpp"
 #include "member/absent_members.hpp"
 #include "member/formation_guard.hpp"
 #include "member/other_databases.hpp"
@@ -68,7 +71,13 @@ class Examiner {
       if (auto finished = check_finished(files_, dir(), verb); !finished) return problem("directory", finished.error());
     }
     auto identity = member::read_identity(files_, identity_path(dir()));
+    if (!identity && !found_.live && !options_.for_recovery) {
+      old_ = convert::read_old_identity(files_, dir()).value_or(std::nullopt);
+      if (old_) identity = Identity{old_->cluster_id, old_->node_id, old_->incarnation, {}};
+    }
     if (identity) found_.identity = *identity;
+    if (old_ && old_->is_decided) return then("finishes the conversion from version 0.1.0, which was interrupted");
+    if (old_) then("converts the directory from version 0.1.0, which cannot open it afterwards");
     bool none = !identity && identity.error() == Errc::not_found;
     if (!identity && options_.for_recovery && !found_.live &&
         (none ? !check_unfinished(files_, dir()) : identity.error() == Errc::damaged)) {
@@ -99,8 +108,12 @@ class Examiner {
     found_.start.push_back(fmt::format(text, std::forward<Values>(values)...));
   }
 
+  log::LogOptions log_options() const {
+    return old_ ? convert::old_log_options(log_path(dir())) : log::LogOptions{.directory = log_path(dir())};
+  }
+
   void list_segments() {
-    auto segments = log::list_segments(files_, log_path(dir()));
+    auto segments = log::list_segments(files_, log_path(dir()), log_options().layout);
     if (segments) {
       found_.segments = std::move(*segments);
     } else if (!(segments.error() == Errc::not_found)) {
@@ -146,9 +159,9 @@ class Examiner {
   }
 
   void look_at_log() {
-    const log::LogOptions options{.directory = log_path(dir())};
-    const auto chain =
-        log::walk(files_, options, options_.for_recovery ? log::SyncedFile::optional : log::SyncedFile::required);
+    const log::LogOptions options = log_options();
+    const auto synced = options_.for_recovery ? log::SyncedFile::optional : log::SyncedFile::required;
+    const auto chain = log::walk(files_, options, old_ ? log::SyncedFile::none : synced);
     if (!chain) return problem("log", chain.error());
     log_ = log::Log::read_only(files_, options, *chain);
     found_.log = log_->recovered();
@@ -213,7 +226,9 @@ class Examiner {
     if (!options_.content || !found_.checkpoint) return;
     const auto file = state::open_pages(database(), *found_.checkpoint, files_);
     if (!file) return problem("database", state::with_advice(file.error(), database()));
-    auto content = state::read_unchecked_content(**file, found_.checkpoint->meta);
+    const state::MetaPage& meta = found_.checkpoint->meta;
+    auto content = old_ ? convert::read_old_database(**file, meta).map([](const auto& old) { return old.content; })
+                        : state::read_unchecked_content(**file, meta);
     if (!content) {
       return found_.problems.push_back({"database", state::with_advice(content.error(), database()), start_verifies()});
     }
@@ -226,7 +241,7 @@ class Examiner {
 
   bool start_verifies() const {
     const state::MetaPage& meta = found_.checkpoint->meta;
-    return (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max ||
+    return old_ || (meta.last_page() + 1) * meta.page_bytes() <= options_.verify_bytes_max ||
            files_.exists(state::damage_marker(database())).value_or(true);
   }
 
@@ -371,6 +386,7 @@ class Examiner {
   Examination found_;
   mutable ReadOnlyFiles files_;
   std::unique_ptr<log::Log> log_;
+  std::optional<convert::OldIdentity> old_;  ///< set if the directory is of version 0.1.0
   bool removed_ = false;
 };
 

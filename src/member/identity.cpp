@@ -39,6 +39,12 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
   const std::string_view head = std::string_view(*bytes).substr(0, 12);
   if (!in.ok() || crc32c(in.rest(), crc32c(head)) != crc)
     return fail(Errc::damaged, fmt::format("{}: its checksum is wrong. To continue, {}", path, replace_directory));
+  if (found_version <= 1) {
+    return fail(Errc::version_unsupported,
+                fmt::format("{} is of version 0.1.0. Start its member once with this version, which converts the "
+                            "directory, and then repeat this",
+                            path));
+  }
   if (found_version != version) {
     return fail(Errc::version_unsupported,
                 fmt::format("{} has format version {}, but this program supports only {}. Use the version of Flotilla "

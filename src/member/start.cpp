@@ -15,6 +15,7 @@
 #include "log/recovery.hpp"
 #include "log/synced_position.hpp"
 #include "member/absent_members.hpp"
+#include "member/conversion.hpp"
 #include "member/formation_guard.hpp"
 #include "member/inherited_files.hpp"
 #include "member/other_databases.hpp"
@@ -501,7 +502,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
   for (const std::string_view verb : {"recover", "restore", "replay"}) {
     if (auto finished = check_finished(files, options.data_dir, verb); !finished) return fail(finished.error());
   }
-  const auto identity = member::read_identity(files, identity_path(options.data_dir));
+  const auto identity = read_or_convert_identity(files, options, commands);
   if (!identity && !(identity.error() == Errc::not_found)) return fail(identity.error());
   if (identity && options.bootstrap) {
     log_line(options.log_sink, LogLevel::info, "{} already holds a member; Options::bootstrap is ignored",

@@ -29,8 +29,14 @@ struct Entry {
   std::uint64_t time = 0;  ///< microseconds since the epoch; never decreases along the log
   std::uint32_t crc = 0;   ///< of everything after the crc field of the record; see seal()
   SharedBytes payload;
-  /// Of a command: its version minus 1. 0 for all other types.
+  /// Of a command: its version minus 1. 0 for all other types. Or, for any type, revision_of_0_1.
   std::uint16_t revision = 0;
+
+  /// Marks an entry that version 0.1.0 wrote (state/FORMAT.md#entries-of-010). No command has such a high version.
+  static constexpr std::uint16_t revision_of_0_1 = 0xffff;
+  bool is_of_0_1() const noexcept { return revision == revision_of_0_1; }
+  /// The version of its command.
+  unsigned version() const noexcept { return is_of_0_1() ? 1 : revision + 1u; }
 
   friend bool operator==(const Entry&, const Entry&) = default;
 };

@@ -47,6 +47,12 @@ Error normalised(const Error& error) {
   return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max)};
 }
 
+/// The same by the rules of 0.1.0, which kept every code of the library but one.
+Error normalised_as_in_0_1(const Error& error) {
+  const bool is_kept = error.code().category() == category() && error != Errc::session_full;
+  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max)};
+}
+
 /// Whether the caller has given the call a request id.
 bool is_named(const CommandPayload& payload) {
   return !payload.request.is_timer() && !payload.request.id.empty();
@@ -110,7 +116,8 @@ void Batch::ran(const raft::Entry& entry) {
   applied_.index = entry.index;
   applied_.term = entry.term;
   applied_.time = time_of(entry);
-  applied_.digest = next_digest(applied_.digest, entry.index, effect_);
+  // Members were converted at different entries of 0.1.0. They can only agree if the digest begins after the last one.
+  applied_.digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
   if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
   const bool new_second = applied_.time / second != before / second;
   if (new_second || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
@@ -164,7 +171,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     return BatchStep::done;
   };
   // This comes before the answers to repeated calls, because a member without the command must not answer them either.
-  const unsigned version = entry.revision + 1u;
+  const unsigned version = entry.version();
   const CommandFn* const command = parts_.commands.find(payload.name, version);
   if (command == nullptr) {
     return fail(Errc::unknown_command,
@@ -240,7 +247,7 @@ BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
   if (!ending.result && ending.result.error() == Errc::session_full) {
     answer(call, entry, parts_.sessions.refuse_full(call));
   } else {
-    parts_.sessions.store(call, ending.result, ending.replicated_text);
+    parts_.sessions.store(call, ending.result, ending.replicated_text, ending.is_kept_whole);
     answer(call, entry, std::move(ending.result));
   }
   return BatchStep::done;
@@ -293,10 +300,12 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   const CommandPayload& payload = parts_.command;
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry));
+  if (entry.is_of_0_1()) state_.follow_0_1();
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
   const auto assertions = assertion_failures();
   const auto thrown = [&](std::string_view what) {
+    if (state_.follows_0_1()) return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)));
     // The text of an exception may say little. For example, that of std::stol is "stol".
     std::string text = fmt::format("the command {} threw an exception: {}", payload.name, what);
     return fail(Errc::command_failed, text.substr(0, error_text_bytes_max));
@@ -306,7 +315,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   try {
     static WriteTxn txn;  // static, because a command may keep a reference to it
     ending.result = command(txn, Args(payload.args));
-    if (!ending.result) ending.result = fail(normalised(ending.result.error()));
+    if (!ending.result)
+      ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
   } catch (const std::bad_alloc& exception) {
     ending = {thrown(exception.what()), false, true};
   } catch (const StopMember& exception) {
@@ -331,13 +341,14 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                                            payload.name, entry.index.value, *cannot_run));
   }
   // This error counts, because what the command returned or threw may only be a consequence of it.
-  if (const auto& misuse = state_.misuse()) {
+  if (const auto& misuse = state_.misuse(); misuse && (ending.result || !state_.follows_0_1())) {
     ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message())))};
   }
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
   }
   if (!ending.result) return ending;
+  ending.is_kept_whole = state_.follows_0_1();
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
   return ending;
 }
@@ -348,7 +359,8 @@ Result<void> Batch::check_result(const Bytes& result) const {
     return fail(Errc::command_failed, fmt::format("the result has {} bytes, over the limit of {}", result.size(),
                                                   Sessions::result_bytes_max));
   }
-  if (!parts_.sessions.fits(parts_.command.call.session, result.size())) return fail(Error(Errc::session_full));
+  if (!parts_.sessions.fits(parts_.command.call.session, result.size(), state_.follows_0_1()))
+    return fail(Error(Errc::session_full));
   return {};
 }
 

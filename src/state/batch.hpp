@@ -43,6 +43,7 @@ struct Ending {
   bool replicated_text = true;   ///< false: the text of an exception, which may differ between members
   bool out_of_memory = false;    ///< the command threw std::bad_alloc
   std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
+  bool is_kept_whole = false;    ///< see StoredResult::of()
 };
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.

@@ -56,7 +56,8 @@ class Walk {
         node_bytes_max_(((page_bytes_ - page_header_bytes) / 2 & ~std::size_t{1}) - 2),
         reached_(meta.last_page() + 1) {}
 
-  Result<Content> run() {
+  Result<Content> run(VisitRow visit = {}) {
+    visit_ = std::move(visit);
     content_.txn_id = meta_.txn_id();
     const TreeRecord tables = TreeRecord::of(meta_.main_tree());
     const TreeRecord free_pages = TreeRecord::of(meta_.free_tree());
@@ -71,7 +72,7 @@ class Walk {
     }
     content_.pages = Content::Pages{page_bytes_, first_page + pages_, free_};
     content_.hash = hash_.digest();
-    if (auto done = read_rows(); !done) return fail(done.error());
+    if (auto done = visit_ ? Result<void>() : read_rows(); !done) return fail(done.error());
     return std::move(content_);
   }
 
@@ -165,6 +166,7 @@ class Walk {
   Neighbors neighbors_;
   std::uint64_t pages_ = 0;
   std::uint64_t free_ = 0;
+  VisitRow visit_;  ///< see read_tables()
   Content content_;
   ContentHash hash_;
   bool reserved_ = false;         ///< the walk is in the reserved table
@@ -314,6 +316,7 @@ Result<void> Walk::take(std::uint64_t number, std::string_view key, std::string_
 
 void Walk::take_row(std::uint64_t number, const StoredRow& row, const Place& in) {
   const std::string_view key = row.key;
+  if (visit_) return visit_(key, row.bytes);
   const bool can_be_loaded = key.starts_with(session_prefix) || row.is_usable();
   if (!can_be_loaded || !is_sound_row(key, row.value())) {
     const char* const what = row.is_intact() ? "a row of the reserved table is malformed"
@@ -404,6 +407,11 @@ Result<void> Walk::read_rows() {
 Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta) {
   if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
   return Walk(data_file, meta).run();
+}
+
+Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit) {
+  if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
+  return Walk(data_file, meta).run(std::move(visit));
 }
 
 Result<void> check_checksums(const std::vector<std::string>& damaged) {

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <map>
 #include <optional>
 #include <set>
@@ -61,6 +62,10 @@ struct Content {
 [[nodiscard]] Result<Content> read_content(files::File& data_file, const MetaPage& meta);
 /// Like read_content(), but a wrong checksum is not an error. See Content::damaged_tables.
 [[nodiscard]] Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& meta);
+/// Like read_unchecked_content(), but for a database of any format: it passes the rows of the reserved table to `visit`
+/// as they are stored, and returns only `txn_id`, `tables`, `pages` and `hash`.
+using VisitRow = std::function<void(std::string_view key, std::string_view bytes)>;
+[[nodiscard]] Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit);
 /// Returns Errc::damaged unless the list of damaged tables is empty. The message begins with `wrong_checksum`.
 [[nodiscard]] Result<void> check_checksums(const std::vector<std::string>& damaged);
 

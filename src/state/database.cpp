@@ -13,7 +13,7 @@
 namespace flotilla::detail {
 
 void release(ReadTxnState* state) noexcept {
-  state::Database::end_read(ReadTxnState::Owner(state));
+  if (state->leave()) state::Database::end_read(ReadTxnState::Owner(state));
 }
 
 }  // namespace flotilla::detail

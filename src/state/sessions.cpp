@@ -24,10 +24,10 @@ bool contains(const raft::Configuration& configuration, NodeId id) {
 
 }  // namespace
 
-StoredResult StoredResult::of(std::uint64_t sequence, const Result<Bytes>& result, bool replicated_text) {
+StoredResult StoredResult::of(std::uint64_t sequence, const Result<Bytes>& result, bool replicated_text, bool whole) {
   StoredResult stored;
   stored.sequence = sequence;
-  if (result && result->size() > bytes_max) {
+  if (result && result->size() > bytes_max && !whole) {
     stored.code = static_cast<std::uint16_t>(Errc::already_applied);
   } else if (result) {
     stored.bytes = *result;
@@ -222,19 +222,19 @@ std::optional<Result<Bytes>> Sessions::admit(const CommandPayload& command) {
   return std::nullopt;
 }
 
-bool Sessions::fits(std::uint64_t session, std::size_t bytes) const {
-  if (session == 0 || bytes > StoredResult::bytes_max) return true;
+bool Sessions::fits(std::uint64_t session, std::size_t bytes, bool whole) const {
+  if (session == 0 || (bytes > StoredResult::bytes_max && !whole)) return true;
   const auto at = sessions_.find(session);
   FLOTILLA_ASSERT(at != sessions_.end());
   FLOTILLA_ASSERT(at->second.bytes <= result_bytes_max);
   return bytes <= result_bytes_max - at->second.bytes;
 }
 
-void Sessions::store(const CallId& call, const Result<Bytes>& result, bool replicated_text) {
+void Sessions::store(const CallId& call, const Result<Bytes>& result, bool replicated_text, bool whole) {
   if (call.session == 0) return;
   Session* const session = find(call.session);
   FLOTILLA_ASSERT(session != nullptr);
-  StoredResult stored = StoredResult::of(call.sequence, result, replicated_text);
+  StoredResult stored = StoredResult::of(call.sequence, result, replicated_text, whole);
   if (session->bytes + stored.bytes.size() > result_bytes_max) {
     FLOTILLA_ASSERT(!result);
     stored.bytes.clear();

@@ -33,8 +33,9 @@ struct StoredResult {
   std::uint16_t code = 0;  ///< 0: success; otherwise an Errc
   std::string bytes;       ///< the result, or the error's message if it is the same on all members
 
-  /// `replicated_text`: whether an error's message is the same on all members.
-  static StoredResult of(std::uint64_t sequence, const Result<Bytes>& result, bool replicated_text);
+  /// `replicated_text`: whether an error's message is the same on all members. `whole`: bytes_max does not apply, as
+  /// in 0.1.0.
+  static StoredResult of(std::uint64_t sequence, const Result<Bytes>& result, bool replicated_text, bool whole = false);
   Result<Bytes> result() const;
 };
 
@@ -99,9 +100,9 @@ class Sessions {
   /// run. Forgets the results that the caller acknowledges. Commands without a session always run.
   std::optional<Result<Bytes>> admit(const CommandPayload& command);
   /// Whether the session has room for a result of this size. There is always room for one that is not kept.
-  bool fits(std::uint64_t session, std::size_t bytes) const;
+  bool fits(std::uint64_t session, std::size_t bytes, bool whole = false) const;
   /// Remembers the result of a command for which admit() returned nullopt. Requires: a success fits().
-  void store(const CallId& call, const Result<Bytes>& result, bool replicated_text);
+  void store(const CallId& call, const Result<Bytes>& result, bool replicated_text, bool whole = false);
   /// Remembers that the command was refused because its session is full, and returns that error.
   Result<Bytes> refuse_full(const CallId& call);
 

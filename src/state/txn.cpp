@@ -113,6 +113,13 @@ Range::Iterator Range::begin() & {
   return Iterator(start() ? this : nullptr);
 }
 
+Range::Iterator Range::begin() && {
+  auto kept = std::make_shared<Range>(std::move(*this));
+  Iterator first = kept->begin();
+  first.kept_ = std::move(kept);
+  return first;
+}
+
 bool Range::start() {
   if (only_low_key_) return cursor_.find(low_);
   if (!backward_) return cursor_.seek(low_) && inside();
@@ -183,7 +190,9 @@ bool Table::contains(std::string_view key, std::string_view value) const {
 }
 
 Cursor Table::cursor() const {
-  return Cursor(detail::Owned(new detail::CursorState(&txn(), handle_, kind_)));
+  detail::Owned state(new detail::CursorState(&txn(), handle_, kind_));
+  if (is_shared_) state->keep_open(static_cast<detail::ReadTxnState*>(txn_)->share());
+  return Cursor(std::move(state));
 }
 
 Range Table::range(std::string_view low, std::optional<std::string_view> high) const {
@@ -218,6 +227,15 @@ Range Table::values(std::string_view key) const {
 std::uint64_t Table::size() const {
   detail::TxnState& state = txn();
   return state.size(state.dbi(handle_));
+}
+
+KeptValue::KeptValue(const View& found) : copy_(found ? std::make_shared<const Bytes>(*found) : nullptr) {
+  if (copy_) emplace(*copy_);
+}
+
+TemporaryTable::TemporaryTable(const Table& table)
+    : Table(table), kept_(static_cast<detail::ReadTxnState*>(txn_)->share()) {
+  is_shared_ = true;
 }
 
 // --- WriteTable
@@ -278,6 +296,10 @@ Table ReadTxn::table(std::string_view name) const& {
   FLOTILLA_ASSERT(at->second.created_by <= mdb_txn_id(state.txn()));
   state.will_search(at->second.dbi, at->first);
   return {&state, false, state.use(), at->second.dbi, at->second.kind};
+}
+
+TemporaryTable ReadTxn::table(std::string_view name) const&& {
+  return TemporaryTable(table(name));
 }
 
 std::vector<std::string> ReadTxn::tables() const {

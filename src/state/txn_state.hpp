@@ -101,6 +101,19 @@ class ReadTxnState final : public TxnState {
   /// Changes when the transaction ends. Thread: any.
   std::uint64_t use() const noexcept { return use_.load(std::memory_order_relaxed); }
 
+  /// Keeps the transaction open until the result is destroyed, even if its ReadTxn ends first.
+  std::shared_ptr<ReadTxnState> share() {
+    sharers_.fetch_add(1, std::memory_order_relaxed);
+    return {this, [](ReadTxnState* state) { release(state); }};
+  }
+  /// To be called when the ReadTxn or a result of share() ends. Returns whether it was the last of them.
+  bool leave() noexcept {
+    if (sharers_.load(std::memory_order_acquire) == 0) return true;
+    if (sharers_.fetch_sub(1, std::memory_order_acq_rel) != 0) return false;
+    sharers_.store(0, std::memory_order_relaxed);
+    return true;
+  }
+
   /// The last log entry that the data includes.
   DigestAt applied();
 
@@ -125,6 +138,7 @@ class ReadTxnState final : public TxnState {
   void end() noexcept { use_.store(use() + 1, std::memory_order_relaxed); }  // only one thread writes
 
   std::atomic<std::uint64_t> use_{1};
+  std::atomic<unsigned> sharers_{0};           ///< number of its owners minus 1
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;
   std::optional<DigestAt> applied_;
@@ -148,6 +162,8 @@ class CursorState {
   CursorState(const CursorState&) = delete;
   CursorState& operator=(const CursorState&) = delete;
   ~CursorState();
+
+  void keep_open(std::shared_ptr<ReadTxnState> txn) noexcept { kept_txn_ = std::move(txn); }
 
   bool first() { return arrive(move(MDB_FIRST)); }
   bool last() { return arrive(move(MDB_LAST)); }
@@ -183,8 +199,9 @@ class CursorState {
   bool displaced() const noexcept { return cursor_ == nullptr; }
   bool duplicates() const noexcept { return kind_ == TableKind::sorted_duplicates; }
 
-  TxnState* txn_;              ///< nullptr after the end of the transaction
-  std::uint64_t command_ = 0;  ///< see RunningCommand::number; 0 in a read transaction
+  std::shared_ptr<ReadTxnState> kept_txn_;  // ends after LMDB's cursor
+  TxnState* txn_;                           ///< nullptr after the end of the transaction
+  std::uint64_t command_ = 0;               ///< see RunningCommand::number; 0 in a read transaction
   unsigned handle_;
   TableKind kind_;
   state::lmdb::CursorOwner cursor_;

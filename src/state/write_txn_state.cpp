@@ -82,6 +82,8 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   written_ = {};
   written_bytes_ = 0;
   timers_ = 0;
+  follows_0_1_ = false;
+  term_ = term;
   index_ = index;
   time_ = time;
   // Other databases, and this one after a restore, have the same terms and indexes.
@@ -170,7 +172,7 @@ std::uint64_t WriteTxnState::random() noexcept {
 
 void WriteTxnState::count_write(std::size_t bytes) {
   written_bytes_ += bytes + write_overhead_bytes;
-  if (written_bytes_ <= command_write_bytes_max) return;
+  if (written_bytes_ <= command_write_bytes_max || follows_0_1_) return;
   set_misuse({Errc::command_failed,
               fmt::format("the command wrote more than {} MiB; look for a loop that inserts ahead of itself, or divide "
                           "the work among several commands",

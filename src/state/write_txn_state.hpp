@@ -12,6 +12,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/random.hpp"
@@ -40,6 +41,11 @@ class WriteTxnState final : public TxnState {
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time);
+  /// Makes the rest of the running command follow the rules of 0.1.0 (FORMAT.md#entries-of-010).
+  void follow_0_1() noexcept {
+    if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);
+  }
+  bool follows_0_1() const noexcept { return follows_0_1_; }
   /// Ends the command. Cursors, tables and views that it kept can no longer be used.
   void end_command() noexcept;
   /// The memory for copies of what the running command has read.
@@ -131,6 +137,8 @@ class WriteTxnState final : public TxnState {
   state::WrittenHash written_;
   std::size_t written_bytes_ = 0;  ///< see count_write()
   std::uint64_t timers_ = 0;       ///< number of timers that the command has started
+  bool follows_0_1_ = false;
+  Term term_;
   Index index_;
   std::uint64_t time_ = 0;
   Random random_{0};

@@ -20,7 +20,7 @@ test('shortage',
                 dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
      suite: 'process', timeout: 120)
 test('misuse',
-     executable('test_misuse', 'misuse_test.cpp',
+     executable('test_misuse', 'misuse_test.cpp', 'temporaries_test.cpp',
                 dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
      suite: ['unit', 'threads'], timeout: 120)
 # Also runs the program `flotilla`, python3 and LMDB's tools.

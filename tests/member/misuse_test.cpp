@@ -43,13 +43,10 @@ concept gives_iterator = requires(Walk&& walk) {
   std::forward<Walk>(walk).begin();
 };
 
-// The transaction would end before its table is read.
-static_assert(!reads_table_of_temporary<DB>);
-static_assert(!reads_table_of_value<DB>);
-static_assert(!reads_table_by_star<DB>);
-static_assert(!gives_table<ReadTxn> && !gives_table<const ReadTxn>);
-static_assert(!gives_iterator<Range>);
-// A transaction or range that has a name allows both.
+// Temporaries are kept alive, but a const range cannot move its cursor.
+static_assert(reads_table_of_temporary<DB> && reads_table_of_value<DB> && reads_table_by_star<DB>);
+static_assert(gives_table<ReadTxn> && gives_table<const ReadTxn>);
+static_assert(gives_iterator<Range> && !gives_iterator<const Range>);
 static_assert(gives_table<ReadTxn&> && gives_table<const ReadTxn&>);
 static_assert(gives_iterator<Range&>);
 static_assert(requires(ReadResult & txn) { txn->table("t"); });

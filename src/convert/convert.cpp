@@ -1,0 +1,190 @@
+#include "convert/convert.hpp"
+
+#include <algorithm>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/advice.hpp"
+#include "base/codec.hpp"
+#include "base/crc32c.hpp"
+#include "base/log_sink.hpp"
+#include "convert/old_database.hpp"
+#include "convert/old_log.hpp"
+#include "convert/staged_files.hpp"
+#include "log/synced_position.hpp"
+#include "state/directory.hpp"
+#include "state/loaded.hpp"
+
+namespace flotilla::convert {
+namespace {
+
+constexpr std::uint32_t old_version = 1;
+/// No release opens a directory whose identity has this version, except to finish its conversion.
+constexpr std::uint32_t decided_version = 0;
+
+std::string encode(const OldIdentity& identity) {
+  std::string body;
+  Encoder(body)
+      .u64(identity.cluster_id.high)
+      .u64(identity.cluster_id.low)
+      .u64(identity.node_id.value)
+      .u64(identity.incarnation);
+  std::string bytes;
+  Encoder out(bytes);
+  out.raw("FLOTNODE").u32(identity.is_decided ? decided_version : old_version);
+  out.u32(crc32c(body, crc32c(bytes))).raw(body);
+  return bytes;
+}
+
+bool is_segment(const std::string& name) {
+  return log::segment_id(name).has_value();
+}
+
+/// Removes the staged files in the directories of the log and of the database.
+Result<void> discard_staged(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  StagedFiles staged(files);
+  for (const std::filesystem::path& directory : {data_dir / "log", data_dir / "state"}) {
+    const auto names = staged.list(directory);
+    if (!names) return fail(names.error());
+    for (const std::string& name : *names) {
+      if (auto removed = staged.remove(directory / name); !removed) return removed;
+    }
+  }
+  return {};
+}
+
+/// Step 1. Version 0.1.0 finds what it found before, whenever this ends.
+Result<void> stage(files::FileSystem& files, const Options& options, const Commands& commands) {
+  const std::string log_directory = options.data_dir / "log";
+  const auto chain = walk_old_log(files, log_directory);
+  if (!chain) return fail(chain.error());
+  if (chain->number == 0) {  // the new log would look sound
+    return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
+                                           "could vote twice. To continue, {}",
+                                           log_directory, replace_directory));
+  }
+  const auto found = state::Directory::look(options.data_dir, files);
+  if (!found) return fail(found.error());
+  const std::filesystem::path database = options.data_dir / fmt::format("state.{}", found->number);
+  const auto checkpoint = state::checkpoint_of(database, files);
+  if (!checkpoint) return fail(checkpoint.error());
+  // Version 0.1.0 may have run since an earlier attempt.
+  if (auto discarded = discard_staged(files, options.data_dir); !discarded) return discarded;
+  // Opening the new log syncs the data directory, so the link to the database cannot go back later.
+  const Index applied = *checkpoint ? (*checkpoint)->index : Index{};
+  if (auto staged = stage_log(files, log_directory, *chain, options.segment_bytes, applied, commands); !staged) {
+    return staged;
+  }
+  if (chain->torn) {
+    log_line(options.log_sink, LogLevel::info,
+             "the log ends with an incomplete write after entry {}, which is left out", chain->map.last_index().value);
+  }
+  return *checkpoint ? stage_database(files, database, **checkpoint) : Result<void>();
+}
+
+/// Gives a staged file its final name, unless it has that already.
+Result<void> publish(files::FileSystem& files, const std::string& path) {
+  auto renamed = files.rename(StagedFiles::staged(path), path);
+  return renamed || renamed.error() == Errc::not_found ? Result<void>() : renamed;
+}
+
+Result<void> remove_old_segments(files::FileSystem& files, const std::string& directory) {
+  const auto names = files.list(directory);
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    if (!is_segment(name)) continue;
+    if (auto removed = files.remove(std::filesystem::path(directory) / name); !removed) return removed;
+  }
+  return files.sync_directory(directory);
+}
+
+/// Steps 3 to 5. Each may be repeated. Each also syncs what the step before it did, which may have been in a process that
+/// was killed.
+Result<void> finish(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  if (auto synced = files.sync_directory(data_dir); !synced) return synced;
+  const std::filesystem::path directory = data_dir / "log";
+  // Old and new segments have the same names. The file `synced` says which of them those in the directory are.
+  const std::string synced_path = log::synced_position_path(directory);
+  StagedFiles staged(files);
+  const auto has_old_segments = staged.exists(synced_path);
+  if (!has_old_segments) return fail(has_old_segments.error());
+  if (*has_old_segments) {
+    if (auto removed = remove_old_segments(files, directory); !removed) return removed;
+    if (auto published = publish(files, synced_path); !published) return published;
+  }
+  if (auto synced = files.sync_directory(directory); !synced) return synced;
+  const auto names = staged.list(directory);
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) {
+    if (auto published = publish(files, directory / name); !published) return published;
+  }
+  if (auto synced = files.sync_directory(directory); !synced) return synced;
+  if (auto published = publish(files, state::checkpoint_path(data_dir / "state")); !published) return published;
+  return files.sync_directory(data_dir / "state");
+}
+
+tl::unexpected<Error> not_converted(const std::filesystem::path& data_dir, const Error& why, std::string_view state) {
+  return fail(Error(why.code(), fmt::format("{} is of version 0.1.0, and could not be converted: {}. {}",
+                                            data_dir.string(), why.message(), state)));
+}
+
+}  // namespace
+
+Result<std::optional<OldIdentity>> read_old_identity(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  const auto bytes = files::read_file(files, data_dir / "node");
+  if (!bytes && bytes.error() != Errc::not_found) return fail(bytes.error());
+  if (!bytes) return std::nullopt;
+  Decoder in(*bytes);
+  OldIdentity identity;
+  static_cast<void>(in.raw(8));
+  identity.is_decided = in.u32() == decided_version;
+  static_cast<void>(in.u32());
+  identity.cluster_id.high = in.u64();
+  identity.cluster_id.low = in.u64();
+  identity.node_id.value = in.u64();
+  identity.incarnation = in.u64();
+  if (encode(identity) != *bytes) return std::nullopt;  // this checks the magic, the version and the checksum
+  return identity;
+}
+
+Result<void> convert(files::FileSystem& files, const Options& options, const Commands& commands,
+                     const OldIdentity& identity) {
+  const std::filesystem::path& data_dir = options.data_dir;
+  log_line(options.log_sink, LogLevel::warning, "converting {} from version 0.1.0, which cannot open it afterwards",
+           data_dir.string());
+  Result<void> done;
+  if (!identity.is_decided) {
+    if (auto staged = stage(files, options, commands); !staged) {
+      static_cast<void>(discard_staged(files, data_dir));  // their space may be what the disk lacks
+      return not_converted(data_dir, staged.error(), "For version 0.1.0, the directory is as it was");
+    }
+    OldIdentity decided = identity;
+    decided.is_decided = true;
+    done = files::write_file_durably(files, data_dir / "node", encode(decided));  // step 2
+  }
+  if (done) done = finish(files, data_dir);
+  if (done) return {};
+  return not_converted(data_dir, done.error(), "Nothing is lost: remove the cause, and start this program again");
+}
+
+Result<void> clear_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  const std::filesystem::path directory = data_dir / "log";
+  const auto names = files.list(directory);
+  if (!names) return names.error() == Errc::not_found ? Result<void>() : fail(names.error());
+  if (std::ranges::none_of(*names, is_segment) || std::ranges::count(*names, "synced") > 0) return {};
+  // Anything else is left to the checks of a start. To this walk, a log of today is nothing but a torn tail.
+  const auto chain = walk_old_log(files, directory);
+  if (!chain || chain->torn || chain->map.last_index() > Index{1}) return {};
+  if (!state::Directory::check_removable(data_dir, files)) return {};
+  for (auto name = names->rbegin(); name != names->rend(); ++name) {  // what is left is always the start of a log
+    if (!is_segment(*name)) continue;
+    if (auto removed = files.remove(directory / *name); !removed) return removed;
+    if (auto synced = files.sync_directory(directory); !synced) return synced;
+  }
+  return {};
+}
+
+}  // namespace flotilla::convert

@@ -1,0 +1,38 @@
+// Converts a data directory of version 0.1.0 to today's formats. FORMAT.md has the old formats, the steps, and what a
+// crash leaves after each of them.
+#pragma once
+
+#include <cstdint>
+#include <filesystem>
+#include <optional>
+
+#include "files/file.hpp"
+#include "flotilla/command.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "flotilla/types.hpp"
+
+namespace flotilla::convert {
+
+/// What the file `node` of a directory says that is not converted yet.
+struct OldIdentity {
+  ClusterId cluster_id;
+  NodeId node_id;
+  std::uint64_t incarnation = 0;
+  bool is_decided = false;  ///< a conversion has passed the step after which it can only be finished
+};
+
+/// Returns nullopt if the file is missing, damaged, or of another version.
+[[nodiscard]] Result<std::optional<OldIdentity>> read_old_identity(files::FileSystem& files,
+                                                                   const std::filesystem::path& data_dir);
+
+/// Converts the log and the database in Options::data_dir, or finishes that. The caller then writes the file `node` in
+/// today's format. After an error, the call may be repeated, and its message says whether 0.1.0 can still open the
+/// directory. Requires: this process has locked the directory.
+[[nodiscard]] Result<void> convert(files::FileSystem& files, const Options& options, const Commands& commands,
+                                   const OldIdentity& identity);
+
+/// For a directory without the file `node`: removes the log, if an interrupted first start of 0.1.0 has left it.
+[[nodiscard]] Result<void> clear_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir);
+
+}  // namespace flotilla::convert

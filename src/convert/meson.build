@@ -1,0 +1,4 @@
+convert_lib = static_library('convert', 'convert.cpp', 'old_database.cpp', 'old_log.cpp',
+  dependencies: [log_dep, state_dep])
+convert_dep = declare_dependency(link_with: convert_lib, dependencies: [log_dep, state_dep])
+flotilla_parts += convert_lib

@@ -1,0 +1,24 @@
+#include "member/conversion.hpp"
+
+#include "convert/convert.hpp"
+#include "member/start.hpp"
+
+namespace flotilla::member {
+
+Result<Identity> read_or_convert_identity(files::FileSystem& files, const Options& options, const Commands& commands) {
+  auto identity = read_identity(files, identity_path(options.data_dir));
+  if (!identity && identity.error() == Errc::not_found) {
+    if (auto cleared = convert::clear_unfinished(files, options.data_dir); !cleared) return fail(cleared.error());
+  }
+  if (identity || identity.error() != Errc::version_unsupported) return identity;
+  const auto old = convert::read_old_identity(files, options.data_dir);
+  if (!old) return fail(old.error());
+  if (!*old) return identity;
+  if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
+  if (auto converted = convert::convert(files, options, commands, **old); !converted) return fail(converted.error());
+  // The other members accept a run that does not remember the earlier ones (services::follows).
+  const Identity converted{(*old)->cluster_id, (*old)->node_id, (*old)->incarnation, {}};
+  return write_identity(files, identity_path(options.data_dir), converted).map([&] { return converted; });
+}
+
+}  // namespace flotilla::member

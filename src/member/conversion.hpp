@@ -1,0 +1,16 @@
+// Where a start meets a directory of version 0.1.0. The folder `convert` does the work.
+#pragma once
+
+#include "files/file.hpp"
+#include "flotilla/command.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "member/identity.hpp"
+
+namespace flotilla::member {
+
+/// Like read_identity(), but first converts a directory of version 0.1.0. Requires: this process has locked it.
+[[nodiscard]] Result<Identity> read_or_convert_identity(files::FileSystem& files, const Options& options,
+                                                        const Commands& commands);
+
+}  // namespace flotilla::member
