@@ -232,6 +232,7 @@ class Newest(Golden):
 
 def load_tests(loader, *_):
     archives = sorted(SETS.glob('*.tar.xz'), key=lambda file: [int(part) for part in re.findall(r'\d+', file.name)])
+    archives.remove(SETS / '0.1.0.tar.xz')  # it had no server, so conversion_test.cpp opens this set
     kinds = {**dict.fromkeys(archives, Golden), archives[-1]: Newest}
     cases = (type(file.name, (kind, unittest.TestCase), {'archive': file}) for file, kind in kinds.items())
     return unittest.TestSuite(map(loader.loadTestsFromTestCase, cases))

@@ -4,3 +4,10 @@ if lua_dep.found()
 endif
 # This build plays both parts here, so that `./dev upgrade` still works when a release needs it.
 test('formats_upgrade', find_program('upgrade.py'), args: [flotilla_program, flotilla_program], suite: 'release', timeout: 300)
+configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)  # for the next test
+test('formats_conversion',
+     executable('test_conversion', 'conversion_test.cpp', 'conversion_crash_test.cpp', objects: memory_files,
+                link_with: standard_lib, include_directories: lib_include, dependencies: [db_dep, test_dep]),
+     suite: 'release', timeout: 300)
+test('formats_programs', find_program('programs_test.py'), args: [meson.project_build_root(), cpp.cmd_array()],
+     depends: [flotilla_lib, flotilla_testing_lib, flotilla_program], suite: 'release', timeout: 1200, priority: 1)

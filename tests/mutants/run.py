@@ -114,6 +114,7 @@ def checks(seeds):
         Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
         Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
         Check("usage", program, times=2, script="tests/cli/usage_test.py"),
+        Check("conversion", "tests/formats/test_conversion"),
         Check("misuse", "tests/member/test_misuse", times=2),
         Check("space", "tests/member/test_space", times=2),
         Check("shortage", "tests/member/test_shortage", times=2),
