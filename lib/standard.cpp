@@ -47,7 +47,9 @@ Result<Bytes> put(WriteTxn& txn, const Args& args) {
 
 Result<Bytes> put_if_absent(WriteTxn& txn, const Args& args) {
   if (auto ok = args.expect(3); !ok) return fail(ok.error());
-  return flag(txn.table(args[0]).insert(args[1], args[2]));
+  // By the rules of 0.1.0, an exception would hide why the write is not allowed.
+  WriteTable table = txn.table(args[0]);
+  return detail::Api0::insert(table, args[1], args[2]).map(flag);
 }
 
 /// The arguments of cas and compare_and_swap. With three arguments, the key must not exist; with four, it must have a

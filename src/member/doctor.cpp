@@ -71,10 +71,9 @@ class Examiner {
       if (auto finished = check_finished(files_, dir(), verb); !finished) return problem("directory", finished.error());
     }
     auto identity = member::read_identity(files_, identity_path(dir()));
-    if (!identity && !found_.live && !options_.for_recovery) {
-      old_ = convert::read_old_identity(files_, dir()).value_or(std::nullopt);
-      if (old_) identity = Identity{old_->cluster_id, old_->node_id, old_->incarnation, {}};
-    }
+    if (!identity) old_ = convert::read_old_identity(files_, dir()).value_or(std::nullopt);
+    if (old_ && (found_.live || options_.for_recovery)) return problem("identity", identity.error());
+    if (old_) identity = Identity{old_->cluster_id, old_->node_id, old_->incarnation, {}};
     if (identity) found_.identity = *identity;
     if (old_ && old_->is_decided) return then("finishes the conversion from version 0.1.0, which was interrupted");
     if (old_) then("converts the directory from version 0.1.0, which cannot open it afterwards");

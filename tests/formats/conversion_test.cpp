@@ -127,6 +127,9 @@ TEST_CASE("a closed and a killed directory of 0.1.0 open whole, and go on by tod
     const member::Examination before = member::examine(options.data_dir, {});
     REQUIRE(before.sound());
     CHECK(before.start.front().starts_with("converts"));
+    const auto unusable = member::examine(options.data_dir, {.for_recovery = true}).problems;
+    REQUIRE(unusable.size() == 1);  // it must not call the log damaged
+    CHECK(unusable.front().error == Errc::version_unsupported);
     CHECK((files_in(dir.path()) == untouched));
 
     DB db = DB::open(options, todays_commands()).value();

@@ -123,6 +123,9 @@ void commands(const std::filesystem::path& directory) {
   StandardDB tables(db);
   tables.put("redis:mine", "k", "v");
   if (const auto removed = tables.compare_and_remove("redis:mine", "k", "v")) say("redis", *removed);
+  say("not allowed", code_of(tables.put("__t", "k", "v")), code_of(tables.put_if_absent("__t", "k", "v")),
+      code_of(tables.compare_and_swap("t", "", std::nullopt, "v")), code_of(tables.remove("__t", "k")),
+      code_of(tables.compare_and_remove("__t", "k", "v")));
   say("conditions", bool(tables.remove("t", "missing")), bool(decode_flag(db.command("remove", {"t", "a"}).get())));
   say("read", db.read().and_then([&](const ReadTxn& txn) { return db.read(txn.index()); }).has_value());
   db.close();
