@@ -16,6 +16,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <span>
@@ -219,10 +220,10 @@ class Commands {
   }
 #else
   FLOTILLA_AS_IN_0_1 const std::map<std::string, CommandFn, std::less<>>& all() const noexcept {
-    return firsts_;
+    return firsts();
   }
   FLOTILLA_AS_IN_0_1 const std::set<std::string, std::less<>>& replaced() const noexcept {
-    return replaced_set_;
+    return replaced_set();
   }
 #endif
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
@@ -231,13 +232,15 @@ class Commands {
 
  private:
   const Version* version_of(std::string_view name, unsigned version) const;
+  // For FLOTILLA_API=0.
+  const std::map<std::string, CommandFn, std::less<>>& firsts() const noexcept;
+  const std::set<std::string, std::less<>>& replaced_set() const noexcept;
 
   std::map<std::string, Versions, std::less<>> commands_;
   std::vector<std::string> replaced_;
-  std::string wrong_;  ///< what is invalid; empty if nothing is
-  // For FLOTILLA_API=0:
-  std::map<std::string, CommandFn, std::less<>> firsts_;  ///< version 1 of each command
-  std::set<std::string, std::less<>> replaced_set_;
+  /// All other fields. Programs that were compiled for 1.0.0 leave no room for them in the object itself.
+  struct Rest;
+  std::unique_ptr<Rest> rest_;  ///< nullptr until a command is added
 };
 
 }  // namespace flotilla

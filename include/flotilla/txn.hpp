@@ -179,12 +179,24 @@ class Range {
     friend class Range;
     explicit Iterator(Range* range) : range_(range) {}
     Range* range_;
-    std::shared_ptr<Range> kept_;  ///< set if the Range was a temporary
+  };
+
+  /// The iterator of a temporary Range, which it keeps.
+  class KeepingIterator : public Iterator {
+   public:
+    explicit KeepingIterator(std::shared_ptr<Range> range) : Iterator(range->begin()), kept_(std::move(range)) {}
+    using Iterator::operator++;
+    KeepingIterator& operator++() {
+      Iterator::operator++();
+      return *this;
+    }
+
+   private:
+    std::shared_ptr<Range> kept_;
   };
 
   Iterator begin() &;
-  /// The iterator of a temporary Range keeps that Range.
-  Iterator begin() &&;
+  KeepingIterator begin() &&;
   /// A loop moves the cursor of its Range, which therefore must not be const.
   Iterator begin() const& = delete;
   static std::default_sentinel_t end() { return {}; }
@@ -249,7 +261,6 @@ class Table {
   unsigned handle_;
   TableKind kind_;
   bool in_command_;
-  bool is_shared_ = false;  ///< its cursors keep its read transaction open
 };
 
 /// The result of a write. It is the only Result that may be ignored without a warning, because a failed write fails its
@@ -365,7 +376,9 @@ class TemporaryTable : public Table {
 /// Move-only.
 ///
 /// Reads take place in the caller's thread, directly in the mapped database file. Any thread may use a ReadTxn, but
-/// only one at a time. It may outlive DB::close() and the DB itself.
+/// only one at a time. It may outlive DB::close() and the DB itself. The file lock.mdb then protects it from other
+/// processes. A process loses that lock if it opens and closes the file, for example to copy its own directory. Another
+/// process can then open the directory, and change what the transaction sees.
 ///
 /// End it soon. While it is open, the space of old data that it sees cannot be reused, so the database file grows.
 /// Status::oldest_reader_age and Status::pinned_bytes show this.
@@ -453,6 +466,9 @@ class WriteTxn {
   /// the meantime. If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database.
   /// If the command that calls schedule() fails, there is no timer. For "never", start none: a time such as
   /// sys_seconds::max() overflows when it becomes a LogTime.
+  ///
+  /// The earliest timers run first. For "as soon as possible", use time(), because an earlier time overtakes other
+  /// timers. While one timer waits for a voter, others can be about 100 ms late, or more if very many wait.
   ///
   /// The result is discarded. If the timer's command fails, its writes are rolled back, and Options::log_sink gets a
   /// warning. The command may start a new timer itself. As long as a voter lacks the command, the timer waits.

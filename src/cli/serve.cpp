@@ -37,7 +37,9 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
-SIGINT and SIGTERM end the member cleanly. Log lines go to standard error.
+SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
+Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
+come from a pipe, and the start then waits for its writer.
 
 A file for --config is in the TOML format, with a line for each option:
   http = true
@@ -107,7 +109,11 @@ Options options_of(const ServeWords& words) {
   options.service_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
   options.connections_max = words.connections + 64;         // places that only members can take
   options.connections_per_address_max = words.connections;  // all clients may be on one machine, or behind a proxy
-  options.log_sink = log_to_stderr;
+  options.log_sink = [opener = std::this_thread::get_id()](LogLevel level, std::string_view line) {
+    log_to_stderr(level, line);
+    // A start names the command that has ended the last run, and then runs it again. The line must be out by then.
+    if (level >= LogLevel::warning && std::this_thread::get_id() == opener) finish_printing(stderr);
+  };
   return options;
 }
 

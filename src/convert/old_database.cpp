@@ -13,11 +13,13 @@
 #include "state/environment.hpp"
 #include "state/loaded.hpp"
 #include "state/rows.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::convert {
 namespace {
 
 constexpr std::uint32_t old_format = 1;
+constexpr unsigned refusals_max = 8;  ///< see state::commit_writes()
 
 /// Converts the value of a row, and notes in `content` what it says. Returns false if the row is malformed.
 bool convert_row(std::string_view key, std::string& value, state::Content& content) {
@@ -50,15 +52,21 @@ bool convert_row(std::string_view key, std::string& value, state::Content& conte
 
 /// LMDB copies each page that a transaction changes. So this one cannot touch a page of the transaction before it.
 Result<void> write_rows(const state::Environment& environment, const std::map<std::string, std::string>& rows) {
-  auto txn = state::lmdb::Txn::begin_write(environment.handle());
-  if (!txn) return fail(txn.error());
-  MDB_dbi reserved = 0;
-  int code = mdb_dbi_open(txn->get(), state::reserved_table, 0, &reserved);
-  for (auto row = rows.begin(); code == 0 && row != rows.end(); ++row) {
-    code = state::Rows(txn->get(), reserved).put(row->first, row->second);
+  constexpr std::string_view doing = "convert the reserved table";
+  for (unsigned refusals = 0; refusals < refusals_max; ++refusals) {
+    auto txn = state::lmdb::Txn::begin_write(environment.handle());
+    if (!txn) return fail(txn.error());
+    MDB_dbi reserved = 0;
+    int code = mdb_dbi_open(txn->get(), state::reserved_table, 0, &reserved);
+    for (auto row = rows.begin(); code == 0 && row != rows.end(); ++row) {
+      code = state::Rows(txn->get(), reserved).put(row->first, row->second);
+    }
+    if (code != 0) return fail(state::lmdb::error_of(code, doing));
+    const auto committed = state::commit_writes(*txn, reserved, refusals);
+    if (!committed) return fail(committed.error());
+    if (*committed) return {};
   }
-  if (code != 0) return fail(state::lmdb::error_of(code, "convert the reserved table"));
-  return txn->commit();
+  return fail(state::lmdb::error_of(MDB_PAGE_FULL, doing));
 }
 
 }  // namespace

@@ -21,6 +21,7 @@
 #include "state/rows.hpp"
 #include "state/space.hpp"
 #include "state/timers.hpp"
+#include "state/writes.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -82,7 +83,7 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   FLOTILLA_ASSERT(outcomes_.empty());
   outcomes_.reserve(entries.size());
   auto ran = run(entries);
-  if (ran && *ran == BatchStep::done) ran = commit().map([] { return BatchStep::done; });
+  if (ran && *ran == BatchStep::done) ran = commit();
   if (ran) return ran;
   // A first part may fit into the map. Then a checkpoint makes room for the rest. Likewise, the entries before an unknown
   // command can be applied.
@@ -200,6 +201,9 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
     if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
     if (*before) return finish(entry, std::move(**before));
   }
+  if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
+    return execute(*command, entry, skipped_error(payload.name, entry.index));
+  }
   return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
 }
 
@@ -302,7 +306,10 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   state_.begin_command(entry.term, entry.index, time_of(entry));
   if (entry.is_of_0_1()) state_.follow_0_1();
   parts_.running.command.store(&command, std::memory_order_relaxed);
+  parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
+  CommandTrace* const trace = parts_.safeguards.trace.get();
+  if (trace != nullptr) trace->begin(entry, payload.name);
   const auto assertions = assertion_failures();
   const auto thrown = [&](std::string_view what) {
     if (state_.follows_0_1()) return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)));
@@ -328,6 +335,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   }
   ending.copied_bytes = state_.copied_bytes();
   state_.end_command();
+  if (trace != nullptr) trace->end();
   parts_.running.index.store(0, std::memory_order_release);
   // A failed assertion of the library throws an exception, which the command may have caught.
   if (assertion_failures() != assertions) {
@@ -404,19 +412,24 @@ Result<void> Batch::write_rows() {
   return {};
 }
 
-Result<void> Batch::commit() {
-  if (auto written = write_rows(); !written) return written;
+Result<BatchStep> Batch::commit() {
+  if (auto written = write_rows(); !written) return fail(written.error());
   if (parts_.requests.take_damage()) {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
   const bool made_tables = state_.made_tables();
   if (made_tables) parts_.database.announce(txn_.id());
-  if (auto committed = txn_.commit(); !committed) {
+  unsigned& refusals = parts_.earlier_runs.refused_commits;
+  const auto committed = commit_writes(txn_, parts_.database.environment().reserved(), refusals);
+  if (!committed || !*committed) {
     if (made_tables) parts_.database.withdraw();
-    return committed;
+    if (!committed) return fail(committed.error());
+    ++refusals;
+    return BatchStep::again;
   }
+  refusals = 0;
   if (made_tables) parts_.database.publish(state_.staged_catalog());
-  return {};
+  return BatchStep::done;
 }
 
 Result<void> Batch::abort() {

@@ -113,11 +113,8 @@ Range::Iterator Range::begin() & {
   return Iterator(start() ? this : nullptr);
 }
 
-Range::Iterator Range::begin() && {
-  auto kept = std::make_shared<Range>(std::move(*this));
-  Iterator first = kept->begin();
-  first.kept_ = std::move(kept);
-  return first;
+Range::KeepingIterator Range::begin() && {
+  return KeepingIterator(std::make_shared<Range>(std::move(*this)));
 }
 
 bool Range::start() {
@@ -191,7 +188,8 @@ bool Table::contains(std::string_view key, std::string_view value) const {
 
 Cursor Table::cursor() const {
   detail::Owned state(new detail::CursorState(&txn(), handle_, kind_));
-  if (is_shared_) state->keep_open(static_cast<detail::ReadTxnState*>(txn_)->share());
+  auto* const reader = in_command_ ? nullptr : static_cast<detail::ReadTxnState*>(txn_);
+  if (reader != nullptr && reader->is_shared()) state->keep_open(reader->share());
   return Cursor(std::move(state));
 }
 
@@ -234,9 +232,7 @@ KeptValue::KeptValue(const View& found) : copy_(found ? std::make_shared<const B
 }
 
 TemporaryTable::TemporaryTable(const Table& table)
-    : Table(table), kept_(static_cast<detail::ReadTxnState*>(txn_)->share()) {
-  is_shared_ = true;
-}
+    : Table(table), kept_(static_cast<detail::ReadTxnState*>(txn_)->share()) {}
 
 // --- WriteTable
 

@@ -117,6 +117,7 @@ void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi rese
   fault_.reset();
   fault_code_ = 0;
   applied_.reset();
+  is_shared_ = false;
   fork_generation_ = fork_generation();
   reserved_ = reserved;
   database_ = std::move(database);
@@ -142,8 +143,7 @@ void ReadTxnState::forget_trees() noexcept {
 }
 
 state::MappedTree ReadTxnState::tree_of(std::string_view name) {
-  constexpr MDB_dbi main_table = 1;  // LMDB's own table, which has a record for each other one
-  const auto record = get(main_table, name);
+  const auto record = get(state::lmdb::main_table, name);
   if (!record || record->size() != state::tree_record_bytes) return {};
   const auto tree = state::TreeRecord::of(*record);
   const state::Environment& env = database_->environment();

@@ -103,9 +103,12 @@ class ReadTxnState final : public TxnState {
 
   /// Keeps the transaction open until the result is destroyed, even if its ReadTxn ends first.
   std::shared_ptr<ReadTxnState> share() {
+    is_shared_ = true;
     sharers_.fetch_add(1, std::memory_order_relaxed);
     return {this, [](ReadTxnState* state) { release(state); }};
   }
+  /// Whether share() was called. Its cursors then keep the transaction open, too.
+  bool is_shared() const noexcept { return is_shared_; }
   /// To be called when the ReadTxn or a result of share() ends. Returns whether it was the last of them.
   bool leave() noexcept {
     if (sharers_.load(std::memory_order_acquire) == 0) return true;
@@ -138,6 +141,7 @@ class ReadTxnState final : public TxnState {
   void end() noexcept { use_.store(use() + 1, std::memory_order_relaxed); }  // only one thread writes
 
   std::atomic<std::uint64_t> use_{1};
+  bool is_shared_ = false;
   std::atomic<unsigned> sharers_{0};           ///< number of its owners minus 1
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;

@@ -10,4 +10,4 @@ test('formats_conversion',
                 link_with: standard_lib, include_directories: lib_include, dependencies: [db_dep, test_dep]),
      suite: 'release', timeout: 300)
 test('formats_programs', find_program('programs_test.py'), args: [meson.project_build_root(), cpp.cmd_array()],
-     depends: [flotilla_lib, flotilla_testing_lib, flotilla_program], suite: 'release', timeout: 1200, priority: 1)
+     depends: [flotilla_lib, flotilla_testing_lib, flotilla_shared, flotilla_program], suite: 'release', timeout: 1200, priority: 1)
