@@ -52,10 +52,21 @@ std::string find_wrong(std::string_view name, unsigned version, const CommandFn&
 
 }  // namespace
 
+struct Commands::Rest {
+  std::string wrong;                                     ///< what is invalid; empty if nothing is
+  std::map<std::string, CommandFn, std::less<>> firsts;  ///< version 1 of each command
+  std::set<std::string, std::less<>> replaced;
+};
+
 Commands::Commands() = default;
-Commands::Commands(const Commands&) = default;
+Commands::Commands(const Commands& other)
+    : commands_(other.commands_),
+      replaced_(other.replaced_),
+      rest_(other.rest_ ? std::make_unique<Rest>(*other.rest_) : nullptr) {}
 Commands::Commands(Commands&&) noexcept = default;
-Commands& Commands::operator=(const Commands&) = default;
+Commands& Commands::operator=(const Commands& other) {
+  return *this = Commands(other);
+}
 Commands& Commands::operator=(Commands&&) noexcept = default;
 Commands::~Commands() = default;
 
@@ -76,10 +87,12 @@ Commands& Commands::add_removing(std::string name, unsigned version, CommandFn r
 }
 
 Commands& Commands::insert(std::string name, unsigned version, Version added) {
-  if (wrong_.empty()) wrong_ = find_wrong(name, version, added.run);
+  if (!rest_) rest_ = std::make_unique<Rest>();
+  if (rest_->wrong.empty()) rest_->wrong = find_wrong(name, version, added.run);
   const auto at = commands_.try_emplace(std::move(name)).first;
+  if (version == 1) rest_->firsts.insert_or_assign(at->first, added.run);
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
-  if (!is_new) replaced_.push_back(command_label(at->first, version));
+  if (!is_new) rest_->replaced.insert(replaced_.emplace_back(command_label(at->first, version)));
   return *this;
 }
 
@@ -95,6 +108,16 @@ const Commands::Version* Commands::version_of(std::string_view name, unsigned ve
   if (versions == commands_.end()) return nullptr;
   const auto at = versions->second.find(version);
   return at == versions->second.end() ? nullptr : &at->second;
+}
+
+const std::map<std::string, CommandFn, std::less<>>& Commands::firsts() const noexcept {
+  static const Rest none;
+  return (rest_ ? *rest_ : none).firsts;
+}
+
+const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcept {
+  static const Rest none;
+  return (rest_ ? *rest_ : none).replaced;
 }
 
 std::size_t Commands::size() const noexcept {
@@ -123,7 +146,7 @@ std::vector<CommandInfo> Commands::describe() const {
 }
 
 Result<void> Commands::check() const {
-  if (!wrong_.empty()) return fail(Errc::invalid_argument, wrong_);
+  if (rest_ && !rest_->wrong.empty()) return fail(Errc::invalid_argument, rest_->wrong);
   std::size_t count = 0;
   for (const auto& [name, versions] : commands_) count += versions.size();
   if (count > commands_max) {

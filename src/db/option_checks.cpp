@@ -196,6 +196,7 @@ bool must_stay_local(const Options& options) {
 }
 
 Result<void> check_options(Options& options) {
+  if (options.found) options.bootstrap = true;
   if (auto valid = limit_numbers(options); !valid) return valid;
   for (const std::string& text : options.skip_entries) {
     const auto id = state::parse_entry_id(text);

@@ -137,7 +137,7 @@ Result<StoppedMember> StoppedMember::open(const std::filesystem::path& data_dir)
 std::optional<StoppedMember::Command> StoppedMember::command_at(Index index) {
   const auto entry = logged_entry(*log_, index).value_or(std::nullopt);
   if (!entry || entry->type != raft::EntryType::command) return std::nullopt;
-  return Command{state::id_of(*entry), command_label(state::command_name(entry->payload.view()), entry->revision + 1u)};
+  return Command{state::id_of(*entry), command_label(state::command_name(entry->payload.view()), entry->version())};
 }
 
 Result<void> StoppedMember::check(const state::EntryId& id) {

@@ -117,6 +117,7 @@ void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi rese
   fault_.reset();
   fault_code_ = 0;
   applied_.reset();
+  is_shared_ = false;
   fork_generation_ = fork_generation();
   reserved_ = reserved;
   database_ = std::move(database);

@@ -2,7 +2,6 @@
 // runs is what a crash in that command leaves. tests/cli/skip_test.py has real crashes.
 #include "member/skip.hpp"
 
-#include <cstring>
 #include <fstream>
 #include <future>
 #include <memory>
@@ -341,16 +340,10 @@ TEST_CASE("the copy of a compaction skips the same entries while it catches up")
 
 TEST_CASE("a program that was compiled for 1.0.0 works with its shorter Options") {
   const TempDir directory;
-  Options options = test_options(directory / "data");
-  REQUIRE(static_cast<void*>(&options.on_event + 1) == &options.skip_entries);
-  REQUIRE(static_cast<void*>(&options.skip_entries + 1) == &options + 1);
-  // In such a program, other data follows on_event.
-  std::destroy_at(&options.skip_entries);
-  std::memset(static_cast<void*>(&options.skip_entries), 0x5a, sizeof(std::vector<std::string>));
+  auto options = db::with_fields_of<db::ShorterOptions>(test_options(directory / "data"));
   CHECK_FALSE(db::set_option_1_0_0(options, "skip_entries", "4711-9f3a01c26b7c"));
   CHECK(db::set_option_1_0_0(options, "entry_bytes_max", "100"));
   auto opened = db::open_1_0_0(options, test_commands());
-  std::construct_at(&options.skip_entries);
   CHECK(opened.value().command("put", {"k", std::string(100, 'v')}).get().error() == Errc::entry_too_large);
 }
 
