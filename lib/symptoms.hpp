@@ -57,6 +57,7 @@ struct Shortage {
 inline Shortage shortage_of(const Status& status) {
   const auto says = [&](std::string_view text) { return status.refusing->message().find(text) != std::string::npos; };
   if (says("too little memory") || says(std::strerror(ENOMEM))) return {"low memory", "Give it more memory."};
+  if (says("too little address space")) return {"no address space", "Restart it with one of these changes."};
   if (lacks_files(*status.refusing)) return {"file limit", "Raise its limit of open files."};
   if (says(std::strerror(ENOSPC)) && status.free_disk_bytes > Options().disk_reserve_bytes)
     return {"disk full", "Make room on its disk. If it seems to have room, check its inodes with `df -i`."};

@@ -65,17 +65,7 @@ std::size_t choose_map_size(const EnvironmentOptions& options) {
   if (left == options.map_size + spare_bytes) return options.map_size;
   const std::size_t used =
       options.back_to ? (options.back_to->meta.last_page() + 1) * options.back_to->meta.page_bytes() : 0;
-  return std::min(options.map_size, std::max(left / 2, used + map_reserve(used)));
-}
-
-/// With may_map_less, the shortage may pass, because the maps of replaced databases end with their readers.
-Error no_address_space(const EnvironmentOptions& options, std::size_t map_size) {
-  return {
-      options.may_map_less ? Errc::disk_full : Errc::io_error,
-      fmt::format("this process has too little address space for the database in {}: it needs {} MiB, and {} MiB are "
-                  "left. No data was changed. Choose a smaller Options::map_size (--map-size), or raise the limit "
-                  "of the process (ulimit -v)",
-                  options.directory.string(), map_size >> 20, free_address_space(map_size) >> 20)};
+  return std::min(options.map_size, std::max(left / 2, least_map(used)));
 }
 
 Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
@@ -90,7 +80,11 @@ Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
   // then take three times as long; see extend().
   constexpr unsigned flags = MDB_NOTLS | MDB_NORDAHEAD | MDB_NOSYNC;
   if (code == 0) code = lmdb::open(raw, options.directory, flags, file_mode);
-  if (code == ENOMEM) return fail(no_address_space(options, map_size));
+  if (code == ENOMEM) {
+    // With may_map_less, the shortage may pass, because the maps of replaced databases end with their readers.
+    return fail(options.may_map_less ? Errc::disk_full : Errc::io_error,
+                no_address_space("the database in " + options.directory.string(), map_size));
+  }
   if (code != 0) return fail(system_error("open the database in", options.directory, code));
   if (static_cast<std::size_t>(mdb_env_get_maxkeysize(raw)) < key_bytes_max) {
     return fail(Errc::version_unsupported,

@@ -10,6 +10,7 @@
 #include "state/content.hpp"
 #include "state/lmdb.hpp"
 #include "state/rows.hpp"
+#include "state/space.hpp"
 
 namespace flotilla::state {
 SnapshotHasher::SnapshotHasher() : state_(XXH3_createState()) {
@@ -49,6 +50,9 @@ Result<SnapshotWriter> SnapshotWriter::make(const Options& options) {
   const std::filesystem::path around = options.directory.parent_path();
   if (auto room = files::check_room(files, around, options.bytes, options.reserve_bytes); !room) {
     return fail(room.error());
+  }
+  if (const std::size_t map = least_map(options.bytes); free_address_space(map) < map) {
+    return fail(Errc::disk_full, no_address_space("the snapshot", map));
   }
   if (auto made = files.make_directory(options.directory); !made) return fail(made.error());
   auto file = files.open(options.directory / "data.mdb", files::FileSystem::Mode::create);

@@ -4,6 +4,8 @@
 
 #include <cstdint>
 
+#include <fmt/format.h>
+
 #include "flotilla/txn.hpp"
 
 namespace flotilla::state {
@@ -39,6 +41,13 @@ std::size_t free_address_space(std::size_t wanted) {
     (fits(middle) ? low : high) = middle;
   }
   return low;
+}
+
+std::string no_address_space(std::string_view what, std::size_t bytes) {
+  return fmt::format(
+      "this process has too little address space for {}: it needs {} MiB, and {} MiB are left. No data was changed. "
+      "Raise its limit (ulimit -v), or start a member with a smaller Options::map_size (--map-size)",
+      what, bytes >> 20, free_address_space(bytes) >> 20);
 }
 
 bool has_plenty_of_memory(std::size_t more_bytes) {

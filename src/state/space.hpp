@@ -5,6 +5,8 @@
 #include <cstddef>
 #include <filesystem>
 #include <limits>
+#include <string>
+#include <string_view>
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
@@ -32,6 +34,13 @@ Error cause_of_write_error(const Error& error, const std::filesystem::path& dire
 
 /// The size of the largest map that this process could make now, to the nearest MiB; `wanted` if that fits.
 std::size_t free_address_space(std::size_t wanted);
+
+/// The smallest map with which a database of this size can replace another one.
+constexpr std::size_t least_map(std::size_t database_bytes) {
+  return database_bytes + map_reserve(database_bytes);
+}
+/// Says that this process cannot map `bytes` more for `what`.
+std::string no_address_space(std::string_view what, std::size_t bytes);
 
 /// Whether this process can allocate much more memory than a command normally needs, and `more_bytes` besides.
 bool has_plenty_of_memory(std::size_t more_bytes);

@@ -5,6 +5,7 @@ usage: lmdb_test.py PROGRAM [-k PART_OF_A_NAME]
 """
 import os
 import resource
+import signal
 import struct
 import subprocess
 import sys
@@ -22,6 +23,13 @@ def nodes(data, page_bytes, page):
         node = base + struct.unpack_from('<H', data, base + place)[0]
         flags, length = struct.unpack_from('<HH', data, node + 4)
         yield flags, bytes(data[node + 8:node + 8 + length]), node + 8 + length
+
+
+def limit_to_what_it_has(pid):
+    """Leaves the process room for small things only."""
+    with open(f'/proc/{pid}/statm') as file:
+        used = int(file.read().split()[0]) * resource.getpagesize()
+    resource.prlimit(pid, resource.RLIMIT_AS, (used + (40 << 20), resource.getrlimit(resource.RLIMIT_AS)[1]))
 
 
 class Lmdb(ProgramCase):
@@ -108,6 +116,36 @@ class Lmdb(ProgramCase):
         second = self.member('second', '--join', first.address)
         wait_until('the snapshot is logged', lambda: 'snapshot' in second.log.read_text())
         self.check_has_all(second)
+
+    def test_a_member_without_address_space_for_a_snapshot_refuses_it_and_the_status_says_why(self):
+        first = self.member('first')
+        self.write(first, 'a')
+        second = self.member('second', '--join', first.address)
+        third = self.member('third', '--join', first.address)
+        self.wait_for_voters(first, 3)
+        third.close()
+        for member in first, second:
+            member.close()
+            member.options = ('--trailing-entries', '16', '--set', 'segment_bytes=65536')
+            member.start(self.program)
+        for number in range(60):
+            first.wait()
+            self.assertEqual(first.http('PUT', f'/tables/t/k{number}', 'x' * 20000)[0], 204)
+        for member in first, second:
+            member.run('checkpoint')
+            wait_until('the log is trimmed', lambda: member.status()['first_index'] > 20)
+            member.process.send_signal(signal.SIGSTOP)
+        third.start(self.program)
+        wait_until('it serves', third.serves)
+        limit_to_what_it_has(third.process.pid)
+        for member in first, second:
+            member.process.send_signal(signal.SIGCONT)
+        wait_until('the status names the cause',
+                   lambda: 'no address space' in self.program.attempt('status', '-c', first.address).stdout)
+        self.assertNotIn('has received the snapshot', first.log.read_text() + second.log.read_text())
+        resource.prlimit(third.process.pid, resource.RLIMIT_AS, resource.getrlimit(resource.RLIMIT_AS))
+        third.wait()
+        self.check_has_all(third)
 
     def test_a_smaller_map_size_takes_effect_on_an_existing_directory(self):
         member = self.member('member')
