@@ -48,13 +48,18 @@ Result<state::EntryId> entry_to_skip(const std::string& text, std::vector<member
                               index.value, one.directory().string(), command->label, state::to_text(command->entry)));
     }
   }
-  return state::parse_entry_id(text);
+  return fail(
+      Errc::invalid_argument,
+      fmt::format("No log of these directories has a command at entry {}. Nothing was changed. Take the id from a "
+                  "member that has the entry, with `flotilla doctor DIR`.",
+                  text));
 }
 
 std::string what_is_skipped(member::StoppedMember& member, const state::EntryId& id) {
   const auto command = member.command_at(id.index);
   if (!command || command->entry != id) {
-    return member.skips(id) ? "already skips this entry" : "does not have this entry yet, and skips it when it arrives";
+    return member.skips(id) ? "already skips this entry"
+                            : "does not have this entry yet, and skips it only if exactly that one arrives";
   }
   return fmt::format("{} the command {} of entry {}", member.skips(id) ? "already skips" : "will skip",
                      printable(command->label), id.index.value);

@@ -139,7 +139,8 @@ std::optional<Error> Agreement::differences() const {
   return Error(Errc::diverged,
                fmt::format("{}. A command depends on more than its arguments and its transaction, or the "
                            "members run programs in which it was edited without a new version. It can also mean that "
-                           "a disk or memory has changed a value, or that an old copy of a directory was started, so "
+                           "a disk or memory has changed a value, that only some members have skipped an entry, "
+                           "or that an old copy of a directory was started, so "
                            "keep every directory that you replace",
                            fmt::join(texts, "; ")));
 }

@@ -19,6 +19,7 @@
 #include "member/replay.hpp"
 #include "member/runs.hpp"
 #include "member/salvage.hpp"
+#include "member/skip.hpp"
 #include "member/skipped_file.hpp"
 #include "member/space.hpp"
 #include "member/start.hpp"
@@ -165,10 +166,10 @@ class Examiner {
     const auto skipped = read_skipped(files_, dir());
     if (!skipped) return problem("directory", skipped.error());
     const Index checkpoint = found_.checkpointed().index;
-    for (const state::EntryId& id : *skipped) {
-      if (id.index > checkpoint) then("skips the entry {}, so that its command fails", state::to_text(id));
-    }
     if (!log_ || !log_->read_newest_mark()) return;
+    for (const state::EntryId& id : *skipped) {
+      if (id.index > checkpoint) then("{}", effect_of_skip(id, *log_, checkpoint));
+    }
     found_.interruption = find_interruption(files_, dir(), *log_, checkpoint, *skipped);
   }
 

@@ -68,6 +68,17 @@ Result<Standing> standing_of(const state::EntryId& id, log::Log& log, Index chec
   return !recovered.marks.empty() && id.index <= recovered.marks.back().index ? Standing::applied : Standing::pending;
 }
 
+std::string effect_of_skip(const state::EntryId& id, log::Log& log, Index checkpoint) {
+  const std::string text = state::to_text(id);
+  switch (standing_of(id, log, checkpoint).value_or(Standing::awaited)) {
+    case Standing::foreign:
+      return fmt::format("ignores the id {}, because entry {} is another one", text, id.index.value);
+    case Standing::awaited:
+      return fmt::format("lacks the entry {}, and skips it only if exactly that one arrives", text);
+    default: return fmt::format("skips the entry {}, so that its command fails", text);
+  }
+}
+
 Result<state::SkippedEntries> skip_at_start(files::FileSystem& files, const Options& options, log::Log& log,
                                             Index checkpoint) {
   auto skipped = read_skipped(files, options.data_dir);
@@ -100,8 +111,8 @@ Result<state::SkippedEntries> skip_at_start(files::FileSystem& files, const Opti
   }
   for (const state::EntryId& id : *skipped) {
     if (id.index <= checkpoint) continue;
-    log_line(options.log_sink, LogLevel::warning, "the command of entry {} fails without running, because {} lists {}",
-             id.index.value, skipped_path(options.data_dir), state::to_text(id));
+    log_line(options.log_sink, LogLevel::warning, "this member {} (see {})", effect_of_skip(id, log, checkpoint),
+             skipped_path(options.data_dir));
   }
   return skipped;
 }

@@ -29,6 +29,9 @@ enum class Standing : std::uint8_t {
 /// `checkpoint` is the last entry that the checkpoint includes. Requires: `log` has read its newest mark.
 Result<Standing> standing_of(const state::EntryId& id, log::Log& log, Index checkpoint);
 
+/// Says what the member will do about an id in data/skipped whose entry comes after its checkpoint: "skips the entry ...".
+std::string effect_of_skip(const state::EntryId& id, log::Log& log, Index checkpoint);
+
 /// Adds Options::skip_entries to data/skipped, and returns all entries that the member skips. Errors: invalid_argument
 /// if it has applied one of the new ones; nothing is added then.
 Result<state::SkippedEntries> skip_at_start(files::FileSystem& files, const Options& options, log::Log& log,

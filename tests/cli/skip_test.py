@@ -188,7 +188,7 @@ class Skip(ProgramCase):
         member = self.member('owned')
         member.close()
         os.chown(member.directory, 12345, 12345)
-        self.assertIn('skips it when it arrives',
+        self.assertIn('does not have this entry yet',
                       self.program.run('skip', '--yes', '4711-9f3a01c26b7c', member.directory))
         self.assertEqual((member.directory / 'skipped').stat().st_uid, 12345)
 

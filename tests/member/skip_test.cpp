@@ -264,6 +264,7 @@ TEST_CASE("the id of another cluster's entry makes no command fail, before or af
   DB db = scene.open(young, {state::to_text(entry)}).value();
   REQUIRE(db.command("put", {"k", "v"}).get());
   REQUIRE(db.status().last_index < entry.index);
+  CHECK(has(scene.lines(), "only if exactly that one arrives"));
   while (db.status().last_index <= entry.index) REQUIRE(db.command("fatal", {"k"}).get());
 
   const Path other = scene.crash_again(scene.crash());
