@@ -426,7 +426,8 @@ def main():
     return 1 if survivors else 0
 
 
-try:
-    sys.exit(main())
-except KeyboardInterrupt:
-    os._exit(130)  # without waiting for what is queued
+if __name__ == "__main__":
+    try:
+        sys.exit(main())
+    except KeyboardInterrupt:
+        os._exit(130)  # without waiting for what is queued

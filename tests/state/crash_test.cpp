@@ -96,7 +96,7 @@ TEST_CASE("if a process is killed at any moment, its data and its applied index 
       Rig reference;
       std::vector<Entry> entries;
       for (std::uint64_t i = 1; i <= index; ++i) entries.push_back(entry_at(i));
-      if (!entries.empty()) REQUIRE(reference.apply(entries));
+      while (reference.next_index() <= index) REQUIRE(reference.apply(entries));  // each call may stop early
       CHECK(store->applied().term == reference.store().applied().term);
       CHECK(store->applied().time == reference.store().applied().time);
       const auto hash = Store::content_hash(store->read().value()).value();
