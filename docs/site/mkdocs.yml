@@ -26,6 +26,7 @@ nav:
       - docs/reading.md
       - docs/services.md
       - docs/testing.md
+      - docs/upgrading.md
       - docs/http.md
       - docs/redis.md
       - docs/c.md
@@ -34,19 +35,17 @@ nav:
       - docs/operate.md
       - docs/troubleshooting.md
       - docs/recovery.md
+      - docs/disasters.md
       - SECURITY.md
       - docs/tuning.md
   - Evaluate:
       - docs/guarantees.md
       - docs/limits.md
       - docs/performance.md
-      - docs/evidence.md
       - docs/comparison.md
       - docs/migrating.md
-      - docs/ancestors.md
   - Reference:
       - docs/api.md
-      - docs/formats.md
       - docs/compatibility.md
       - CHANGELOG.md
   - Internals:
