@@ -54,7 +54,7 @@ cp lua5.1/src/{lua,luaconf,lualib,lauxlib}.h /usr/include/lua5.1/lua.hpp $prefix
 describe lmdb '' -llmdb
 describe libxxhash '' -lxxhash
 describe lua5.1 '' -llua
-describe fmt -DFMT_HEADER_ONLY ''
+describe fmt '-DFMT_HEADER_ONLY -DFMT_CONSTEVAL=' ''  # Clang 20 refuses how fmt 10 checks its own format strings
 for name in CLI11 nlohmann_json tomlplusplus; do describe $name '' ''; done
 rm -rf $prefix/sources
 touch $prefix/complete
