@@ -3,6 +3,7 @@
 
 #include <arpa/inet.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #include <initializer_list>
@@ -137,6 +138,11 @@ inline redis::Commands redis_test_commands() {
     return count ? redis::Reply::bytes(*count) : redis::Reply::nothing();
   });
   return commands;
+}
+
+/// False in a build without Lua.
+inline bool has_scripts() {
+  return redis::data_types().for_database().find("redis_scripts") != nullptr;
 }
 
 class RedisServer {
