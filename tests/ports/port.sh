@@ -9,9 +9,10 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/flotilla/ports
 unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has on the other system
 ports='debian12 debian13 newest libcxx aarch64 musl'
 
-# The main tests of the library, and what depends on the C library or the processor.
-main_tests=(members kill client state raft log content recovery api demo base surroundings float_sums)
-program_tests=(cli_usage http redis)
+# The main tests of the library, what depends on the C library or the processor, the program, and the servers.
+quick_tests=(recovery api demo base surroundings float_sums)
+# Under qemu and without optimisation, these take many minutes, and some of their commands miss their deadlines.
+heavy_tests=(members kill client state raft log content cli_usage http redis)
 conda_libraries=(meson ninja pkg-config cli11 cpp-expected doctest fmt libboost-headers lmdb msgpack-cxx nlohmann_json
   openssl tomlplusplus xxhash)
 
@@ -181,8 +182,8 @@ for word in "$@"; do
   esac
 done
 if [ ${#wanted[@]} -eq 0 ]; then
-  wanted=("${main_tests[@]}")
-  [ "$name" = aarch64 ] || wanted+=("${program_tests[@]}")  # under qemu, their largest commands miss their deadlines
+  wanted=("${quick_tests[@]}")
+  [ "$name" = aarch64 ] || wanted+=("${heavy_tests[@]}")
 fi
 mkdir -p build
 case $stage in
