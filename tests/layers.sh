@@ -55,8 +55,8 @@ breach() {
 }
 
 check() {
-  check_writes
   check_threads
+  check_writes
   local folder files file line number text target
   for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/net src/services src/client src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
