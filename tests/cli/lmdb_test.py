@@ -11,7 +11,7 @@ import subprocess
 import sys
 import unittest
 
-from program_case import Program, ProgramCase, free_ports, wait_until
+from program_case import Member, Program, ProgramCase, free_ports, wait_until
 
 GIB = 1 << 30
 
@@ -120,32 +120,17 @@ class Lmdb(ProgramCase):
     def test_a_member_without_address_space_for_a_snapshot_refuses_it_and_the_status_says_why(self):
         first = self.member('first')
         self.write(first, 'a')
-        second = self.member('second', '--join', first.address)
-        third = self.member('third', '--join', first.address)
-        self.wait_for_voters(first, 3)
-        third.close()
-        for member in first, second:
-            member.close()
-            member.options = ('--trailing-entries', '16', '--set', 'segment_bytes=65536')
-            member.start(self.program)
-        for number in range(60):
-            first.wait()
-            self.assertEqual(first.http('PUT', f'/tables/t/k{number}', 'x' * 20000)[0], 204)
-        for member in first, second:
-            member.run('checkpoint')
-            wait_until('the log is trimmed', lambda: member.status()['first_index'] > 20)
-            member.process.send_signal(signal.SIGSTOP)
-        third.start(self.program)
-        wait_until('it serves', third.serves)
-        limit_to_what_it_has(third.process.pid)
-        for member in first, second:
-            member.process.send_signal(signal.SIGCONT)
+        first.process.send_signal(signal.SIGSTOP)
+        second = self.enterContext(Member(self.program, self.files / 'second', '--join', first.address))
+        wait_until('it serves', second.serves)
+        limit_to_what_it_has(second.process.pid)
+        first.process.send_signal(signal.SIGCONT)
         wait_until('the status names the cause',
                    lambda: 'no address space' in self.program.attempt('status', '-c', first.address).stdout)
-        self.assertNotIn('has received the snapshot', first.log.read_text() + second.log.read_text())
-        resource.prlimit(third.process.pid, resource.RLIMIT_AS, resource.getrlimit(resource.RLIMIT_AS))
-        third.wait()
-        self.check_has_all(third)
+        self.assertNotIn('has received the snapshot', first.log.read_text())
+        resource.prlimit(second.process.pid, resource.RLIMIT_AS, resource.getrlimit(resource.RLIMIT_AS))
+        second.wait()
+        self.check_has_all(second)
 
     def test_a_smaller_map_size_takes_effect_on_an_existing_directory(self):
         member = self.member('member')

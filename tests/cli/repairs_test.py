@@ -573,9 +573,9 @@ class Repairs(ProgramCase):
 
         def found(name):
             return [line.split('UTC  ')[1] for line in self.program.run('log', '--command', name, member.directory).splitlines()]
-        self.assertEqual(found('Del'), ['redis[0] DEL("a")', 'redis[3] DEL("b", "c")'])
-        self.assertEqual(found('redis'), ['redis[0] SET("del", "1")', 'redis[0] DEL("a")', 'redis[3] INCR("b")',
-                                          'redis[3] DEL("b", "c")', 'redis("0", "malformed")'])
+        self.assertEqual(found('Del'), ['redis@2[0] DEL("a")', 'redis@2[3] DEL("b", "c")'])
+        self.assertEqual(found('redis'), ['redis@2[0] SET("del", "1")', 'redis@2[0] DEL("a")', 'redis@2[3] INCR("b")',
+                                          'redis@2[3] DEL("b", "c")', 'redis@2("0", "malformed")'])
 
 
 if __name__ == '__main__':
