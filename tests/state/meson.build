@@ -6,8 +6,8 @@ state_tests = executable('test_state', 'payload_test.cpp', 'requests_test.cpp', 
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads'], timeout: 120)
 # Apart from the others, because it tolerates one leak of LMDB's.
-test('views', executable('test_views', 'views_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
-test('shapes', executable('test_shapes', 'lopsided_test.cpp', 'model_test.cpp', 'writes_test.cpp', override_options: as_one,
+test('views', executable('test_views', 'views_test.cpp', 'writes_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
+test('shapes', executable('test_shapes', 'lopsided_test.cpp', 'model_test.cpp', override_options: as_one,
   dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
 test('content', executable('test_content', 'content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')
 test('state_typed', executable('test_state_typed', 'shape_test.cpp', 'typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
