@@ -120,7 +120,12 @@ if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   own=$(printf '%s\n' "${headers[@]}" | sed 's/[^[:alnum:]_/-]/[&]/g' | paste -s -d '|')
   tidy=(clang-tidy -p "$build" --quiet '--warnings-as-errors=*' "--header-filter=/(${own:-/})\$")
   for folder in include lib src tests; do tidy+=("--extra-arg=-I$root/$folder"); done
-  check "${tidy[@]}" -- "${sources[@]}"
+  current=() for_0_1=()
+  for file in "${sources[@]}"; do
+    if [[ $file == tests/formats/0.1.0/* ]]; then for_0_1+=("$file"); else current+=("$file"); fi
+  done
+  check "${tidy[@]}" -- "${current[@]}"
+  check "${tidy[@]}" --extra-arg={-UFLOTILLA_API,-DFLOTILLA_API=0} -- "${for_0_1[@]}"
   # A header declares names for others to use.
   check "${tidy[@]}" --checks=-misc-unused-using-decls,-misc-unused-alias-decls -- "${headers[@]}"
 fi

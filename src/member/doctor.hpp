@@ -29,7 +29,7 @@ namespace flotilla::member {
 struct Examination {
   /// Damage, or another reason why this member must not start.
   struct Problem {
-    std::string_view part;  ///< "directory", "identity", "log", "checkpoint", "database", "mixed", "recovery", "library"
+    std::string_view part;  ///< such as "directory", "identity", "log", "database" or "library"
     Error error;
     bool refused = true;  ///< false if a start would not notice it; see ExamineOptions::verify_bytes_max
   };
