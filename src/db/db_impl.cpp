@@ -190,11 +190,11 @@ void DbImpl::command(std::string_view name, std::span<const std::string_view> ar
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
   if (!follows_0_1_.load(std::memory_order_relaxed)) return member_->command(name, args, std::move(done), call, until);
   done.log_sink = &options().log_sink;
-  member::Done translated(Completion([done = std::move(done)](Result<Bytes> result) mutable {
+  auto translate = [done = std::move(done)](Result<Bytes> result) mutable {
     if (!result) as_in_0_1(result.error());
     done(std::move(result));
-  }));
-  member_->command(name_from_0_1(name), args, std::move(translated), call, until);
+  };
+  member_->command(name_from_0_1(name), args, member::Done(Completion(std::move(translate))), call, until);
 }
 
 void DbImpl::barrier(IndexCompletion done, const CallOptions& call) {
