@@ -5,6 +5,7 @@
 #include <boost/crc.hpp>
 
 #if defined(__x86_64__)
+#include <cpuid.h>
 #include <nmmintrin.h>
 #elif defined(__AARCH64EL__)
 #include <sys/auxv.h>
@@ -14,6 +15,12 @@ namespace flotilla {
 namespace {
 
 #if defined(__x86_64__)
+/// __builtin_cpu_supports() would need a part of libgcc that some toolchains for musl lack.
+bool has_sse42() {
+  unsigned eax = 0, ebx = 0, ecx = 0, edx = 0;
+  return __get_cpuid(1, &eax, &ebx, &ecx, &edx) != 0 && (ecx & bit_SSE4_2) != 0;
+}
+
 __attribute__((target("sse4.2"))) std::uint32_t crc32c_sse42(std::string_view bytes, std::uint32_t before) noexcept {
   std::uint64_t crc = ~before;
   const char* at = bytes.data();
@@ -60,7 +67,7 @@ std::uint32_t crc32c_portable(std::string_view bytes, std::uint32_t before) noex
 
 std::uint32_t crc32c(std::string_view bytes, std::uint32_t before) noexcept {
 #if defined(__x86_64__)
-  static const bool hardware = __builtin_cpu_supports("sse4.2");
+  static const bool hardware = has_sse42();
   if (hardware) return crc32c_sse42(bytes, before);
 #elif defined(__AARCH64EL__)
   static const bool hardware = (::getauxval(AT_HWCAP) & HWCAP_CRC32) != 0;

@@ -47,6 +47,7 @@ TEST_CASE("the future of a client's command fails with would_deadlock inside a c
   CHECK(inner.get_future().get().error() == Errc::would_deadlock);
 }
 
+#ifdef __GLIBC__  // musl limits the default stack, so this cannot make threads fail there
 TEST_CASE("without a free thread, clients get errors, and the member and the signals stay usable") {
   test::Cluster cluster(1);
   // The leader records its port in an entry of its own, which must not come after the one that is read below.
@@ -72,6 +73,7 @@ TEST_CASE("without a free thread, clients get errors, and the member and the sig
   ::pthread_sigmask(SIG_BLOCK, nullptr, &blocked);
   CHECK(::sigismember(&blocked, SIGTERM) == 0);
 }
+#endif
 
 TEST_CASE("an empty completion discards the result") {
   test::Cluster cluster(1);

@@ -7,7 +7,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 self=tests/ports/port.sh
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/flotilla/ports
 unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has on the other system
-ports='debian12 debian13 newest libcxx aarch64'
+ports='debian12 debian13 newest libcxx aarch64 musl'
 
 # The main tests of the library, what depends on the C library or the processor, the program, and the servers.
 quick_tests=(recovery api demo base surroundings float_sums)
@@ -107,6 +107,7 @@ install_packages() {
       quietly "installing the cross compiler" ./dev setup --only g++-aarch64-linux-gnu qemu-user \
         {libfmt,liblmdb,liblua5.1-0,libssl,libtomlplusplus,libxxhash}-dev:arm64
       ;;
+    musl) quietly "building libraries for musl" tests/ports/musl.sh ;;
   esac
 }
 
@@ -153,6 +154,7 @@ inside() {
       register_qemu
       configure_debian "$name" --cross-file tests/ports/aarch64.ini
       ;;
+    musl) configure "$name" -Dlua=enabled --cross-file tests/ports/musl.ini ;;
     *) configure_debian "$name" ;;
   esac
   build_and_test
@@ -195,6 +197,10 @@ mkdir -p "$cache"
 case $name in
   debian12) in_debian bookworm ;;
   debian13 | aarch64) in_debian trixie ;;
+  musl)
+    conda zig zig
+    in_debian trixie
+    ;;
   newest)
     conda newest gxx_linux-64 "${conda_libraries[@]}"
     use_conda "$cache/newest"
