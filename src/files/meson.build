@@ -1,4 +1,6 @@
-files_lib = static_library('files', 'file.cpp', 'posix_file.cpp', dependencies: base_dep)
+files_sources = files('file.cpp', 'posix_file.cpp')
+files_lib = static_library('files', files_sources, override_options: large_units[files_sources.length()],
+  dependencies: base_dep)
 files_dep = declare_dependency(link_with: files_lib, dependencies: base_dep)
 flotilla_parts += files_lib
 
