@@ -38,7 +38,7 @@ declare -A home=(
   ['boost/(asio|beast)']='src/net/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp lib/redis/sum.cpp'
   ['nlohmann']='lib/http/'
-  ['msgpack']='src/state/encoding.cpp include/flotilla/deprecated.hpp'
+  ['msgpack']='src/state/values/encoding.cpp include/flotilla/deprecated.hpp'
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
@@ -99,7 +99,7 @@ check() {
   done
 }
 
-# LMDB's own writes can fail on a sound database (src/state/writes.hpp).
+# LMDB's own writes can fail on a sound database (src/state/lmdb/writes.hpp).
 check_writes() {
   local line
   while IFS= read -r line; do

@@ -80,7 +80,7 @@ enum class TableKind : std::uint8_t {
 };
 
 namespace detail {
-class TxnState;      // src/state/txn_state.hpp
+class TxnState;      // src/state/txn/txn_state.hpp
 class ReadTxnState;  // a TxnState
 class CursorState;   // owns one LMDB cursor
 void release(ReadTxnState* state) noexcept;

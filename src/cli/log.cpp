@@ -10,7 +10,7 @@
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
 #include "member/history.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -15,7 +15,7 @@
 #include "flotilla/status.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
-#include "state/content.hpp"
+#include "state/copies/content.hpp"
 
 namespace flotilla::cli {
 

@@ -16,7 +16,7 @@
 #include "cli/connection.hpp"
 #include "cli/report.hpp"
 #include "flotilla/thread.hpp"
-#include "state/backup.hpp"
+#include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
 namespace {

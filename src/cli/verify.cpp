@@ -1,6 +1,6 @@
 #include "cli/report.hpp"
 #include "cli/verb.hpp"
-#include "state/backup.hpp"
+#include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -22,7 +22,7 @@
 #include "client/protocol.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
-#include "state/backup.hpp"
+#include "state/copies/backup.hpp"
 
 namespace flotilla::detail {
 

@@ -15,8 +15,8 @@
 #include "convert/old_log.hpp"
 #include "convert/staged_files.hpp"
 #include "log/synced_position.hpp"
-#include "state/directory.hpp"
-#include "state/loaded.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/checkpoints/loaded.hpp"
 
 namespace flotilla::convert {
 namespace {

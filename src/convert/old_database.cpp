@@ -9,11 +9,11 @@
 #include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "convert/staged_files.hpp"
-#include "state/catalog.hpp"
-#include "state/environment.hpp"
-#include "state/loaded.hpp"
-#include "state/rows.hpp"
-#include "state/writes.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/writes.hpp"
+#include "state/rows/rows.hpp"
+#include "state/txn/environment.hpp"
 
 namespace flotilla::convert {
 namespace {

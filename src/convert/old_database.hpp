@@ -8,8 +8,8 @@
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
-#include "state/checkpoint.hpp"
-#include "state/content.hpp"
+#include "state/copies/content.hpp"
+#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::convert {
 

@@ -14,7 +14,7 @@
 #include "convert/old_database.hpp"
 #include "convert/staged_files.hpp"
 #include "log/log.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::convert {
 namespace {

@@ -7,7 +7,7 @@
 
 #include "client/protocol.hpp"
 #include "db/db_impl.hpp"
-#include "state/read_ahead.hpp"
+#include "state/lmdb/read_ahead.hpp"
 
 namespace flotilla::db {
 namespace {

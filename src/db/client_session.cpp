@@ -19,9 +19,9 @@
 #include "db/db_impl.hpp"
 #include "flotilla/thread.hpp"
 #include "services/change.hpp"
-#include "state/read_ahead.hpp"
-#include "state/read_value.hpp"
-#include "state/verification.hpp"
+#include "state/lmdb/read_ahead.hpp"
+#include "state/txn/read_value.hpp"
+#include "state/txn/verification.hpp"
 
 namespace flotilla::db {
 namespace {

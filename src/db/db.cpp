@@ -13,7 +13,7 @@
 #include "db/db_impl.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
-#include "state/read_value.hpp"
+#include "state/txn/read_value.hpp"
 
 namespace flotilla {
 namespace {

@@ -8,8 +8,8 @@
 #include "base/command_label.hpp"
 #include "db/db_impl.hpp"
 #include "flotilla/db.hpp"
-#include "state/running_command.hpp"
-#include "state/write_txn_state.hpp"
+#include "state/txn/running_command.hpp"
+#include "state/txn/write_txn_state.hpp"
 
 namespace flotilla::detail {
 namespace {

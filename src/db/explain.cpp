@@ -12,8 +12,8 @@
 #include "db/replay_thread.hpp"
 #include "flotilla/replay.hpp"
 #include "member/history.hpp"
-#include "state/observed_commands.hpp"
-#include "state/payload.hpp"
+#include "state/apply/observed_commands.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla {
 namespace {

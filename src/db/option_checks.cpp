@@ -10,7 +10,7 @@
 
 #include "net/address.hpp"
 #include "raft/entry.hpp"
-#include "state/skipped.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::db {
 namespace {

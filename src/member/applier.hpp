@@ -16,7 +16,7 @@
 #include "flotilla/options.hpp"
 #include "member/calls.hpp"
 #include "raft/entry.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

@@ -23,7 +23,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/metrics.hpp"
 #include "flotilla/options.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::member {
 

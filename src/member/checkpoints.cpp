@@ -8,7 +8,7 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
-#include "state/new_checkpoint.hpp"
+#include "state/checkpoints/new_checkpoint.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -18,8 +18,8 @@
 
 #include "flotilla/error.hpp"
 #include "raft/configuration.hpp"
-#include "state/shape.hpp"
 #include "state/store.hpp"
+#include "state/values/shape.hpp"
 
 namespace flotilla::member {
 

@@ -21,7 +21,7 @@
 #include "flotilla/options.hpp"
 #include "member/applier.hpp"
 #include "member/log_writer.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

@@ -12,7 +12,7 @@
 #include <fmt/format.h>
 
 #include "member/identity.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 
 namespace flotilla::member {
 namespace {

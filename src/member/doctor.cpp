@@ -25,9 +25,9 @@
 #include "member/start.hpp"
 #include "member/unfinished.hpp"
 #include "raft/configuration.hpp"
-#include "state/directory.hpp"
-#include "state/loaded.hpp"
-#include "state/lock_file.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/lmdb/lock_file.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

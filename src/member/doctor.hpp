@@ -21,8 +21,8 @@
 #include "member/identity.hpp"
 #include "member/interruption.hpp"
 #include "raft/configuration.hpp"
-#include "state/checkpoint.hpp"
-#include "state/content.hpp"
+#include "state/copies/content.hpp"
+#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::member {
 

@@ -8,7 +8,7 @@
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "member/start.hpp"
-#include "state/verification.hpp"
+#include "state/txn/verification.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -14,10 +14,10 @@
 #include "member/restore.hpp"
 #include "member/skipped_file.hpp"
 #include "member/unfinished.hpp"
-#include "state/backup.hpp"
-#include "state/directory.hpp"
-#include "state/environment.hpp"
-#include "state/loaded.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/copies/backup.hpp"
+#include "state/txn/environment.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -18,7 +18,7 @@
 #include "member/start.hpp"
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
-#include "state/checkpoint.hpp"
+#include "state/lmdb/checkpoint.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

@@ -9,7 +9,7 @@
 #include "member/formation_guard.hpp"
 #include "member/skipped_file.hpp"
 #include "member/start.hpp"
-#include "state/checkpoint.hpp"
+#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::member {
 

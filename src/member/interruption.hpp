@@ -9,8 +9,8 @@
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
-#include "state/command_trace.hpp"
-#include "state/skipped.hpp"
+#include "state/apply/command_trace.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::member {
 

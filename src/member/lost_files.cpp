@@ -8,8 +8,8 @@
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "log/recovery.hpp"
-#include "state/checkpoint.hpp"
-#include "state/loaded.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::member {
 namespace {

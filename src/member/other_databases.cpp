@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "state/checkpoint.hpp"
-#include "state/environment.hpp"
+#include "state/lmdb/checkpoint.hpp"
+#include "state/txn/environment.hpp"
 
 namespace flotilla::member {
 

@@ -13,8 +13,8 @@
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "member/checkpoints.hpp"
-#include "state/payload.hpp"
-#include "state/replay_check.hpp"
+#include "state/apply/replay_check.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::member {
 namespace {

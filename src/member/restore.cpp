@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "member/unfinished.hpp"
-#include "state/directory.hpp"
-#include "state/snapshot.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/copies/snapshot.hpp"
 
 namespace flotilla::member {
 namespace {

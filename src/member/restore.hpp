@@ -8,7 +8,7 @@
 
 #include "flotilla/error.hpp"
 #include "member/start.hpp"
-#include "state/backup.hpp"
+#include "state/copies/backup.hpp"
 
 namespace flotilla::member {
 

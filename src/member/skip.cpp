@@ -14,8 +14,8 @@
 #include "member/identity.hpp"
 #include "member/skipped_file.hpp"
 #include "member/start.hpp"
-#include "state/loaded.hpp"
-#include "state/payload.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -13,7 +13,7 @@
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
 #include "member/directory_lock.hpp"
-#include "state/skipped.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::member {
 

@@ -6,7 +6,7 @@
 
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
-#include "state/skipped.hpp"
+#include "state/values/skipped.hpp"
 
 namespace flotilla::member {
 

@@ -17,7 +17,7 @@
 #include "services/service.hpp"
 #include "services/snapshot_receiver.hpp"
 #include "services/snapshot_sender.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

@@ -12,7 +12,7 @@
 #include "files/file.hpp"
 #include "member/lost_files.hpp"
 #include "member/start.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -25,9 +25,9 @@
 #include "member/space.hpp"
 #include "member/unfinished.hpp"
 #include "net/address.hpp"
-#include "state/environment.hpp"
-#include "state/loaded.hpp"
-#include "state/space.hpp"
+#include "state/checkpoints/loaded.hpp"
+#include "state/lmdb/space.hpp"
+#include "state/txn/environment.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -18,7 +18,7 @@
 #include "member/directory_lock.hpp"
 #include "member/identity.hpp"
 #include "raft/core.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

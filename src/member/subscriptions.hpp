@@ -14,7 +14,7 @@
 #include "flotilla/options.hpp"
 #include "member/subscriber.hpp"
 #include "member/subscriber_index.hpp"
-#include "state/feed.hpp"
+#include "state/apply/feed.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

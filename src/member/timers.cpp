@@ -6,7 +6,7 @@
 
 #include "base/log_sink.hpp"
 #include "member/core_options.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::member {
 namespace {

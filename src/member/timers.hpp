@@ -1,4 +1,4 @@
-// Runs the commands of timers (state/timers.hpp) when they are due. Only the leader does this.
+// Runs the commands of timers (state/rows/timers.hpp) when they are due. Only the leader does this.
 #pragma once
 
 #include <chrono>

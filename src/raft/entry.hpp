@@ -12,9 +12,9 @@ namespace flotilla::raft {
 /// stops if it finds one in its own log.
 enum class EntryType : std::uint8_t {
   noop = 0,           ///< the first entry of a leader's term, or one that only advances the time; empty payload
-  command = 1,        ///< payload: state/payload.hpp
+  command = 1,        ///< payload: state/values/payload.hpp
   configuration = 2,  ///< payload: raft/configuration.hpp; in force as soon as it is in the log
-  session = 3,        ///< registers a client session; payload: state/payload.hpp
+  session = 3,        ///< registers a client session; payload: state/values/payload.hpp
 };
 
 /// Largest payload of an entry, unless an option sets a lower limit.

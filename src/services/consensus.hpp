@@ -14,8 +14,8 @@
 #include "flotilla/status.hpp"
 #include "raft/message.hpp"
 #include "services/service.hpp"
-#include "state/payload.hpp"
-#include "state/sessions.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::services {
 

@@ -5,7 +5,7 @@
 
 #include "base/codec.hpp"
 #include "base/log_sink.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::services {
 namespace {

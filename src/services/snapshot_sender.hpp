@@ -11,8 +11,8 @@
 #include "base/executor.hpp"
 #include "flotilla/status.hpp"
 #include "services/snapshots.hpp"
-#include "state/directory.hpp"
-#include "state/snapshot.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/copies/snapshot.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::services {

@@ -10,8 +10,8 @@
 
 #include "db/option_checks.hpp"
 #include "flotilla/testing.hpp"
-#include "state/read_value.hpp"
 #include "state/store.hpp"
+#include "state/txn/read_value.hpp"
 #include "testing/machine.hpp"
 #include "testing/referee.hpp"
 #include "testing/sim_loop.hpp"

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
-#include "state/timers.hpp"
+#include "state/rows/timers.hpp"
 #include "testing/default_arithmetic.hpp"
 
 namespace flotilla::testing {

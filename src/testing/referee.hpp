@@ -10,7 +10,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 #include "flotilla/write.hpp"
-#include "state/observed_commands.hpp"
+#include "state/apply/observed_commands.hpp"
 
 namespace flotilla::testing {
 

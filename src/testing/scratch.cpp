@@ -11,10 +11,10 @@
 #include "base/random.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
-#include "state/observed_commands.hpp"
-#include "state/payload.hpp"
-#include "state/read_value.hpp"
+#include "state/apply/observed_commands.hpp"
 #include "state/store.hpp"
+#include "state/txn/read_value.hpp"
+#include "state/values/payload.hpp"
 #include "testing/referee.hpp"
 #include "testing/temp_dir.hpp"
 

@@ -12,7 +12,7 @@
 #include "services/presence.hpp"
 #include "services/raft_message.hpp"
 #include "services/snapshots.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace attack {
 

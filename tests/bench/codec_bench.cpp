@@ -7,7 +7,7 @@
 #include "net/frame.hpp"
 #include "raft/entry.hpp"
 #include "services/raft_message.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace {
 

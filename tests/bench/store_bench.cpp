@@ -10,8 +10,8 @@
 
 #include "bench/lmdb_table.hpp"
 #include "flotilla/options.hpp"
-#include "state/payload.hpp"
 #include "state/store.hpp"
+#include "state/values/payload.hpp"
 #include "support/temp_dir.hpp"
 
 namespace {

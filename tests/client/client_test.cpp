@@ -17,7 +17,7 @@
 #include "db_fixture.hpp"
 #include "net/frame.hpp"
 #include "net/mux.hpp"
-#include "state/backup.hpp"
+#include "state/copies/backup.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

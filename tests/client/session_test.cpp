@@ -15,7 +15,7 @@
 #include "net/frame.hpp"
 #include "net/mux.hpp"
 #include "services/change.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

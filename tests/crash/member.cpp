@@ -5,7 +5,7 @@
 
 #include "base/assert.hpp"
 #include "recorder.hpp"
-#include "state/snapshot.hpp"
+#include "state/copies/snapshot.hpp"
 
 namespace crash {
 

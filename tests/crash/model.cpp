@@ -9,7 +9,7 @@
 #include "base/assert.hpp"
 #include "flotilla/txn.hpp"
 #include "lmdb_file.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 #include "support/skewed.hpp"
 
 namespace crash {

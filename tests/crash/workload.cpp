@@ -10,7 +10,7 @@
 #include "flotilla/db.hpp"
 #include "raft/configuration.hpp"
 #include "recorder.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 namespace crash {
 

@@ -16,7 +16,7 @@
 #include "formats/old_set.hpp"
 #include "log/log.hpp"
 #include "member/conversion.hpp"
-#include "state/content.hpp"
+#include "state/copies/content.hpp"
 
 namespace flotilla::golden {
 namespace {

@@ -15,9 +15,9 @@
 #include "flotilla/typed.hpp"
 #include "member/membership.hpp"
 #include "raft/configuration.hpp"
-#include "state/payload.hpp"
-#include "state/sessions.hpp"
-#include "state/shape.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/values/payload.hpp"
+#include "state/values/shape.hpp"
 
 using namespace flotilla;
 

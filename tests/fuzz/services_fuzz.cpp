@@ -25,7 +25,7 @@
 #include "services/snapshot_receiver.hpp"
 #include "services/snapshot_sender.hpp"
 #include "services/support.hpp"
-#include "state/payload.hpp"
+#include "state/values/payload.hpp"
 
 using namespace flotilla;
 using namespace flotilla::services;

@@ -12,9 +12,9 @@
 
 #include "base/codec.hpp"
 #include "raft/configuration.hpp"
-#include "state/payload.hpp"
-#include "state/snapshot.hpp"
+#include "state/copies/snapshot.hpp"
 #include "state/store.hpp"
+#include "state/values/payload.hpp"
 
 using namespace flotilla;
 using namespace flotilla::state;

@@ -8,7 +8,7 @@
 #include <lmdb.h>
 #include "support/options.hpp"
 
-#include "state/snapshot.hpp"
+#include "state/copies/snapshot.hpp"
 #include "store_fixture.hpp"
 #include "testing/sim_loop.hpp"
 

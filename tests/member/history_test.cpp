@@ -14,8 +14,8 @@
 #include "log/log.hpp"
 #include "member/doctor.hpp"
 #include "member/unfinished.hpp"
-#include "state/payload.hpp"
 #include "state/store.hpp"
+#include "state/values/payload.hpp"
 #include "store_fixture.hpp"
 #include "support/copy_killed.hpp"
 

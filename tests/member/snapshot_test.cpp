@@ -14,7 +14,7 @@
 #include "db_fixture.hpp"
 #include "log/log.hpp"
 #include "member/start.hpp"
-#include "state/directory.hpp"
+#include "state/checkpoints/directory.hpp"
 
 using namespace flotilla;
 using flotilla::test::Cluster;

@@ -7,8 +7,8 @@
 
 #include "db_fixture.hpp"
 #include "files/file.hpp"
-#include "state/payload.hpp"
 #include "state/store.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::test {
 

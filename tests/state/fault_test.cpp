@@ -15,8 +15,8 @@
 #include <fcntl.h>
 #include <sys/mman.h>
 
-#include "state/directory.hpp"
-#include "state/snapshot.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/copies/snapshot.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;

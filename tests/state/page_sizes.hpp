@@ -4,10 +4,10 @@
 #include <array>
 #include <fstream>
 
-#include "state/catalog.hpp"
-#include "state/content.hpp"
-#include "state/page.hpp"
-#include "state/rows.hpp"
+#include "state/copies/content.hpp"
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/page.hpp"
+#include "state/rows/rows.hpp"
 #include "state/support.hpp"
 
 namespace state_test {

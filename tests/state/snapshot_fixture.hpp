@@ -5,8 +5,8 @@
 
 #include <set>
 
-#include "state/directory.hpp"
-#include "state/snapshot.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/copies/snapshot.hpp"
 #include "state/support.hpp"
 
 namespace snapshot_test {

@@ -26,8 +26,8 @@
 #include "flotilla/txn.hpp"
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
-#include "state/payload.hpp"
 #include "state/store.hpp"
+#include "state/values/payload.hpp"
 #include "support/temp_dir.hpp"
 
 namespace state_test {

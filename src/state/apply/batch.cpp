@@ -1,0 +1,448 @@
+#include "state/apply/batch.hpp"
+
+#include <algorithm>
+#include <array>
+#include <chrono>
+#include <exception>
+#include <memory>
+#include <new>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/assert.hpp"
+#include "base/command_label.hpp"
+#include "base/log_sink.hpp"
+#include "raft/configuration.hpp"
+#include "state/copies/content.hpp"
+#include "state/lmdb/space.hpp"
+#include "state/lmdb/writes.hpp"
+#include "state/rows/rows.hpp"
+#include "state/rows/timers.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// A command that throws std::bad_alloc this often, although memory is plentiful, must be asking for an impossible
+/// amount.
+constexpr int out_of_memory_max = 3;
+/// Pause before such a command runs again. If a shortage had ended just before the check, it may show again after this.
+constexpr auto out_of_memory_pause = std::chrono::milliseconds(10);
+/// A batch ends early after so many bytes of large values. They stay in memory until the commit, and small commands can
+/// write any number of them.
+constexpr std::uint64_t written_bytes_wanted = 64u << 20;
+// All members have milestones at the same entries: every so many, and the first of each second of log time.
+constexpr std::uint64_t milestone_entries = 1024;
+constexpr std::uint64_t second = 1'000'000;
+/// Error texts of commands are cut to this length, for the caller and in the session.
+constexpr std::size_t error_text_bytes_max = 4096;
+
+/// The error of a command as all members keep it. Every code but these three says something about the call or the
+/// member, for example whether to repeat the call. Only the library knows that, so a command cannot return it.
+Error normalised(const Error& error) {
+  constexpr std::array kept = {Errc::invalid_argument, Errc::not_found, Errc::too_many_tables};
+  const auto code = std::find_if(kept.begin(), kept.end(), [&](Errc one) { return error == one; });
+  return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max)};
+}
+
+/// The same by the rules of 0.1.0, which kept every code of the library but one.
+Error normalised_as_in_0_1(const Error& error) {
+  const bool is_kept = error.code().category() == category() && error != Errc::session_full;
+  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max)};
+}
+
+/// Whether the caller has given the call a request id.
+bool is_named(const CommandPayload& payload) {
+  return !payload.request.is_timer() && !payload.request.id.empty();
+}
+
+}  // namespace
+
+Batch::Batch(lmdb::Txn txn, const Parts& parts, const Applied& before)
+    : parts_(parts),
+      before_(before.index),
+      txn_(std::move(txn)),
+      state_(txn_.get(), parts.database.catalog(), parts.database.environment().reserved(),
+             parts.database.environment().map()),
+      applied_(before) {
+  if (parts.changes != nullptr) parts.changes->cut(0);
+  state_.record_to(parts.changes);
+}
+
+/// The leader stamps entries with times that never decrease. If a leader failed to do so, all members still agree,
+/// because each takes the larger time.
+std::uint64_t Batch::time_of(const raft::Entry& entry) const {
+  return std::max(applied_.time, entry.time);
+}
+
+Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
+  FLOTILLA_ASSERT(!entries.empty());
+  FLOTILLA_ASSERT(outcomes_.empty());
+  outcomes_.reserve(entries.size());
+  auto ran = run(entries);
+  if (ran && *ran == BatchStep::done) ran = commit();
+  if (ran) return ran;
+  // A first part may fit into the map. Then a checkpoint makes room for the rest. Likewise, the entries before an unknown
+  // command can be applied.
+  const bool partly = ran.error() == Errc::map_full || ran.error() == Errc::unknown_command;
+  if (partly && entries.size() > 1) return BatchStep::full;
+  if (ran.error() == Errc::map_full && sweeps_ > 0) {
+    parts_.earlier_runs.sweep_failed = true;
+    return BatchStep::again;
+  }
+  const Environment& env = parts_.database.environment();
+  return fail(cause_of_write_error(ran.error(), env.directory(), env.files()));
+}
+
+Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
+  for (const raft::Entry& entry : entries) {
+    FLOTILLA_ASSERT(entry.index == applied_.index.next());
+    FLOTILLA_ASSERT(entry.term >= applied_.term);
+    effect_ = {};
+    const auto progress = run_entry(entry);
+    if (!progress || *progress != BatchStep::done) return progress;
+    ran(entry);
+    if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
+    if (state_.large_value_bytes() >= written_bytes_wanted) break;
+    if (has_called_ && parts_.earlier_runs.failed.contains(entry.index.value)) break;
+  }
+  return BatchStep::done;
+}
+
+void Batch::ran(const raft::Entry& entry) {
+  const std::uint64_t before = applied_.time;
+  applied_.index = entry.index;
+  applied_.term = entry.term;
+  applied_.time = time_of(entry);
+  // Members were converted at different entries of 0.1.0. They can only agree if the digest begins after the last one.
+  applied_.digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
+  if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
+  const bool new_second = applied_.time / second != before / second;
+  if (new_second || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
+}
+
+Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
+  switch (entry.type) {
+    case raft::EntryType::noop:
+      // The first entry of a term does not sweep. Reads wait for it, so it must fit even when space is short.
+      if (entry.term == applied_.term && !parts_.earlier_runs.sweep_failed) ++sweeps_;
+      return BatchStep::done;
+    case raft::EntryType::command: return apply_command(entry);
+    case raft::EntryType::configuration: return apply_configuration(entry).map([] { return BatchStep::done; });
+    case raft::EntryType::session: return apply_session(entry).map([] { return BatchStep::done; });
+  }
+  return fail(Errc::stopped,
+              fmt::format("entry {} has type {}, which this build does not know. The log keeps it; update "
+                          "this program, then start it again",
+                          entry.index.value, static_cast<unsigned>(entry.type)));
+}
+
+Result<void> Batch::apply_configuration(const raft::Entry& entry) {
+  auto configuration = raft::decode_configuration(entry.payload.view());
+  if (!configuration) return fail(Errc::stopped, fmt::format("configuration {} is malformed", entry.index.value));
+  parts_.sessions.end_removed(applied_.configuration, *configuration);
+  applied_.configuration = std::move(*configuration);
+  applied_.configuration_index = entry.index;
+  configuration_changed_ = true;
+  return {};
+}
+
+Result<void> Batch::apply_session(const raft::Entry& entry) {
+  const auto payload = decode_session(entry.payload.view());
+  if (!payload) return fail(Errc::stopped, fmt::format("session entry {} is malformed", entry.index.value));
+  answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
+  return {};
+}
+
+void Batch::answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result) {
+  if (!result) effect_.code = static_cast<std::uint16_t>(result.error().code().value());
+  outcomes_.push_back({call, entry.index, entry.term, std::move(result)});
+}
+
+Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
+  CommandPayload& payload = parts_.command;
+  if (!decode_command(entry.payload.view(), payload)) {
+    return fail(Errc::stopped, fmt::format("command entry {} is malformed", entry.index.value));
+  }
+  const auto answer = [&](Result<Bytes> result) {
+    this->answer(payload.call, entry, std::move(result));
+    return BatchStep::done;
+  };
+  // This comes before the answers to repeated calls, because a member without the command must not answer them either.
+  const unsigned version = entry.version();
+  const CommandFn* const command = parts_.commands.find(payload.name, version);
+  if (command == nullptr) {
+    return fail(Errc::unknown_command,
+                fmt::format("entry {} of the log runs the command '{}', which this program has not registered",
+                            entry.index.value, command_label(payload.name, version)));
+  }
+  parts_.voter_shapes.update(parts_.commands, parts_.sessions, applied_);
+  const auto refusal = parts_.voter_shapes.refuse(payload, version, entry.index);
+  if (!refusal) return fail(refusal.error());
+  // Such a call leaves no trace: its timer stays, and its request id can be used again.
+  const bool too_early = *refusal && **refusal == Errc::unknown_command;
+  if (version != 1 || applied_.versions != nullptr) note_version(payload.name, {version, entry.index});
+  if (auto known = parts_.sessions.admit(payload)) return answer(std::move(*known));
+
+  if (payload.request.is_timer() && !too_early) {
+    const int code = end_timer(payload.request.id);
+    if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
+    if (code == MDB_TXN_FULL) return BatchStep::full;
+    if (code != 0) return fail(lmdb::error_of(code, "end a timer"));
+  }
+  if (is_named(payload)) {
+    auto before = ended_before(entry);
+    if (!before) return fail(before.error());
+    const int code = *before ? Requests::prolong(rows(), payload.request, time_of(entry)) : 0;
+    if (code == MDB_TXN_FULL) return BatchStep::full;
+    if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
+    if (*before) return finish(entry, std::move(**before));
+  }
+  if (!*refusal && parts_.safeguards.skipped.contains(id_of(entry))) {
+    return execute(*command, entry, skipped_error(payload.name, entry.index));
+  }
+  return too_early ? finish(entry, {fail(**refusal)}) : execute(*command, entry, *refusal);
+}
+
+/// Runs a call that has not run before, and records how it ended. With a `refusal`, the call fails without running.
+Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& entry,
+                                 const std::optional<Error>& refusal) {
+  const CommandPayload& payload = parts_.command;
+  auto& failed_commands = parts_.earlier_runs.failed;
+  const auto failed = failed_commands.find(entry.index.value);
+  const bool skipped = failed != failed_commands.end();
+  const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
+  auto ending = skipped ? Result<Ending>(failed->second) : refusal ? Ending{fail(*refusal)} : call(command, entry);
+  if (!ending) {
+    if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
+    return fail(ending.error());
+  }
+  if (ending->out_of_memory && !skipped) {
+    const auto too_much = asks_too_much(entry, ending->copied_bytes);
+    if (!too_much) return fail(too_much.error());
+    if (!*too_much) return BatchStep::again;
+  }
+  if (payload.request.is_timer() && !ending->result && !skipped) {  // nobody else hears of it
+    log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
+             ending->result.error().message());
+  }
+  if (!ending->result && !skipped && !refusal && (state_.wrote() || ending->out_of_memory)) {
+    failed_commands.emplace(entry.index.value, std::move(*ending));
+    return BatchStep::again;
+  }
+  // A command that failed has no effect, whether it was undone now or in an earlier run.
+  if (ending->result) effect_.writes = state_.written();
+  if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
+  if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
+    const int code =
+        parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
+    if (code == MDB_TXN_FULL) return BatchStep::full;
+    if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
+  }
+  return finish(entry, std::move(*ending));
+}
+
+/// Stores the result in the caller's session, and answers the call.
+BatchStep Batch::finish(const raft::Entry& entry, Ending ending) {
+  const CallId& call = parts_.command.call;
+  if (!ending.result && ending.result.error() == Errc::session_full) {
+    answer(call, entry, parts_.sessions.refuse_full(call));
+  } else {
+    parts_.sessions.store(call, ending.result, ending.replicated_text, ending.is_kept_whole);
+    answer(call, entry, std::move(ending.result));
+  }
+  return BatchStep::done;
+}
+
+/// Removes the row of the timer whose command runs next, even if the command then fails. Returns LMDB's code;
+/// MDB_NOTFOUND if there is no such timer.
+int Batch::end_timer(std::string_view id) {
+  StoredRow row;
+  const std::string key = timer_key(id);
+  const int code = rows().get_stored(key, row);
+  if (code != 0) return code;
+  // If the leader has diverged, its command and arguments must not spread.
+  if (row.value() != parts_.command.content && row.is_intact()) {
+    own_timer_ = encode_timer(id, row.value());
+    auto own = decode_command(own_timer_.view());
+    if (!own || own->name != parts_.command.name) return MDB_NOTFOUND;
+    parts_.command.args = std::move(own->args);
+  }
+  timer_ended_ = true;
+  return rows().remove(key);
+}
+
+/// Remembers a change of the version that the log uses.
+void Batch::note_version(std::string_view command, const VersionInUse& newest) {
+  const VersionsInUse* const known = applied_.versions.get();
+  const auto at = known == nullptr ? VersionsInUse::const_iterator() : known->find(command);
+  const bool changed_before = known != nullptr && at != known->end();
+  if (newest.version == (changed_before ? at->second.version : 1)) return;
+  auto versions = std::make_shared<VersionsInUse>(known == nullptr ? VersionsInUse() : *known);
+  versions->insert_or_assign(std::string(command), newest);
+  applied_.versions = std::move(versions);
+  versions_changed_ = true;
+}
+
+/// The result of an earlier call of the same request; nullopt if there was none. Requires: the request has a name.
+Result<std::optional<Ending>> Batch::ended_before(const raft::Entry& entry) const {
+  auto known = parts_.requests.find(rows(), parts_.command, time_of(entry));
+  if (!known) return fail(known.error());
+  if (!*known) return std::optional<Ending>();
+  Ending ending{std::move(**known)};
+  if (ending.result && !parts_.sessions.fits(parts_.command.call.session, ending.result->size())) {
+    ending.result = fail(Error(Errc::session_full));
+  }
+  return std::optional(std::move(ending));
+}
+
+/// Runs the command. Returns an error only for a local fault, which is never the command's result.
+Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
+  const CommandPayload& payload = parts_.command;
+  has_called_ = true;
+  state_.begin_command(entry.term, entry.index, time_of(entry));
+  if (entry.is_of_0_1()) state_.follow_0_1();
+  parts_.running.command.store(&command, std::memory_order_relaxed);
+  parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
+  parts_.running.index.store(entry.index.value, std::memory_order_release);
+  CommandTrace* const trace = parts_.safeguards.trace.get();
+  if (trace != nullptr) trace->begin(entry, payload.name);
+  const auto assertions = assertion_failures();
+  const auto thrown = [&](std::string_view what) {
+    if (state_.follows_0_1()) return fail(Errc::command_failed, std::string(what.substr(0, error_text_bytes_max)));
+    // The text of an exception may say little. For example, that of std::stol is "stol".
+    std::string text = fmt::format("the command {} threw an exception: {}", payload.name, what);
+    return fail(Errc::command_failed, text.substr(0, error_text_bytes_max));
+  };
+  Ending ending;
+  std::optional<std::string> cannot_run;
+  try {
+    static WriteTxn txn;  // static, because a command may keep a reference to it
+    ending.result = command(txn, Args(payload.args));
+    if (!ending.result)
+      ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
+  } catch (const std::bad_alloc& exception) {
+    ending = {thrown(exception.what()), false, true};
+  } catch (const StopMember& exception) {
+    cannot_run = exception.what();
+  } catch (const std::exception& exception) {
+    ending = {thrown(exception.what()), false, false};
+  } catch (...) {
+    ending = {thrown("something that is not a std::exception"), false, false};
+  }
+  ending.copied_bytes = state_.copied_bytes();
+  state_.end_command();
+  if (trace != nullptr) trace->end();
+  parts_.running.index.store(0, std::memory_order_release);
+  // A failed assertion of the library throws an exception, which the command may have caught.
+  if (assertion_failures() != assertions) {
+    return fail(Errc::stopped,
+                fmt::format("an invariant broke in command {} of entry {}", payload.name, entry.index.value));
+  }
+  if (state_.fault()) return fail(*state_.fault());
+  if (cannot_run.has_value()) {
+    return fail(Errc::stopped, fmt::format("this process cannot run the command {} of entry {}: {}. Nothing is lost. "
+                                           "Correct that, and start the member again",
+                                           payload.name, entry.index.value, *cannot_run));
+  }
+  // This error counts, because what the command returned or threw may only be a consequence of it.
+  if (const auto& misuse = state_.misuse(); misuse && (ending.result || !state_.follows_0_1())) {
+    ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message())))};
+  }
+  if (!ending.replicated_text && !payload.request.is_timer()) {
+    log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
+  }
+  if (!ending.result) return ending;
+  ending.is_kept_whole = state_.follows_0_1();
+  if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
+  return ending;
+}
+
+/// Checks the result of a command that succeeded. An error replaces that result.
+Result<void> Batch::check_result(const Bytes& result) const {
+  if (result.size() > Sessions::result_bytes_max) {
+    return fail(Errc::command_failed, fmt::format("the result has {} bytes, over the limit of {}", result.size(),
+                                                  Sessions::result_bytes_max));
+  }
+  if (!parts_.sessions.fits(parts_.command.call.session, result.size(), state_.follows_0_1()))
+    return fail(Error(Errc::session_full));
+  return {};
+}
+
+/// Whether the command, which has just thrown std::bad_alloc, would do so on every member. If not, it must run again.
+/// Returns disk_full if this member lacks memory. The member then waits, as it does for a full disk. If it failed the
+/// command instead, it would differ from the other members.
+Result<bool> Batch::asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const {
+  // The copies are free again, but the command had to do without their memory, which is reserved in growing steps.
+  if (!has_plenty_of_memory(2 * copied_bytes)) {
+    return fail(
+        Errc::disk_full,
+        fmt::format("this member has too little memory for the command {} of entry {}. It waits and tries again; "
+                    "free some memory",
+                    parts_.command.name, entry.index.value));
+  }
+  if (++parts_.earlier_runs.out_of_memory[entry.index.value] == out_of_memory_max) return true;
+  std::this_thread::sleep_for(out_of_memory_pause);
+  return false;
+}
+
+/// Records in the reserved table which entries the database now includes.
+Result<void> Batch::write_rows() {
+  FLOTILLA_ASSERT(applied_.index > before_);
+  const Rows rows = this->rows();
+  int code = parts_.sessions.write(rows);
+  if (code == 0) code = state_.write_checksums();
+  if (code == 0) {
+    const std::size_t count = (applied_.index - before_) * Requests::removed_per_entry;
+    code = parts_.requests.remove_expired(rows, applied_.time, count + sweeps_ * Requests::removed_per_sweep);
+  }
+  if (code == 0) {
+    code = rows.put(applied_key, encode(AppliedRow{applied_.index, applied_.term, applied_.time,
+                                                   applied_.configuration_index, applied_.digest}));
+  }
+  if (code == 0 && (timer_ended_ || state_.timers_changed())) code = first_due(rows, applied_.next_timer);
+  if (code == 0 && configuration_changed_) {
+    code = rows.put(configuration_key, raft::encode(applied_.configuration));
+  }
+  if (code == 0 && versions_changed_) code = rows.put(versions_key, encode(*applied_.versions));
+  if (code != 0) return fail(lmdb::error_of(code, "record what was applied"));
+  return {};
+}
+
+Result<BatchStep> Batch::commit() {
+  if (auto written = write_rows(); !written) return fail(written.error());
+  if (parts_.requests.take_damage()) {
+    parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
+  }
+  const bool made_tables = state_.made_tables();
+  if (made_tables) parts_.database.announce(txn_.id());
+  unsigned& refusals = parts_.earlier_runs.refused_commits;
+  const auto committed = commit_writes(txn_, parts_.database.environment().reserved(), refusals);
+  if (!committed || !*committed) {
+    if (made_tables) parts_.database.withdraw();
+    if (!committed) return fail(committed.error());
+    ++refusals;
+    return BatchStep::again;
+  }
+  refusals = 0;
+  if (made_tables) parts_.database.publish(state_.staged_catalog());
+  return BatchStep::done;
+}
+
+Result<void> Batch::abort() {
+  txn_.abort();
+  parts_.requests = {};
+  const Environment& env = parts_.database.environment();
+  auto txn = lmdb::Txn::begin_write(env.handle());
+  if (!txn) return fail(txn.error());
+  int code = 0;
+  const bool whole = parts_.sessions.roll_back(Rows(txn->get(), env.reserved()), code);
+  if (!whole) return fail(Errc::damaged, "a session row is malformed");
+  if (code != 0) return fail(lmdb::error_of(code, "read the sessions"));
+  return {};
+}
+
+}  // namespace flotilla::state

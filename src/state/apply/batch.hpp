@@ -1,0 +1,143 @@
+// One batch of log entries in one LMDB transaction.
+//
+// A batch may have to run several times. A command that failed after it wrote cannot be undone alone, so the whole
+// transaction is aborted and the batch runs again without that command. If that run repeats other commands, it commits
+// right after the failed one, so a later failure cannot repeat them again.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "raft/entry.hpp"
+#include "state/apply/replay_check.hpp"
+#include "state/apply/safeguards.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/rows/requests.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/rows/voter_shapes.hpp"
+#include "state/txn/database.hpp"
+#include "state/txn/write_txn_state.hpp"
+#include "state/values/applied.hpp"
+#include "state/values/digest.hpp"
+#include "state/values/event_list.hpp"
+#include "state/values/outcome.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+
+/// The command that runs now, for other threads. `index` is 0 between two commands.
+struct RunningNow {
+  std::atomic<const CommandFn*> command{nullptr};
+  std::atomic<std::uint32_t> crc{0};  ///< of its entry
+  std::atomic<std::uint64_t> index{0};
+};
+
+/// How a command ended.
+struct Ending {
+  Result<Bytes> result;
+  bool replicated_text = true;   ///< false: the text of an exception, which may differ between members
+  bool out_of_memory = false;    ///< the command threw std::bad_alloc
+  std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
+  bool is_kept_whole = false;    ///< see StoredResult::of()
+};
+
+/// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
+struct EarlierRuns {
+  /// Commands that failed after they wrote. They would fail again, so the next run does not call them.
+  std::map<std::uint64_t, Ending> failed;
+  /// How often each command threw std::bad_alloc.
+  std::map<std::uint64_t, int> out_of_memory;
+  /// The map had no room for the pages that removing many expired requests changes. A few at a time may still fit.
+  bool sweep_failed = false;
+  /// See commit_writes().
+  unsigned refused_commits = 0;
+};
+
+/// How far a run got.
+enum class BatchStep : std::uint8_t {
+  done,
+  again,  ///< a command has to be undone or ran out of memory, or the commit was refused: abort, then run it again
+  full,   ///< the LMDB transaction or the map has no room for the whole batch: abort, then run it in two parts
+};
+
+/// Thread: apply.
+class Batch {
+ public:
+  /// What the batch works with. All of it outlives the batch.
+  struct Parts {
+    Database& database;
+    const Commands& commands;
+    const LogSink& log_sink;
+    Sessions& sessions;
+    VoterShapes& voter_shapes;
+    Requests& requests;
+    ReplayCheck& replay_check;
+    EarlierRuns& earlier_runs;
+    CommandPayload& command;  ///< the command that runs; shared by all batches to reuse its memory
+    RunningNow& running;
+    const Safeguards& safeguards;
+    EventList* changes;  ///< gets what the batch changes; nullptr: nobody wants to know
+  };
+  /// `before`: what the database includes so far.
+  Batch(lmdb::Txn txn, const Parts& parts, const Applied& before);
+
+  /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
+  /// map_full and unknown_command is a local fault. The batch may end early: see applied().
+  [[nodiscard]] Result<BatchStep> run_and_commit(std::span<const raft::Entry> entries);
+  /// Undoes everything, including the changes of sessions in memory.
+  [[nodiscard]] Result<void> abort();
+
+  // After a commit:
+  Applied& applied() noexcept { return applied_; }
+  std::vector<Outcome>& outcomes() noexcept { return outcomes_; }
+  const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
+  /// The digest after each entry, if changes are recorded.
+  const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
+  std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
+
+ private:
+  Result<BatchStep> run(std::span<const raft::Entry> entries);
+  Result<BatchStep> run_entry(const raft::Entry& entry);
+  Result<void> apply_configuration(const raft::Entry& entry);
+  Result<void> apply_session(const raft::Entry& entry);
+  void ran(const raft::Entry& entry);
+  void answer(const CallId& call, const raft::Entry& entry, Result<Bytes> result);
+  Result<BatchStep> apply_command(const raft::Entry& entry);
+  Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
+  BatchStep finish(const raft::Entry& entry, Ending ending);
+  int end_timer(std::string_view id);
+  void note_version(std::string_view command, const VersionInUse& newest);
+  Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
+  Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
+  Result<void> check_result(const Bytes& result) const;
+  Result<bool> asks_too_much(const raft::Entry& entry, std::size_t copied_bytes) const;
+  Result<void> write_rows();
+  Result<BatchStep> commit();
+  std::uint64_t time_of(const raft::Entry& entry) const;
+  Rows rows() const { return {txn_.get(), parts_.database.environment().reserved()}; }
+
+  const Parts parts_;
+  const Index before_;
+  lmdb::Txn txn_;
+  detail::WriteTxnState state_;  // destroyed before txn_, because its cursors must close first
+  Applied applied_;
+  Effect effect_;  ///< of the entry that runs
+  bool configuration_changed_ = false;
+  bool versions_changed_ = false;
+  SharedBytes own_timer_;  ///< see end_timer()
+  bool timer_ended_ = false;
+  bool has_called_ = false;  ///< this run has called a command, which another run would call again
+  std::size_t sweeps_ = 0;   ///< see Requests::removed_per_sweep
+  std::vector<Outcome> outcomes_;
+  std::vector<DigestAt> milestones_;
+  std::vector<std::uint64_t> digests_;
+};
+
+}  // namespace flotilla::state

@@ -1,0 +1,84 @@
+// A file that names the command that runs now, even after the process has died in it. FORMAT.md#running
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "files/file.hpp"
+#include "flotilla/error.hpp"
+#include "raft/entry.hpp"
+#include "state/values/skipped.hpp"
+
+namespace flotilla::state {
+
+/// A command that has begun and has not returned.
+struct UnfinishedCommand {
+  EntryId entry;
+  std::string label;       ///< see base/command_label.hpp
+  std::uint32_t runs = 0;  ///< how many runs of the member have ended in it
+
+  friend bool operator==(const UnfinishedCommand&, const UnfinishedCommand&) = default;
+};
+
+/// The file is mapped, so a command costs a few stores and no system call. The kernel keeps them however the process
+/// ends. The file is never synced, and may be old after a power loss, so it is only a hint for the operator and decides
+/// nothing. Thread: apply.
+class CommandTrace {
+ public:
+  /// For a member that does not run: the command in which its last run has ended. If that run ended outside of any
+  /// command, an earlier one that has not returned since. A missing or malformed file names none.
+  static std::optional<UnfinishedCommand> read_unfinished(files::FileSystem& files, const std::string& path);
+  /// For a member that runs: the command that it runs at this moment.
+  static std::optional<UnfinishedCommand> read_running(files::FileSystem& files, const std::string& path);
+
+  /// Begins the trace of a new run, which remembers `unfinished` until that command returns. Creates the file if
+  /// necessary. Requires: `files` are real.
+  static Result<std::shared_ptr<CommandTrace>> open(files::FileSystem& files, const std::string& path,
+                                                    const std::optional<UnfinishedCommand>& unfinished);
+  ~CommandTrace();
+  CommandTrace(const CommandTrace&) = delete;
+  CommandTrace& operator=(const CommandTrace&) = delete;
+
+  void begin(const raft::Entry& entry, std::string_view name) noexcept {
+    slots_.running.set(id_of(entry), name, entry.revision);
+  }
+  void end() noexcept {
+    Slot& earlier = slots_.earlier;
+    const std::uint64_t index = slots_.running.index.load(std::memory_order_relaxed);
+    if (earlier.index.load(std::memory_order_relaxed) == index) earlier.index.store(0, std::memory_order_relaxed);
+    slots_.running.index.store(0, std::memory_order_release);
+  }
+
+ private:
+  struct Slot {
+    std::atomic<std::uint64_t> index;  ///< 0: the other fields mean nothing
+    std::uint32_t crc;
+    std::uint16_t revision;
+    std::uint16_t name_bytes;
+    std::array<char, 128> name;
+
+    void set(const EntryId& id, std::string_view command, std::uint16_t command_revision) noexcept {
+      crc = id.crc;
+      revision = command_revision;
+      name_bytes = static_cast<std::uint16_t>(command.copy(name.data(), name.size()));
+      index.store(id.index.value, std::memory_order_release);
+    }
+  };
+  struct Slots {
+    std::array<char, 8> magic;
+    std::uint32_t version;
+    std::uint32_t earlier_runs;
+    Slot running;
+    Slot earlier;
+  };
+  explicit CommandTrace(Slots& slots) : slots_(slots) {}
+
+  Slots& slots_;
+};
+
+}  // namespace flotilla::state

@@ -1,0 +1,203 @@
+#include "state/apply/state_machine.hpp"
+
+#include <new>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/assert.hpp"
+#include "base/command_label.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/space.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// After this many runs of one batch, it is run in two halves.
+constexpr int runs_max = 8;
+/// Commits between two sweeps of the reader table. If another process died while it read, its slot keeps LMDB from
+/// reusing pages.
+constexpr std::uint64_t commits_per_sweep = 1024;
+/// Roughly what even a small commit writes.
+constexpr std::uint64_t bytes_per_commit = 32u << 10;
+/// A batch that needs several commits returns after this much, so that a checkpoint can free their pages.
+constexpr std::uint64_t committed_bytes_max = 16u << 20;
+
+/// After these errors, nothing of the batch took effect, and it can be applied again.
+bool can_run_again(const Error& error) {
+  return lacks_space(error) || error == Errc::unknown_command;
+}
+
+}  // namespace
+
+StateMachine::StateMachine(const Commands& commands, const LogSink& log_sink, Feed& feed)
+    : commands_(commands), log_sink_(log_sink), feed_(feed) {}
+
+void StateMachine::use(Applied applied, Sessions sessions) {
+  FLOTILLA_ASSERT(applied.index >= applied_.index);
+  FLOTILLA_ASSERT(!fault_);
+  applied_ = std::move(applied);
+  sessions_ = std::move(sessions);
+  requests_ = {};
+  publish_applied();
+  publish_nodes();
+}
+
+void StateMachine::adopt(StateMachine& other) {
+  if (fault_ && *fault_ == Errc::diverged) fault_.reset();  // only the previous database had this fault
+  replay_check_ = {};
+  FLOTILLA_ASSERT(!other.fault_);
+  FLOTILLA_ASSERT(other.applied_.index >= applied_.index);
+  use(std::move(other.applied_), std::move(other.sessions_));
+}
+
+void StateMachine::close() {
+  sessions_ = {};
+  earlier_runs_ = {};
+  command_ = {};
+  safeguards_ = {};
+}
+
+Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<const raft::Entry> entries) {
+  if (database.environment().forked()) return fail(Error(Errc::forked));
+  if (fault_) return fail(*fault_);
+  while (!entries.empty() && entries.front().index <= applied_.index) entries = entries.subspan(1);
+  std::vector<Outcome> outcomes;
+  milestones_.clear();
+  if (entries.empty()) return outcomes;
+  FLOTILLA_ASSERT(entries.front().index == applied_.index.next());
+  FLOTILLA_ASSERT(entries.back().index - entries.front().index == entries.size() - 1);
+  outcomes.reserve(entries.size());
+  earlier_runs_ = {};
+  committed_bytes_ = 0;
+  // If an exception leaves this function, this fault stays, because the sessions in memory may then differ from their
+  // rows.
+  fault_.emplace(Errc::stopped, "applying was interrupted");
+  const auto done = apply_without_exceptions(database, entries, outcomes);
+  if (!done && !can_run_again(done.error())) {
+    fault_ = done.error();
+    return fail(*fault_);
+  }
+  fault_.reset();
+  FLOTILLA_ASSERT(!done || applied_.index >= entries.front().index);
+  if (!done && applied_.index < entries.front().index) return fail(done.error());
+  return outcomes;
+}
+
+Result<void> StateMachine::apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
+                                                    std::vector<Outcome>& outcomes) {
+  try {
+    while (!entries.empty() && committed_bytes_ < committed_bytes_max) {
+      if (auto applied = apply_range(database, entries, outcomes); !applied) return applied;
+      entries = entries.last(entries.back().index - applied_.index);
+    }
+    return {};
+  } catch (const std::bad_alloc&) {
+    return fail(Errc::stopped, "out of memory while applying");
+  }
+}
+
+Result<void> StateMachine::apply_range(Database& database, std::span<const raft::Entry> entries,
+                                       std::vector<Outcome>& outcomes) {
+  FLOTILLA_ASSERT(!entries.empty());
+  database.release_idle_readers();
+  auto progress = BatchStep::again;
+  for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
+    auto txn = lmdb::Txn::begin_write(database.environment().handle());
+    if (!txn) return fail(txn.error());
+    Batch batch(std::move(*txn),
+                {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
+                 command_, running_, safeguards_, feed_.recording() ? &changes_ : nullptr},
+                applied_);
+    const auto ran = batch.run_and_commit(entries);
+    if (!ran && !can_run_again(ran.error())) return fail(ran.error());
+    if (ran && *ran == BatchStep::done) {
+      for (Outcome& outcome : batch.outcomes()) outcomes.push_back(std::move(outcome));
+      committed(database.environment(), batch);
+      return {};
+    }
+    if (auto aborted = batch.abort(); !aborted) {
+      if (ran) return aborted;
+      // The code of `ran` would say that the batch can be tried again, which is no longer true.
+      return fail(Error(aborted.error().code(),
+                        fmt::format("{}; {}. Nothing acknowledged is lost: fix the cause, then restart this member",
+                                    ran.error().message(), aborted.error().message())));
+    }
+    if (!ran) return fail(ran.error());
+    progress = *ran;
+  }
+  if (entries.size() == 1) {
+    return fail(Errc::io_error,
+                fmt::format("the command of entry {} changes more than one LMDB transaction can hold; it "
+                            "was not applied. Update the program on all members so that the command "
+                            "changes less, then start them again",
+                            entries.front().index.value));
+  }
+  const std::size_t half = entries.size() / 2;
+  if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;
+  if (applied_.index < entries[half - 1].index) return {};  // that batch has ended early
+  if (progress == BatchStep::again && committed_bytes_ >= committed_bytes_max) return {};
+  return apply_range(database, entries.subspan(half), outcomes);
+}
+
+void StateMachine::committed(Environment& env, Batch& batch) {
+  if (++commits_ % commits_per_sweep == 0) env.sweep_readers();
+  committed_bytes_ += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
+  // The next batch is probably like this one. Zeros under large values would only write their pages twice.
+  constexpr std::uint64_t mostly_large_bytes = 128u << 10;
+  if (batch.large_value_bytes() < mostly_large_bytes) env.extend();
+  const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
+  sessions_.committed();
+  FLOTILLA_ASSERT(batch.applied().index > applied_.index);
+  milestones_.insert(milestones_.end(), batch.milestones().begin(), batch.milestones().end());
+  applied_ = std::move(batch.applied());
+  if (nodes_changed) publish_nodes();
+  publish_applied();
+  feed_.committed(changes_, applied_.index, batch.digests());
+}
+
+std::optional<std::vector<Outcome>> StateMachine::remembered(std::uint64_t session) const {
+  const Session* const open = sessions_.find(session);
+  if (open == nullptr) return std::nullopt;
+  std::vector<Outcome> outcomes;
+  outcomes.reserve(open->results.size());
+  for (const StoredResult& stored : open->results) {
+    outcomes.push_back({{session, stored.sequence}, applied_.index, applied_.term, stored.result()});
+  }
+  return outcomes;
+}
+
+std::optional<RunningCommandName> StateMachine::running() const {
+  const Index index{running_.index.load(std::memory_order_acquire)};
+  if (!index) return std::nullopt;
+  const CommandFn* const command = running_.command.load(std::memory_order_relaxed);
+  const std::uint32_t crc = running_.crc.load(std::memory_order_relaxed);
+  for (const auto& [name, versions] : commands_.all()) {
+    for (const auto& [version, function] : versions) {
+      if (&function.run == command) return RunningCommandName{index, command_label(name, version), crc};
+    }
+  }
+  return std::nullopt;
+}
+
+std::shared_ptr<const Nodes> StateMachine::nodes() const {
+  const std::lock_guard lock(nodes_mutex_);
+  return nodes_;
+}
+
+void StateMachine::publish_applied() {
+  next_timer_.store(applied_.next_timer, std::memory_order_relaxed);
+  // After a compaction, the expiry is unknown until the next entry. The requests are the same, so keep the old value.
+  if (requests_.next_expiry() != 0) next_expiry_.store(requests_.next_expiry(), std::memory_order_relaxed);
+  applied_time_.store(applied_.time, std::memory_order_relaxed);
+  applied_index_.store(applied_.index.value, std::memory_order_release);
+}
+
+void StateMachine::publish_nodes() {
+  auto nodes = std::make_shared<Nodes>(sessions_.nodes());
+  nodes->versions = applied_.versions;
+  const std::lock_guard lock(nodes_mutex_);
+  nodes_ = std::move(nodes);
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,105 @@
+// The state machine: applies log entries to the database in use, and remembers how far it got.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <span>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "flotilla/types.hpp"
+#include "raft/entry.hpp"
+#include "state/apply/batch.hpp"
+#include "state/apply/feed.hpp"
+#include "state/apply/replay_check.hpp"
+#include "state/rows/requests.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/txn/database.hpp"
+#include "state/txn/running_command.hpp"
+#include "state/values/applied.hpp"
+#include "state/values/outcome.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+
+/// Thread: apply, unless a function says otherwise.
+class StateMachine {
+ public:
+  /// `commands` and `feed` must live as long as this.
+  StateMachine(const Commands& commands, const LogSink& log_sink, Feed& feed);
+
+  /// Continues with another database, which includes the log up to `applied`.
+  void use(Applied applied, Sessions sessions);
+  /// Continues with the database of `other`, which must not be used afterwards.
+  void adopt(StateMachine& other);
+  /// Frees the memory of sessions and commands.
+  void close();
+
+  /// See Store::apply(). `database` is the database in use.
+  [[nodiscard]] Result<std::vector<Outcome>> apply(Database& database, std::span<const raft::Entry> entries);
+  /// The local fault after which nothing more may be applied, if there was one.
+  const std::optional<Error>& fault() const noexcept { return fault_; }
+  void set_fault(const Error& error) { fault_ = error; }
+
+  const Applied& applied() const noexcept { return applied_; }
+  /// See Store::milestones().
+  const std::vector<DigestAt>& milestones() const noexcept { return milestones_; }
+  /// See Store::replay_check().
+  ReplayCheck& replay_check() noexcept { return replay_check_; }
+  /// See Store::safeguards().
+  Safeguards& safeguards() noexcept { return safeguards_; }
+  /// Thread: any.
+  Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
+  std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
+  /// See Store::next_timer(). Thread: any.
+  std::uint64_t next_timer() const noexcept { return next_timer_.load(std::memory_order_relaxed); }
+  /// See Store::next_expiry(). Thread: any.
+  std::uint64_t next_expiry() const noexcept { return next_expiry_.load(std::memory_order_relaxed); }
+  /// See Store::remembered().
+  std::optional<std::vector<Outcome>> remembered(std::uint64_t session) const;
+  /// See Store::running(). Thread: any.
+  std::optional<RunningCommandName> running() const;
+  /// See Store::nodes(). Thread: any.
+  std::shared_ptr<const Nodes> nodes() const;
+
+ private:
+  Result<void> apply_without_exceptions(Database& database, std::span<const raft::Entry> entries,
+                                        std::vector<Outcome>& outcomes);
+  Result<void> apply_range(Database& database, std::span<const raft::Entry> entries, std::vector<Outcome>& outcomes);
+  void committed(Environment& env, Batch& batch);
+  void publish_applied();
+  void publish_nodes();
+
+  const Commands& commands_;
+  const LogSink log_sink_;
+  Feed& feed_;
+
+  Applied applied_;
+  std::atomic<std::uint64_t> applied_time_{0};
+  std::atomic<std::uint64_t> applied_index_{0};  // of applied_, for other threads
+  std::atomic<std::uint64_t> next_timer_{no_timer};
+  std::atomic<std::uint64_t> next_expiry_{no_timer};
+  Sessions sessions_;
+  VoterShapes voter_shapes_;
+  Requests requests_;
+  mutable std::mutex nodes_mutex_;
+  std::shared_ptr<const Nodes> nodes_;  // guarded by nodes_mutex_; as of the last commit
+  std::uint64_t commits_ = 0;
+  std::optional<Error> fault_;
+  ReplayCheck replay_check_;
+  Safeguards safeguards_;
+  std::vector<DigestAt> milestones_;  ///< of the last apply()
+  // Only used while a batch runs:
+  EarlierRuns earlier_runs_;
+  std::uint64_t committed_bytes_ = 0;  ///< roughly what this apply() has written so far
+  CommandPayload command_;
+  EventList changes_;
+  RunningNow running_;
+};
+
+}  // namespace flotilla::state

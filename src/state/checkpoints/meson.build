@@ -1,0 +1,1 @@
+state_sources += files('directory.cpp', 'last_checkpoint.cpp', 'loaded.cpp', 'new_checkpoint.cpp')

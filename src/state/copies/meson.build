@@ -1,0 +1,1 @@
+state_sources += files('backup.cpp', 'compact_copy.cpp', 'content.cpp', 'snapshot.cpp')

@@ -1,0 +1,35 @@
+// The tables of a database, as LMDB knows them.
+#pragma once
+
+#include <cstddef>
+#include <functional>
+#include <map>
+#include <string>
+#include <string_view>
+
+#include "flotilla/txn.hpp"
+#include "state/lmdb/lmdb.hpp"
+
+namespace flotilla::state {
+
+/// Name of the one table that belongs to the library. The application's tables cannot have names that begin with "__".
+inline constexpr const char* reserved_table = "__flotilla";
+
+/// Whether a table of the application may have this name (see txn.hpp).
+inline bool is_table_name(std::string_view name) {
+  return !name.empty() && name.size() <= table_name_bytes_max && !name.starts_with("__") &&
+         name.find('\0') == std::string_view::npos;
+}
+
+/// Tables are emptied but never deleted, so a handle stays valid until the environment closes.
+struct TableEntry {
+  MDB_dbi dbi = 0;
+  TableKind kind = TableKind::plain;
+  /// LMDB transaction that created the table; 0 if the table existed when the database was opened.
+  std::size_t created_by = 0;
+};
+
+/// The application's tables as of one transaction.
+using Catalog = std::map<std::string, TableEntry, std::less<>>;
+
+}  // namespace flotilla::state

@@ -1,0 +1,63 @@
+// Every put, removal and commit. Unlike those of LMDB, they succeed whatever the layout of the pages is. That matters
+// because the layout differs between members, and the outcome of a command must not.
+//
+// Before a write that might split a lopsided page (splits.hpp), a detour splits that page safely. It puts filler pairs
+// into the page's small half, and removes them again after the write. If no key fits between those of that half, it
+// takes pairs out of it instead, and puts them back. Each step of a detour is a write that is checked in the same way.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string_view>
+
+#include "flotilla/error.hpp"
+#include "flotilla/txn.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/splits.hpp"
+
+namespace flotilla::state {
+
+class WriteObserver {
+ public:
+  /// The write is about to replace or remove this pair, or finds that the table already has it.
+  virtual void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) = 0;
+  /// A detour has made a write under this key. `value_bytes`: the size of the value that it has stored.
+  virtual void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) = 0;
+
+ protected:
+  ~WriteObserver() = default;
+};
+
+/// One table in one write transaction. All functions return LMDB's code, and require that no argument points into a
+/// page that the transaction has written.
+class TableWriter {
+ public:
+  TableWriter(MDB_txn* txn, MDB_dbi dbi, TableKind kind, WriteObserver* observer = nullptr) noexcept;
+
+  /// Stores `value`, followed by `suffix`. Requires: only a plain table gets a suffix.
+  int put(std::string_view key, std::string_view value, std::string_view suffix = {}) const;
+  /// Removes the key with all its values, or returns MDB_NOTFOUND.
+  int remove(std::string_view key) const;
+  /// Removes one pair, or returns MDB_NOTFOUND. Requires: the table has duplicates.
+  int remove(std::string_view key, std::string_view value) const;
+
+ private:
+  struct Write;
+  class Place;
+  class Detour;
+  int attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle) const;
+  int write(const Write& wanted) const;
+
+  MDB_txn* txn_;
+  MDB_dbi dbi_;
+  bool duplicates_;
+  std::size_t page_bytes_;
+  WriteObserver* observer_;
+};
+
+/// Commits, or returns false if LMDB has split a page of its own list of free pages wrongly. Nothing took effect then.
+/// Make the same writes in a new transaction, and count the refusal in `refusals`: that changes what LMDB adds to the
+/// list. `reserved` is the reserved table.
+[[nodiscard]] Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals);
+
+}  // namespace flotilla::state

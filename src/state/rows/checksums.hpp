@@ -1,0 +1,44 @@
+// The checksums of the application's tables (FORMAT.md#checksums).
+//
+// LMDB's pages have none. So the row of each table has the sum of the hashes of its pairs, which every write keeps up
+// to date. read_content() compares it with the pairs that it finds.
+#pragma once
+
+#include <array>
+#include <bitset>
+#include <cstdint>
+#include <string_view>
+
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/rows/rows.hpp"
+#include "state/values/digest.hpp"
+
+namespace flotilla::state {
+
+/// Returns what a pair adds to the checksum of its table.
+inline std::uint64_t checksum_of(const HashedPair& pair) noexcept {
+  const std::uint64_t parts[] = {pair.key, pair.value};
+  return XXH3_64bits(parts, sizeof parts);
+}
+
+/// How one LMDB transaction has changed the checksums. It allocates nothing while commands run, because a command may
+/// catch std::bad_alloc and go on. Thread: apply.
+class ChecksumChanges {
+ public:
+  void add(MDB_dbi table, const HashedPair& pair) noexcept { added_to(table) += checksum_of(pair); }
+  /// `value` is the stored one, which may still be on the disk.
+  void remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
+  void clear(MDB_dbi table) noexcept;
+  /// Updates the rows of the changed tables. Returns LMDB's code.
+  int write(const Rows& rows, const Catalog& catalog) const;
+
+ private:
+  std::uint64_t& added_to(MDB_dbi table) noexcept;
+
+  std::bitset<tables_max + 3> changed_;
+  std::bitset<tables_max + 3> cleared_;
+  std::array<std::uint64_t, tables_max + 3> added_;  ///< only valid for changed tables
+};
+
+}  // namespace flotilla::state

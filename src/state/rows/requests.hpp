@@ -1,0 +1,68 @@
+// Named requests (CallOptions::request_id): which ones have run, and with what result.
+//
+// A session remembers the calls of one run of one member. A named request is remembered across sessions, so its caller
+// may repeat it after a crash or on another member. Its row is written in the same transaction as the changes of its
+// command, so either both exist or neither does.
+//
+// Whether a request is still remembered depends only on the time of the log, not on whether its row was already
+// removed. So all members decide in the same way, although each removes expired rows at its own pace.
+//
+// Thread: apply.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include "flotilla/error.hpp"
+#include "flotilla/types.hpp"
+#include "state/rows/rows.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+
+/// A request that has run.
+struct Request {
+  std::uint64_t expires = 0;  ///< log time at which it is forgotten
+  Index index;                ///< entry that ran it
+  std::uint64_t content = 0;  ///< hash of the command and its arguments
+  StoredResult result;        ///< its sequence is 0
+};
+std::string encode(const Request& request);
+std::optional<Request> decode_request(std::string_view bytes);
+
+class Requests {
+ public:
+  /// Largest number of expired requests that are removed for each applied entry. An entry adds at most one, so a
+  /// backlog always shrinks.
+  static constexpr std::size_t removed_per_entry = 4;
+  /// How many extra requests an empty entry removes. An idle leader appends such entries to clear a backlog.
+  static constexpr std::size_t removed_per_sweep = 256;
+
+  /// Returns the result of an earlier call of the same request, or `timeout` after RequestName::until. Returns nullopt
+  /// if the command must run. If the row is damaged, the result is outcome_unknown.
+  /// `time` is the log time of the entry. Errors: damaged, or an error of LMDB. Requires: the request has a name.
+  Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
+  /// Remembers an earlier call for as long as other copies of this retry may arrive. Returns LMDB's code. Requires: find()
+  /// returned a result.
+  static int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);
+  /// Remembers the result of the command. Returns LMDB's code. Requires: find() returned nullopt.
+  int store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
+            const Result<Bytes>& result, bool replicated_text);
+  /// Removes at most `count` expired requests. Returns LMDB's code.
+  int remove_expired(const Rows& rows, std::uint64_t time, std::size_t count);
+  /// No request expires before this log time; 0 if unknown.
+  std::uint64_t next_expiry() const noexcept { return next_expiry_; }
+  /// Whether a row had a wrong checksum since the last call.
+  bool take_damage() noexcept { return std::exchange(found_damage_, false); }
+
+ private:
+  std::uint64_t next_expiry_ = 0;
+  bool found_damage_ = false;
+};
+
+}  // namespace flotilla::state

@@ -1,0 +1,267 @@
+#include "state/rows/rows.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "base/codec.hpp"
+#include "base/crc32c.hpp"
+#include "state/lmdb/writes.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+namespace {
+
+void append_ordered(std::string& key, std::uint64_t number) {
+  char bytes[sizeof number];
+  put_fixed(bytes, __builtin_bswap64(number));
+  key.append(bytes, sizeof bytes);
+}
+
+std::string id_key(std::string_view prefix, std::uint64_t id) {
+  std::string key(prefix);
+  append_ordered(key, id);
+  return key;
+}
+
+/// Every build must be able to read the row `format`, so that row has no checksum.
+std::size_t checksum_bytes(std::string_view key) {
+  return key == format_key ? 0 : sizeof(std::uint32_t);
+}
+
+std::uint32_t row_checksum(std::string_view key, std::string_view value) {
+  return crc32c(value, crc32c(key));
+}
+
+}  // namespace
+
+std::string_view StoredRow::value() const {
+  return bytes.substr(0, bytes.size() - std::min(bytes.size(), checksum_bytes(key)));
+}
+
+bool StoredRow::is_intact() const {
+  if (checksum_bytes(key) == 0) return true;
+  if (bytes.size() < checksum_bytes(key)) return false;
+  return row_checksum(key, value()) == get_fixed<std::uint32_t>(bytes.data() + value().size());
+}
+
+bool StoredRow::is_usable() const {
+  return key.starts_with(table_prefix) || key.starts_with(request_prefix) || key.starts_with(expiry_prefix) ||
+         key.starts_with(timer_prefix) || is_intact();
+}
+
+std::string table_key(std::string_view name) {
+  return std::string(table_prefix).append(name);
+}
+
+std::string session_key(std::uint64_t session) {
+  return id_key(session_prefix, session);
+}
+
+std::string node_key(NodeId node_id) {
+  return id_key(node_prefix, node_id.value);
+}
+
+std::string request_key(std::string_view id) {
+  return std::string(request_prefix).append(id);
+}
+
+std::string expiry_key(std::uint64_t expires, Index index) {
+  std::string key = id_key(expiry_prefix, expires);
+  append_ordered(key, index.value);
+  return key;
+}
+
+std::string timer_key(std::uint64_t due, Index index, std::uint64_t number) {
+  std::string key = id_key(timer_prefix, due);
+  append_ordered(key, index.value);
+  append_ordered(key, number);
+  return key;
+}
+
+std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view prefix) {
+  if (!key.starts_with(prefix) || key.size() != prefix.size() + 8) return std::nullopt;
+  std::uint64_t id = 0;
+  for (const char byte : key.substr(prefix.size())) id = (id << 8) | static_cast<unsigned char>(byte);
+  return id;
+}
+
+std::string encode_format() {
+  std::string out;
+  Encoder(out).u32(format_version);
+  return out;
+}
+
+std::optional<std::uint32_t> decode_format(std::string_view bytes) {
+  Decoder in(bytes);
+  const std::uint32_t version = in.u32();
+  if (!in.ok()) return std::nullopt;  // a later version may have more fields
+  return version;
+}
+
+std::string encode(const TableRow& row) {
+  std::string out;
+  Encoder(out).u8(static_cast<std::uint8_t>(row.kind)).u64(row.checksum);
+  return out;
+}
+
+std::optional<TableRow> decode_table(std::string_view bytes) {
+  Decoder in(bytes);
+  const std::uint8_t kind = in.u8();
+  const std::uint64_t checksum = in.u64();
+  if (!in.done() || kind > static_cast<std::uint8_t>(TableKind::sorted_duplicates)) return std::nullopt;
+  return TableRow{static_cast<TableKind>(kind), checksum};
+}
+
+std::string encode(const AppliedRow& row) {
+  std::string out;
+  out.reserve(5 * sizeof(std::uint64_t));
+  Encoder(out)
+      .u64(row.index.value)
+      .u64(row.term.value)
+      .u64(row.time)
+      .u64(row.configuration_index.value)
+      .u64(row.digest);
+  return out;
+}
+
+bool decode_applied(std::string_view bytes, AppliedRow& row) {
+  Decoder in(bytes);
+  row.index.value = in.u64();
+  row.term.value = in.u64();
+  row.time = in.u64();
+  row.configuration_index.value = in.u64();
+  row.digest = in.u64();
+  return in.done();
+}
+
+std::string encode(const VersionsInUse& versions) {
+  std::string out;
+  Encoder encoder(out);
+  encoder.u32(static_cast<std::uint32_t>(versions.size()));
+  for (const auto& [name, in_use] : versions) encoder.bytes(name).u32(in_use.version).u64(in_use.since.value);
+  return out;
+}
+
+std::optional<VersionsInUse> decode_versions(std::string_view bytes) {
+  Decoder in(bytes);
+  VersionsInUse versions;
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) {
+    const std::string_view name = in.bytes();
+    const unsigned version = in.u32();
+    versions.emplace_hint(versions.end(), name, VersionInUse{version, Index{in.u64()}});
+  }
+  if (!in.done()) return std::nullopt;
+  return versions;
+}
+
+std::string encode(const MemberRow& row) {
+  std::string out;
+  Encoder(out).u64(row.incarnation).u64(row.session);
+  encode_names(out, row.commands);
+  encode_shapes(out, row.shapes);
+  return out;
+}
+
+std::optional<MemberRow> decode_node(std::string_view bytes) {
+  Decoder in(bytes);
+  MemberRow row;
+  row.incarnation = in.u64();
+  row.session = in.u64();
+  auto commands = decode_names(in);
+  auto shapes = decode_shapes(in);
+  if (!commands || !shapes) return std::nullopt;
+  row.commands = std::move(*commands);
+  row.shapes = std::move(*shapes);
+  return row;
+}
+
+int Rows::put(std::string_view key, std::string_view value) const {
+  std::array<char, sizeof(std::uint32_t)> checksum{};
+  put_fixed(checksum.data(), row_checksum(key, value));
+  return TableWriter(txn_, dbi_, TableKind::plain).put(key, value, {checksum.data(), checksum_bytes(key)});
+}
+
+int Rows::get_stored(std::string_view key, StoredRow& row) const {
+  MDB_val key_val = lmdb::to_val(key);
+  MDB_val value_val{};
+  const int code = mdb_get(txn_, dbi_, &key_val, &value_val);
+  if (code == 0) row = {key, lmdb::to_view(value_val)};
+  return code;
+}
+
+int Rows::get_previous(std::string_view key, StoredRow& row) const {
+  MDB_cursor* raw = nullptr;
+  if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
+  const lmdb::CursorOwner cursor(raw);
+  MDB_val key_val = lmdb::to_val(key);
+  MDB_val value_val{};
+  int code = mdb_cursor_get(raw, &key_val, &value_val, MDB_SET_RANGE);
+  if (code == 0 || code == MDB_NOTFOUND)
+    code = mdb_cursor_get(raw, &key_val, &value_val, code == 0 ? MDB_PREV : MDB_LAST);
+  if (code == 0) row = {lmdb::to_view(key_val), lmdb::to_view(value_val)};
+  return code;
+}
+
+int Rows::get(std::string_view key, std::string_view& value) const {
+  StoredRow row;
+  if (const int code = get_stored(key, row); code != 0) return code;
+  if (!row.is_usable()) return lmdb::wrong_row;
+  value = row.value();
+  return 0;
+}
+
+int Rows::accept_damage() const {
+  std::vector<std::pair<std::string, std::string>> damaged;
+  int code = each_stored({}, {}, [&](const StoredRow& row) {
+    if (!row.is_intact()) damaged.emplace_back(row.key, row.value());
+    return true;
+  });
+  for (const auto& [key, value] : damaged) code = code == 0 ? put(key, value) : code;
+  return code;
+}
+
+int Rows::remove(std::string_view key) const {
+  const int code = TableWriter(txn_, dbi_, TableKind::plain).remove(key);
+  return code == MDB_NOTFOUND ? 0 : code;
+}
+
+Result<Applied> read_applied(const GetRow& get) {
+  std::string_view bytes;
+  if (const int code = get(format_key, bytes); code != 0) {
+    return fail(lmdb::error_of(code, "read the format row"));
+  }
+  const auto version = decode_format(bytes);
+  if (version != format_version) {
+    return fail(Errc::version_unsupported,
+                fmt::format("the database has format {}, but this build reads only format {}; nothing was changed. Use "
+                            "a build that reads this format",
+                            version.value_or(0), format_version));
+  }
+  if (const int code = get(applied_key, bytes); code != 0) {
+    return fail(lmdb::error_of(code, "read the applied row"));
+  }
+  AppliedRow row;
+  if (!decode_applied(bytes, row)) return fail(Errc::damaged, "the applied row is malformed");
+  Applied applied{row.index, row.term, row.time, {}, row.configuration_index, row.digest};
+  int code = get(configuration_key, bytes);
+  if (code == 0) {
+    auto configuration = raft::decode_configuration(bytes);
+    if (!configuration) return fail(Errc::damaged, "the configuration row is malformed");
+    applied.configuration = std::move(*configuration);
+  } else if (code != MDB_NOTFOUND) {
+    return fail(lmdb::error_of(code, "read the configuration row"));
+  }
+  code = get(versions_key, bytes);
+  if (code == 0) {
+    auto versions = decode_versions(bytes);
+    if (!versions) return fail(Errc::damaged, "the versions row is malformed");
+    applied.versions = std::make_shared<const VersionsInUse>(std::move(*versions));
+  } else if (code != MDB_NOTFOUND) {
+    return fail(lmdb::error_of(code, "read the versions row"));
+  }
+  return applied;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,153 @@
+// The rows of the reserved table: their keys and values (see FORMAT.md), and access to them.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "flotilla/error.hpp"
+#include "flotilla/txn.hpp"
+#include "flotilla/types.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/values/applied.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+
+inline constexpr std::uint32_t format_version = 5;
+
+inline constexpr std::string_view format_key = "format";
+inline constexpr std::string_view applied_key = "applied";
+inline constexpr std::string_view configuration_key = "configuration";
+inline constexpr std::string_view versions_key = "versions";
+inline constexpr std::string_view table_prefix = "table/";
+inline constexpr std::string_view session_prefix = "session/";
+inline constexpr std::string_view node_prefix = "node/";
+inline constexpr std::string_view request_prefix = "request/";
+inline constexpr std::string_view expiry_prefix = "expiry/";
+inline constexpr std::string_view timer_prefix = "timer/";
+
+std::string table_key(std::string_view name);
+/// In keys, an id is eight bytes with the highest byte first. So rows are sorted by id.
+std::string session_key(std::uint64_t session);
+std::string node_key(NodeId node_id);
+std::string request_key(std::string_view id);
+/// These keys sort in the order in which requests expire.
+std::string expiry_key(std::uint64_t expires, Index index);
+/// These keys sort in the order in which timers are due. `number` distinguishes the timers that one entry began.
+std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);
+/// The id in the key of a session or node row; nullopt if `key` is not such a key.
+std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view prefix);
+
+std::string encode_format();
+std::optional<std::uint32_t> decode_format(std::string_view bytes);
+
+struct TableRow {
+  TableKind kind = TableKind::plain;
+  std::uint64_t checksum = 0;  ///< see checksums.hpp
+};
+std::string encode(const TableRow& row);
+std::optional<TableRow> decode_table(std::string_view bytes);
+
+/// See Applied.
+struct AppliedRow {
+  Index index;
+  Term term;
+  std::uint64_t time = 0;
+  Index configuration_index;
+  std::uint64_t digest = 0;
+};
+std::string encode(const AppliedRow& row);
+bool decode_applied(std::string_view bytes, AppliedRow& row);
+
+std::string encode(const VersionsInUse& versions);
+std::optional<VersionsInUse> decode_versions(std::string_view bytes);
+
+/// The newest session that a member registered. The row stays when the session ends, because an incarnation is never
+/// used twice.
+struct MemberRow {
+  std::uint64_t incarnation = 0;
+  std::uint64_t session = 0;
+  std::vector<std::string> commands = {};  ///< see SessionPayload
+  Shapes shapes = {};
+
+  /// The row of a removed member, which can never register a session again.
+  static MemberRow removed() { return {~std::uint64_t{0}, 0}; }
+  friend bool operator==(const MemberRow&, const MemberRow&) = default;
+};
+std::string encode(const MemberRow& row);
+std::optional<MemberRow> decode_node(std::string_view bytes);
+
+/// A row as LMDB stores it: its value, and then a checksum of its key and its value.
+struct StoredRow {
+  std::string_view key;
+  std::string_view bytes;
+
+  std::string_view value() const;
+  bool is_intact() const;
+  /// Whether Rows::get() and Rows::each() return this row. They do not check the rows of tables, requests and timers, which
+  /// are verified together with the application's tables. All other rows must be intact.
+  bool is_usable() const;
+};
+
+/// The reserved table in one transaction. All functions return LMDB's code.
+class Rows {
+ public:
+  Rows(MDB_txn* txn, MDB_dbi dbi) : txn_(txn), dbi_(dbi) {}
+
+  /// Requires: neither view points into the database.
+  int put(std::string_view key, std::string_view value) const;
+  /// MDB_NOTFOUND if the row does not exist.
+  int get(std::string_view key, std::string_view& value) const;
+  int get_stored(std::string_view key, StoredRow& row) const;
+  /// Finds the last row before this key. MDB_NOTFOUND if there is none.
+  int get_previous(std::string_view key, StoredRow& row) const;
+  /// Gives each damaged row the checksum of what it now contains.
+  int accept_damage() const;
+  /// Succeeds if the row does not exist.
+  int remove(std::string_view key) const;
+  /// Calls visit(key, value) for all rows whose keys begin with `prefix`, in order, until it returns false.
+  template <class Visit>
+  int each(std::string_view prefix, Visit visit) const {
+    bool is_usable = true;
+    const int code = each_stored(prefix, prefix, [&](const StoredRow& row) {
+      is_usable = row.is_usable();
+      return is_usable && visit(row.key, row.value());
+    });
+    return is_usable ? code : lmdb::wrong_row;
+  }
+  /// Like each(), but begins with the key `from`, checks nothing, and calls visit(StoredRow).
+  template <class Visit>
+  int each_stored(std::string_view prefix, std::string_view from, Visit visit) const {
+    MDB_cursor* raw = nullptr;
+    if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
+    const lmdb::CursorOwner cursor(raw);
+    MDB_val key = lmdb::to_val(from);
+    MDB_val value{};
+    int code = mdb_cursor_get(raw, &key, &value, from.empty() ? MDB_FIRST : MDB_SET_RANGE);
+    while (code == 0 && lmdb::to_view(key).starts_with(prefix) &&
+           visit(StoredRow{lmdb::to_view(key), lmdb::to_view(value)})) {
+      code = mdb_cursor_get(raw, &key, &value, MDB_NEXT);
+    }
+    return code == MDB_NOTFOUND ? 0 : code;
+  }
+
+ private:
+  MDB_txn* txn_;
+  MDB_dbi dbi_;
+};
+
+/// Finds a row. Returns MDB_NOTFOUND if it does not exist.
+using GetRow = std::function<int(std::string_view key, std::string_view& value)>;
+
+/// Reads the rows `format`, `applied`, `configuration` and `versions`. Errors: version_unsupported, damaged, or an error of LMDB.
+Result<Applied> read_applied(const GetRow& get);
+inline Result<Applied> read_applied(const Rows& rows) {
+  return read_applied([&](std::string_view key, std::string_view& value) { return rows.get(key, value); });
+}
+
+}  // namespace flotilla::state

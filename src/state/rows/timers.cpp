@@ -1,0 +1,84 @@
+#include "state/rows/timers.hpp"
+
+#include "base/codec.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::state {
+namespace {
+
+// One round of the leader. The next one begins when its entries are applied.
+constexpr std::size_t due_max = 1024;
+constexpr std::size_t due_bytes_max = 4u << 20;
+/// Many timers may have to wait for their command, so this limits how long one search takes.
+constexpr std::size_t skipped_max = 10'000;
+constexpr std::size_t timer_key_bytes = timer_prefix.size() + 3 * sizeof(std::uint64_t);
+
+/// Calls visit(StoredRow) for the timers from this key on, until it returns false. Returns lmdb::wrong_row if it meets a
+/// damaged one. If the prefix of a key has changed, the timers seem to begin after that row or to end before it.
+template <class Visit>
+int each_timer(const Rows& rows, std::string_view from, Visit visit) {
+  StoredRow previous;
+  int code = rows.get_previous(from, previous);
+  if (code != 0 && code != MDB_NOTFOUND) return code;
+  if (previous.key.size() == timer_key_bytes && !previous.is_intact()) return lmdb::wrong_row;
+  bool is_sound = true;
+  code = rows.each_stored({}, from, [&](const StoredRow& row) {
+    is_sound = row.is_intact();
+    return is_sound && row.key.starts_with(timer_prefix) && visit(row);
+  });
+  return is_sound ? code : lmdb::wrong_row;
+}
+
+}  // namespace
+
+std::string timer_key(std::string_view id) {
+  return std::string(timer_prefix).append(id);
+}
+
+std::uint64_t due_time(std::string_view id) {
+  return id_of_key(id.substr(0, sizeof(std::uint64_t)), {}).value_or(0);
+}
+
+bool is_sound_timer(std::string_view key, std::string_view value) {
+  return key.size() == timer_key_bytes &&
+         decode_command(encode_timer(key.substr(timer_prefix.size()), value).view()).has_value();
+}
+
+int first_due(const Rows& rows, std::uint64_t& time) {
+  time = no_timer;
+  const int code = each_timer(rows, timer_prefix, [&](const StoredRow& row) {
+    time = due_time(row.key.substr(timer_prefix.size()));
+    return false;
+  });
+  if (code != lmdb::wrong_row) return code;
+  time = 0;  // a wrong time would hold up all later timers, so due_timers() must find it now
+  return 0;
+}
+
+Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_view from,
+                             const std::function<bool(std::string_view id, std::string_view name)>& skips) {
+  DueTimers due;
+  std::size_t bytes = 0;
+  std::size_t skipped = 0;
+  const auto visit = [&](const StoredRow& row) {
+    const std::string_view key = row.key, call = row.value();
+    const std::string_view id = key.substr(timer_prefix.size());
+    if (due_time(id) > time) return false;
+    if (due.commands.size() == due_max || bytes >= due_bytes_max || skipped == skipped_max) {
+      due.rest = key;
+      return false;
+    }
+    if (skips(id, Decoder(call).bytes())) return ++skipped > 0;
+    due.commands.push_back(encode_timer(id, call));
+    bytes += due.commands.back().size();
+    return true;
+  };
+  const int code = each_timer(rows, from.empty() ? timer_prefix : from, visit);
+  if (code == lmdb::wrong_row) {
+    return fail(Errc::damaged, "a timer has changed on the disk, so this member starts no more timers");
+  }
+  if (code != 0) return fail(lmdb::error_of(code, "read the timers"));
+  return due;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,53 @@
+#include "state/rows/voter_shapes.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+
+namespace flotilla::state {
+
+void VoterShapes::update(const Commands& own, const Sessions& sessions, const Applied& applied) {
+  if (nodes_version_ == sessions.nodes_version() && configuration_index_ == applied.configuration_index) return;
+  std::map<std::string, std::map<std::string_view, NodeId>> recorded;
+  const Shapes own_shapes = shapes_of(own);
+  for (const NodeId id : applied.configuration.ids()) {
+    const Shapes* const shapes = applied.configuration.is_voter(id) ? sessions.shapes_of(id) : nullptr;
+    if (shapes == nullptr) continue;
+    for (const auto& [label, text] : *shapes) recorded[label].emplace(text, id);
+    for (const auto& [label, text] : own_shapes) recorded[label];  // a command that no voter types accepts any bytes
+  }
+  differing_.clear();
+  for (const auto& [label, texts] : recorded) {
+    const auto mine = own_shapes.find(label);
+    if (mine != own_shapes.end() && texts.size() == 1 && texts.contains(mine->second)) continue;
+    Differing& command = differing_[label];
+    if (mine != own_shapes.end()) command.own = Shape::parse(mine->second);
+    for (const auto& [text, id] : texts) {
+      if (auto shape = Shape::parse(text)) command.voters.emplace_back(id, std::move(*shape));
+    }
+  }
+  nodes_version_ = sessions.nodes_version();
+  configuration_index_ = applied.configuration_index;
+}
+
+Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, unsigned version, Index entry) const {
+  if (differing_.empty()) return std::nullopt;
+  const auto at = differing_.find(command_label(call.name, version));
+  if (at == differing_.end()) return std::nullopt;
+  const auto& [own, voters] = at->second;
+  const auto accepts = [&](const auto& voter) { return voter.second.check(call.args).has_value(); };
+  const auto refusing = std::ranges::find_if_not(voters, accepts);
+  if (refusing == voters.end()) {
+    if (!own || own->check(call.args)) return std::nullopt;
+    return fail(Errc::unknown_command,
+                fmt::format("entry {} of the log runs the command '{}' with arguments that this program cannot decode, "
+                            "because it declares other parameters",
+                            entry.value, at->first));
+  }
+  if (std::ranges::none_of(voters, accepts)) return std::optional(refusing->second.check(call.args).error());
+  return std::optional(other_parameters(refusing->first, call.name));
+}
+
+}  // namespace flotilla::state

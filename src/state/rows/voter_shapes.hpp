@@ -1,0 +1,45 @@
+// Gives a typed command the same result on all members, even if their programs declare different parameters for it.
+//
+// The shapes that the voters have recorded decide whether a call runs. They are part of the database, so all members
+// agree on them at each entry.
+#pragma once
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/values/applied.hpp"
+#include "state/values/payload.hpp"
+#include "state/values/shape.hpp"
+
+namespace flotilla::state {
+
+/// Thread: apply.
+class VoterShapes {
+ public:
+  /// Cheap if neither the configuration nor the recorded shapes have changed.
+  void update(const Commands& own, const Sessions& sessions, const Applied& applied);
+
+  /// Returns the result of a call that must not run: unknown_command if only some voters can decode its arguments, and
+  /// the usual invalid_argument if none can. Returns nullopt if running the command gives the right result.
+  /// Fails with unknown_command if all voters can decode the arguments, but this program cannot.
+  Result<std::optional<Error>> refuse(const CommandPayload& call, unsigned version, Index entry) const;
+
+ private:
+  struct Differing {
+    std::optional<Shape> own;  ///< nullopt if the command is not typed here
+    std::vector<std::pair<NodeId, Shape>> voters;
+  };
+
+  std::shared_ptr<const void> nodes_version_;
+  Index configuration_index_;
+  std::map<std::string, Differing>
+      differing_;  ///< by label; empty unless a voter has other parameters than this program
+};
+
+}  // namespace flotilla::state

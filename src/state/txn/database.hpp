@@ -1,0 +1,86 @@
+// One open database: its LMDB environment, its tables, and a pool of read transactions.
+//
+// The store and every ReadTxn share it, so it closes with the last of them.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <mutex>
+#include <vector>
+
+#include "base/stripe.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/txn.hpp"
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/freed_pages.hpp"
+#include "state/txn/environment.hpp"
+#include "state/txn/txn_state.hpp"
+
+namespace flotilla::state {
+
+/// Thread: announce(), publish() and withdraw() on the apply thread; all other functions on any thread. Locks are held
+/// for some tens of nanoseconds, never during a write or a sync. Threads of different stripes share no lock.
+class Database {
+ public:
+  /// At most `readers_max` read transactions are open at the same time.
+  Database(std::shared_ptr<Environment> environment, unsigned readers_max);
+  Database(const Database&) = delete;
+  Database& operator=(const Database&) = delete;
+  ~Database();
+
+  Environment& environment() const noexcept { return *environment_; }
+  const std::shared_ptr<Environment>& shared_environment() const noexcept { return environment_; }
+
+  /// Begins a read transaction on the newest committed one. It keeps `database` open. Errors: too_many_readers, forked,
+  /// or an error of LMDB.
+  static Result<detail::ReadTxnStateOwner> begin_read(std::shared_ptr<Database> database);
+  static void end_read(detail::ReadTxnState::Owner reader) noexcept;
+  /// To be called before each write transaction. Idle transactions stay open in the pool, but they must not keep LMDB
+  /// from reusing pages.
+  void release_idle_readers();
+
+  unsigned readers() const;
+  std::chrono::milliseconds oldest_reader_age() const;
+  /// Bytes of pages that cannot be reused because of open read transactions. Reads LMDB's list of free pages.
+  std::uint64_t pinned_bytes() const;
+
+  /// To be called before the commit of transaction `txn_id`, if that creates tables. LMDB shows the data of a commit to
+  /// readers a moment before the handles of new tables are valid. So readers that would see that data wait until
+  /// publish(); otherwise a table of their own transaction would be missing.
+  void announce(std::size_t txn_id);
+  /// To be called after that commit, and when the database is opened.
+  void publish(std::shared_ptr<const Catalog> catalog);
+  /// To be called instead of publish() if the commit failed.
+  void withdraw();
+  std::shared_ptr<const Catalog> catalog() const;
+
+ private:
+  /// The read transactions of some of the threads. With one lock for all threads, reading from many threads was half as
+  /// fast as reading from one.
+  struct alignas(stripe_alignment) Stripe {
+    mutable std::mutex mutex;
+    std::condition_variable published;
+    std::vector<detail::ReadTxnState::Owner> idle;
+    detail::ReadTxnState* oldest = nullptr;
+    detail::ReadTxnState* newest = nullptr;
+    std::size_t announced = 0;  ///< transaction of the last announce(), until it is published or withdrawn; else 0
+    std::shared_ptr<const Catalog> catalog = std::make_shared<const Catalog>();
+
+    void link(detail::ReadTxnState* reader) noexcept;
+    void unlink(detail::ReadTxnState* reader) noexcept;
+  };
+  Result<void> start(detail::ReadTxnState& reader);
+
+  const std::shared_ptr<Environment> environment_;
+  const unsigned readers_max_;
+  alignas(stripe_alignment) std::atomic<unsigned> open_ = 0;  ///< apart from the fields above, which readers only read
+  std::array<Stripe, stripe_count> stripes_;
+  mutable FreedPages freed_;
+};
+
+}  // namespace flotilla::state

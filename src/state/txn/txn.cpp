@@ -1,0 +1,369 @@
+// The public transactions. Their work is done in txn_state.hpp and write_txn_state.hpp.
+#include "flotilla/txn.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <utility>
+
+#include "base/assert.hpp"
+#include "state/txn/running_command.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/txn/write_txn_state.hpp"
+
+namespace flotilla {
+namespace {
+
+constexpr std::string_view table_ended =
+    "a table was used after its command had ended, or in another thread; do not keep it for longer";
+constexpr std::string_view read_table_ended =
+    "a table was used after its read transaction had ended or was replaced; take it from the new one";
+
+/// The transaction of the command that runs on this thread.
+detail::WriteTxnState& running() {
+  if (detail::running_command.state == nullptr) {
+    detail::throw_ended(
+        "a WriteTxn was used after its command had ended, or in another thread; do not keep it for longer");
+  }
+  return *detail::running_command.state;
+}
+
+/// For functions whose result has no room for an error. The command fails with it even if it catches the exception.
+template <class T>
+T value_or_throw(Result<T> done) {
+  if (!done) throw std::runtime_error(done.error().message());
+  return std::move(*done);
+}
+
+/// The smallest string that is greater than all strings with this prefix; nullopt if there is none.
+std::optional<std::string> end_of_prefix(std::string_view prefix) {
+  std::string end(prefix);
+  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
+  if (end.empty()) return std::nullopt;
+  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
+  return end;
+}
+
+std::optional<std::string> to_owned(std::optional<std::string_view> view) {
+  if (!view) return std::nullopt;
+  return std::string(*view);
+}
+
+}  // namespace
+
+// --- Cursor
+
+void detail::release(CursorState* state) noexcept {
+  delete state;
+}
+
+Cursor::Cursor(detail::Owned<detail::CursorState> state) : state_(std::move(state)) {}
+Cursor::Cursor(Cursor&&) noexcept = default;
+Cursor& Cursor::operator=(Cursor&&) noexcept = default;
+Cursor::~Cursor() = default;
+
+detail::CursorState& Cursor::state() const {
+  if (!state_) detail::throw_ended("a cursor was used after it was moved; use the one that it was moved to");
+  return *state_;
+}
+
+bool Cursor::first() {
+  return state().first();
+}
+bool Cursor::last() {
+  return state().last();
+}
+bool Cursor::seek(std::string_view key) {
+  return state().seek(key);
+}
+bool Cursor::find(std::string_view key) {
+  return state().find(key);
+}
+bool Cursor::find(std::string_view key, std::string_view value) {
+  return state().find(key, value);
+}
+bool Cursor::next() {
+  return state().next();
+}
+bool Cursor::previous() {
+  return state().previous();
+}
+bool Cursor::next_key() {
+  return state().next_key();
+}
+bool Cursor::valid() const noexcept {
+  return state_ && state_->valid();
+}
+std::string_view Cursor::key() const {
+  return state().key();
+}
+std::string_view Cursor::value() const {
+  return state().value();
+}
+
+// --- Range
+
+Range::Range(Cursor cursor, std::string low, std::optional<std::string> high, bool backward, bool only_low_key)
+    : cursor_(std::move(cursor)),
+      low_(std::move(low)),
+      high_(std::move(high)),
+      backward_(backward),
+      only_low_key_(only_low_key) {}
+
+Range::Iterator Range::begin() & {
+  return Iterator(start() ? this : nullptr);
+}
+
+Range::KeepingIterator Range::begin() && {
+  return KeepingIterator(std::make_shared<Range>(std::move(*this)));
+}
+
+bool Range::start() {
+  if (only_low_key_) return cursor_.find(low_);
+  if (!backward_) return cursor_.seek(low_) && inside();
+  const bool found = high_ && cursor_.seek(*high_) ? cursor_.previous() : cursor_.last();
+  return found && inside();
+}
+
+// A step can cross only the bound that lies ahead.
+bool Range::step() {
+  if (backward_) return cursor_.previous() && cursor_.key() >= low_;
+  if (!cursor_.next()) return false;
+  return only_low_key_ ? cursor_.key() == low_ : !high_ || cursor_.key() < *high_;
+}
+
+bool Range::inside() const {
+  const std::string_view key = cursor_.key();
+  return key >= low_ && (!high_ || key < *high_);
+}
+
+KeyValue Range::Iterator::operator*() const {
+  return {range_->cursor_.key(), range_->cursor_.value()};
+}
+
+Range::Iterator& Range::Iterator::operator++() {
+  if (!range_->step()) range_ = nullptr;
+  return *this;
+}
+
+// --- Table
+
+bool Table::ended() const noexcept {
+  if (in_command_) return use_ != detail::running_command.number;
+  return use_ != static_cast<const detail::ReadTxnState*>(txn_)->use();
+}
+
+detail::TxnState& Table::txn() const {
+  if (ended()) detail::throw_ended(in_command_ ? table_ended : read_table_ended);
+  txn_->check_process();
+  return *txn_;
+}
+
+bool Table::exists() const {
+  return txn().dbi(handle_) != 0;
+}
+
+TableKind Table::kind() const noexcept {
+  return kind_;
+}
+
+std::optional<std::string_view> Table::get(std::string_view key) const {
+  detail::TxnState& state = txn();
+  if (!in_command_ && kind_ == TableKind::plain) return static_cast<detail::ReadTxnState&>(state).find(handle_, key);
+  const auto value = state.get(state.dbi(handle_), key);
+  if (!value) return std::nullopt;
+  return state.keep(handle_, key, *value);
+}
+
+bool Table::contains(std::string_view key) const {
+  if (!in_command_) return get(key).has_value();
+  detail::TxnState& state = txn();
+  return state.get(state.dbi(handle_), key).has_value();  // without the copy that get() may make
+}
+
+bool Table::contains(std::string_view key, std::string_view value) const {
+  detail::TxnState& state = txn();
+  if (kind_ == TableKind::plain) return state.get(state.dbi(handle_), key) == value;
+  return state.contains_pair(state.dbi(handle_), key, value);
+}
+
+Cursor Table::cursor() const {
+  detail::Owned state(new detail::CursorState(&txn(), handle_, kind_));
+  auto* const reader = in_command_ ? nullptr : static_cast<detail::ReadTxnState*>(txn_);
+  if (reader != nullptr && reader->is_shared()) state->keep_open(reader->share());
+  return Cursor(std::move(state));
+}
+
+Range Table::range(std::string_view low, std::optional<std::string_view> high) const {
+  return {cursor(), std::string(low), to_owned(high), false, false};
+}
+
+Range Table::range_backward(std::string_view low, std::optional<std::string_view> high) const {
+  return {cursor(), std::string(low), to_owned(high), true, false};
+}
+
+Range Table::range(std::string_view low) const {
+  return range(low, std::nullopt);
+}
+Range Table::range_backward(std::string_view low) const {
+  return range_backward(low, std::nullopt);
+}
+Range Table::all() const {
+  return range({});
+}
+Range Table::all_backward() const {
+  return range_backward({});
+}
+
+Range Table::prefix(std::string_view prefix) const {
+  return {cursor(), std::string(prefix), end_of_prefix(prefix), false, false};
+}
+
+Range Table::values(std::string_view key) const {
+  return {cursor(), std::string(key), std::nullopt, false, true};
+}
+
+std::uint64_t Table::size() const {
+  detail::TxnState& state = txn();
+  return state.size(state.dbi(handle_));
+}
+
+KeptValue::KeptValue(const View& found) : copy_(found ? std::make_shared<const Bytes>(*found) : nullptr) {
+  if (copy_) emplace(*copy_);
+}
+
+TemporaryTable::TemporaryTable(const Table& table)
+    : Table(table), kept_(static_cast<detail::ReadTxnState*>(txn_)->share()) {}
+
+// --- WriteTable
+
+namespace {
+
+/// The transaction of the running command, for one write of a key and a value.
+detail::WriteTxnState& counted(std::string_view key = {}, std::string_view value = {}) {
+  detail::WriteTxnState& state = *detail::running_command.state;
+  state.count_write(key.size() + value.size());
+  return state;
+}
+
+}  // namespace
+
+WriteResult WriteTable::put(std::string_view key, std::string_view value) {
+  if (ended()) detail::throw_ended(table_ended);
+  return counted(key, value).put(handle_, kind_, key, value);
+}
+bool WriteTable::insert(std::string_view key, std::string_view value) {
+  if (ended()) detail::throw_ended(table_ended);
+  return value_or_throw(counted(key, value).insert(handle_, kind_, key, value));
+}
+bool WriteTable::remove(std::string_view key) {
+  if (ended()) detail::throw_ended(table_ended);
+  return value_or_throw(counted(key).remove(handle_, kind_, key));
+}
+bool WriteTable::remove(std::string_view key, std::string_view value) {
+  if (ended()) detail::throw_ended(table_ended);
+  return value_or_throw(counted(key, value).remove(handle_, kind_, key, value));
+}
+WriteResult WriteTable::clear() {
+  if (ended()) detail::throw_ended(table_ended);
+  return counted().clear(handle_);
+}
+
+// --- ReadTxn
+
+ReadTxn::ReadTxn(detail::ReadTxnStateOwner state) : state_(std::move(state)) {
+  FLOTILLA_ASSERT(state_);
+}
+ReadTxn::ReadTxn(ReadTxn&&) noexcept = default;
+ReadTxn& ReadTxn::operator=(ReadTxn&&) noexcept = default;
+ReadTxn::~ReadTxn() = default;
+
+detail::ReadTxnState& ReadTxn::state() const {
+  if (!state_) detail::throw_ended("a ReadTxn was used after it was moved; use the one that it was moved to");
+  state_->check_process();
+  return *state_;
+}
+
+Table ReadTxn::table(std::string_view name) const& {
+  detail::ReadTxnState& state = this->state();
+  const auto& catalog = state.catalog();
+  const auto at = catalog.find(name);
+  if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
+  // The catalog is never newer than the transaction. With a newer handle, this could read another table.
+  FLOTILLA_ASSERT(at->second.created_by <= mdb_txn_id(state.txn()));
+  state.will_search(at->second.dbi, at->first);
+  return {&state, false, state.use(), at->second.dbi, at->second.kind};
+}
+
+TemporaryTable ReadTxn::table(std::string_view name) const&& {
+  return TemporaryTable(table(name));
+}
+
+std::vector<std::string> ReadTxn::tables() const {
+  const auto& catalog = state().catalog();
+  std::vector<std::string> names;
+  names.reserve(catalog.size());
+  for (const auto& [name, entry] : catalog) names.push_back(name);
+  return names;
+}
+
+Index ReadTxn::index() const {
+  return state().applied().index;
+}
+
+std::uint64_t ReadTxn::digest() const {
+  return state().applied().digest;
+}
+
+const std::optional<Error>& ReadTxn::error() const {
+  return state().fault();
+}
+
+ReadResult::ReadResult(Result<ReadTxn> result) : Result<ReadTxn>(std::move(result)) {}
+
+const ReadTxn* ReadResult::operator->() const& {
+  return Result<ReadTxn>::operator->();
+}
+
+// --- WriteTxn
+
+WriteTable WriteTxn::table(std::string_view name) {
+  detail::WriteTxnState& state = running();
+  return {&state, true, detail::running_command.number, state.open_table(name, TableKind::plain), TableKind::plain};
+}
+
+WriteTable WriteTxn::duplicates_table(std::string_view name) {
+  constexpr TableKind kind = TableKind::sorted_duplicates;
+  detail::WriteTxnState& state = running();
+  return {&state, true, detail::running_command.number, state.open_table(name, kind), kind};
+}
+
+void WriteTxn::notify(std::string_view topic, std::string_view message) {
+  running().notify(topic, message);
+}
+
+Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::initializer_list<std::string_view> args) {
+  return schedule(time, command, std::span<const std::string_view>(args.begin(), args.size()));
+}
+
+Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::span<const std::string_view> args) {
+  const auto due = std::max<std::int64_t>(time.time_since_epoch().count(), 0);
+  return value_or_throw(running().schedule(static_cast<std::uint64_t>(due), command, args));
+}
+
+bool WriteTxn::cancel(std::string_view timer) {
+  return value_or_throw(running().cancel(timer));
+}
+
+LogTime WriteTxn::time() const {
+  return LogTime(std::chrono::microseconds(static_cast<std::int64_t>(running().time())));
+}
+
+std::uint64_t WriteTxn::random() {
+  return running().random();
+}
+
+Index WriteTxn::index() const {
+  return running().index();
+}
+
+}  // namespace flotilla

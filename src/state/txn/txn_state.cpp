@@ -1,0 +1,284 @@
+#include "state/txn/txn_state.hpp"
+
+#include <pthread.h>
+
+#include <mutex>
+#include <utility>
+
+#include "base/assert.hpp"
+#include "state/lmdb/page.hpp"
+#include "state/rows/rows.hpp"
+#include "state/txn/database.hpp"
+
+namespace flotilla::detail {
+
+using state::lmdb::to_val;
+using state::lmdb::to_view;
+
+// --- TxnState
+
+TxnState::~TxnState() {
+  detach_cursors();
+}
+
+void TxnState::detach_cursors() noexcept {
+  while (cursors_ != nullptr) {
+    CursorState* const cursor = cursors_;
+    cursors_ = cursor->next_cursor_;
+    cursor->cursor_.reset();
+    cursor->valid_ = false;
+    cursor->txn_ = nullptr;
+  }
+}
+
+void TxnState::close_cursors() noexcept {
+  for (CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_) cursor->cursor_.reset();
+}
+
+void TxnState::fault(int code, std::string_view doing) {
+  FLOTILLA_ASSERT(code != 0);
+  if (fault_) return;
+  fault_ = state::lmdb::error_of(code, doing);
+  fault_code_ = code;
+}
+
+std::optional<std::string_view> TxnState::get(MDB_dbi dbi, std::string_view key) {
+  if (dbi == 0 || fault_ || !key_fits(key)) return std::nullopt;
+  MDB_val key_val = to_val(key);
+  MDB_val value{};
+  const int code = mdb_get(txn_, dbi, &key_val, &value);
+  if (code == 0) return to_view(value);
+  if (code != MDB_NOTFOUND) fault(code, "get");
+  return std::nullopt;
+}
+
+bool TxnState::contains_pair(MDB_dbi dbi, std::string_view key, std::string_view value) {
+  if (dbi == 0 || fault_ || !key_fits(key) || !duplicate_fits(value)) return false;
+  MDB_cursor* raw = nullptr;
+  int code = mdb_cursor_open(txn_, dbi, &raw);
+  const state::lmdb::CursorOwner cursor(raw);
+  if (code == 0) {
+    MDB_val key_val = to_val(key);
+    MDB_val value_val = to_val(value);
+    code = mdb_cursor_get(raw, &key_val, &value_val, MDB_GET_BOTH);
+  }
+  if (code != 0 && code != MDB_NOTFOUND) fault(code, "get a pair");
+  return code == 0;
+}
+
+std::uint64_t TxnState::size(MDB_dbi dbi) {
+  if (dbi == 0 || fault_) return 0;
+  MDB_stat stat{};
+  if (const int code = mdb_stat(txn_, dbi, &stat); code != 0) {
+    fault(code, "stat a table");
+    return 0;
+  }
+  return stat.ms_entries;
+}
+
+// --- ReadTxnState
+
+namespace {
+
+struct Retired {
+  std::mutex mutex;  // locked during a fork, so that the child can use this
+  ReadTxnState* first = nullptr;
+};
+Retired& retired() {
+  static auto* const instance = new Retired;  // never destroyed, because a Table may outlive static objects
+  return *instance;
+}
+
+}  // namespace
+
+ReadTxnState::Owner ReadTxnState::make() {
+  static const int registered = ::pthread_atfork([] { retired().mutex.lock(); }, [] { retired().mutex.unlock(); },
+                                                 [] { retired().mutex.unlock(); });
+  static_cast<void>(registered);
+  {
+    const std::lock_guard lock(retired().mutex);
+    if (ReadTxnState* const first = retired().first; first != nullptr) {
+      retired().first = first->older_;
+      return Owner(first);
+    }
+  }
+  return Owner(new ReadTxnState);
+}
+
+void ReadTxnState::Retire::operator()(ReadTxnState* state) const noexcept {
+  state->txn_ = nullptr;
+  state->kept_open_ = false;
+  state->catalog_ = nullptr;
+  const std::lock_guard lock(retired().mutex);
+  state->older_ = std::exchange(retired().first, state);
+}
+
+void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept {
+  fault_.reset();
+  fault_code_ = 0;
+  applied_.reset();
+  is_shared_ = false;
+  fork_generation_ = fork_generation();
+  reserved_ = reserved;
+  database_ = std::move(database);
+}
+
+DigestAt ReadTxnState::applied() {
+  if (!applied_) {
+    state::AppliedRow row;
+    const state::StoredRow stored{state::applied_key, get(reserved_, state::applied_key).value_or("")};
+    if (stored.is_intact() && state::decode_applied(stored.value(), row)) applied_ = DigestAt{row.index, row.digest};
+  }
+  return applied_.value_or(DigestAt());
+}
+
+void ReadTxnState::will_search(MDB_dbi dbi, std::string_view name) noexcept {
+  Searched& table = searched_[dbi % searched_.size()];
+  if (std::exchange(table.dbi, dbi) != dbi) table.tree.reset();
+  table.name = name;
+}
+
+void ReadTxnState::forget_trees() noexcept {
+  for (Searched& table : searched_) table.tree.reset();
+}
+
+state::MappedTree ReadTxnState::tree_of(std::string_view name) {
+  const auto record = get(state::lmdb::main_table, name);
+  if (!record || record->size() != state::tree_record_bytes) return {};
+  const auto tree = state::TreeRecord::of(*record);
+  const state::Environment& env = database_->environment();
+  return {env.map().substr(0, env.used_bytes()), env.page_bytes(), tree.root, tree.depth};
+}
+
+std::optional<std::string_view> ReadTxnState::find(MDB_dbi dbi, std::string_view key) {
+  Searched& table = searched_[dbi % searched_.size()];
+  if (dbi == 0 || table.dbi != dbi || fault_) return get(dbi, key);
+  if (!table.tree) table.tree = tree_of(table.name);
+  const state::Found found = state::search(*table.tree, key);
+  return found.is_certain ? found.value : get(dbi, key);
+}
+
+// --- CursorState
+
+CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(txn), handle_(handle), kind_(kind) {
+  FLOTILLA_ASSERT(txn_ != nullptr);
+  if (txn_->writable()) command_ = running_command.number;
+  next_cursor_ = txn_->cursors_;
+  if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = this;
+  txn_->cursors_ = this;
+}
+
+CursorState::~CursorState() {
+  if (txn_ == nullptr) return;
+  (previous_cursor_ != nullptr ? previous_cursor_->next_cursor_ : txn_->cursors_) = next_cursor_;
+  if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = previous_cursor_;
+}
+
+bool CursorState::open() {
+  if (txn_ == nullptr) throw_ended(cursor_ended);
+  if (command_ != 0 && command_ != running_command.number) throw_ended("a command's cursor was used in another thread");
+  txn_->check_process();
+  if (txn_->fault()) return false;
+  if (cursor_ != nullptr) return true;
+  const MDB_dbi dbi = txn_->dbi(handle_);
+  if (dbi == 0) return false;  // looked up again at the next move, because the command may create the table
+  MDB_cursor* raw = nullptr;
+  if (const int code = mdb_cursor_open(txn_->txn(), dbi, &raw); code != 0) {
+    txn_->fault(code, "open a cursor");
+    return false;
+  }
+  cursor_.reset(raw);
+  return true;
+}
+
+bool CursorState::move(MDB_cursor_op op, std::string_view key, std::string_view value) {
+  if (!open()) return false;
+  MDB_val key_val = to_val(key);
+  MDB_val value_val = to_val(value);
+  int code = mdb_cursor_get(cursor_.get(), &key_val, &value_val, op);
+  // This operation does not set the key, so key_ would point to the caller's bytes.
+  if (code == 0 && op == MDB_GET_BOTH_RANGE) {
+    code = mdb_cursor_get(cursor_.get(), &key_val, &value_val, MDB_GET_CURRENT);
+  }
+  if (code != 0) {
+    if (code != MDB_NOTFOUND) txn_->fault(code, "move a cursor");
+    return false;
+  }
+  key_ = to_view(key_val);
+  value_ = to_view(value_val);
+  return true;
+}
+
+bool CursorState::arrive(bool found) {
+  if (found && txn_->writable()) {
+    key_ = txn_->keep(handle_, key_, key_);
+    value_ = txn_->keep(handle_, key_, value_);
+  }
+  return valid_ = found;
+}
+
+bool CursorState::move_to_key(std::string_view key) {
+  if (key.empty()) return move(MDB_FIRST);
+  if (key.size() <= key_bytes_max) return move(MDB_SET_RANGE, key);
+  // No key is that long. So the next one is the first key after the longest allowed prefix of `key`.
+  const std::string_view longest = key.substr(0, key_bytes_max);
+  if (!move(MDB_SET_RANGE, longest)) return false;
+  return key_ == longest ? move(MDB_NEXT_NODUP) : true;
+}
+
+bool CursorState::seek(std::string_view key) {
+  return arrive(move_to_key(key));
+}
+
+bool CursorState::find(std::string_view key) {
+  return arrive(key_fits(key) && move(MDB_SET_KEY, key));
+}
+
+bool CursorState::find(std::string_view key, std::string_view value) {
+  if (!key_fits(key)) return arrive(false);
+  if (!duplicates()) return arrive(move(MDB_SET_KEY, key) && value_ >= value);
+  if (value.empty()) return find(key);
+  const std::string_view longest = value.substr(0, duplicate_bytes_max);
+  if (!move(MDB_GET_BOTH_RANGE, key, longest)) return arrive(false);
+  return arrive(value_ < value ? move(MDB_NEXT_DUP) : true);
+}
+
+bool CursorState::find_place(bool& same) {
+  const std::string_view key = key_;
+  const std::string_view value = value_;
+  same = false;
+  if (duplicates() && move(MDB_GET_BOTH_RANGE, key, value)) {
+    same = value_ == value;
+    return true;
+  }
+  if (!move(MDB_SET_RANGE, key)) return false;
+  if (key_ != key) return true;
+  if (duplicates()) return move(MDB_NEXT_NODUP);  // all values of this key come before the one of the old place
+  return same = true;
+}
+
+// A scan calls this for each row, and the calls within it would take longer than LMDB does.
+[[gnu::flatten]] bool CursorState::next() {
+  if (!on_pair()) return false;
+  if (!displaced()) return arrive(move(MDB_NEXT));
+  bool same = false;
+  const bool found = find_place(same);
+  return arrive(same ? move(MDB_NEXT) : found);
+}
+
+bool CursorState::previous() {
+  if (!on_pair()) return false;
+  if (!displaced()) return arrive(move(MDB_PREV));
+  bool same = false;
+  return arrive(move(find_place(same) ? MDB_PREV : MDB_LAST));
+}
+
+bool CursorState::next_key() {
+  if (!on_pair()) return false;
+  if (!displaced()) return arrive(move(MDB_NEXT_NODUP));
+  const std::string_view key = key_;
+  if (!move(MDB_SET_RANGE, key)) return arrive(false);
+  return arrive(key_ == key ? move(MDB_NEXT_NODUP) : true);
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,227 @@
+// What the public transactions and cursors are made of: TxnState, ReadTxnState and CursorState.
+//
+// Thread: that of the transaction.
+#pragma once
+
+#include <array>
+#include <atomic>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string_view>
+#include <utility>
+
+#include "base/digest_at.hpp"
+#include "base/fork.hpp"
+#include "base/random.hpp"
+#include "flotilla/txn.hpp"
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/tree_search.hpp"
+#include "state/txn/running_command.hpp"
+
+namespace flotilla::state {
+class Database;
+}
+
+namespace flotilla::detail {
+
+/// A transaction as tables and cursors see it. They know a table by a handle. That is an LMDB handle, or in a
+/// WriteTxnState a number that stands for a table that does not exist yet.
+class TxnState {
+ public:
+  TxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog) : txn_(txn), catalog_(std::move(catalog)) {}
+  TxnState(const TxnState&) = delete;
+  TxnState& operator=(const TxnState&) = delete;
+  virtual ~TxnState();
+
+  MDB_txn* txn() const noexcept { return txn_; }
+  /// Throws in a forked child. LMDB may reuse pages that the child reads, because the child has no reader slot.
+  void check_process() const {
+    if (forked_since(fork_generation_)) throw_forked();
+  }
+  const state::Catalog& catalog() const noexcept { return *catalog_; }
+  /// The LMDB handle; 0 if the table does not exist.
+  virtual MDB_dbi dbi(unsigned handle) const noexcept { return handle; }
+  virtual bool writable() const noexcept { return false; }
+  /// Returns bytes that LMDB returned, or a copy of them, so that they do not change before the transaction or the
+  /// command ends.
+  virtual std::string_view keep(unsigned /*handle*/, std::string_view /*key*/, std::string_view bytes) { return bytes; }
+
+  /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
+  void fault(int code, std::string_view doing);
+  const std::optional<Error>& fault() const noexcept { return fault_; }
+  int fault_code() const noexcept { return fault_code_; }
+
+  // After a fault, the following functions find nothing.
+
+  /// The value is valid until the next write; see keep().
+  std::optional<std::string_view> get(MDB_dbi dbi, std::string_view key);
+  bool contains_pair(MDB_dbi dbi, std::string_view key, std::string_view value);
+  std::uint64_t size(MDB_dbi dbi);
+
+ protected:
+  /// Ends all cursors of this transaction, so that using one later does no harm.
+  void detach_cursors() noexcept;
+  /// Closes LMDB's cursors. At its next move, each CursorState opens a new one and finds its place again.
+  void close_cursors() noexcept;
+
+  MDB_txn* txn_;
+  std::shared_ptr<const state::Catalog> catalog_;
+  std::uint64_t fork_generation_ = fork_generation();
+  std::optional<Error> fault_;
+  int fault_code_ = 0;
+
+ private:
+  friend class CursorState;
+  CursorState* cursors_ = nullptr;  ///< list of all open cursors
+};
+
+/// A read transaction. After its end it stays in the database's pool, with its LMDB transaction, until it is used
+/// again.
+///
+/// Its catalog is never newer than its data, so every handle in it is valid. A table that was created later does not
+/// exist for it.
+///
+/// The memory of these objects is never freed, but used again. So a Table that is used too late can still compare
+/// use(), and find out that its transaction has ended.
+class ReadTxnState final : public TxnState {
+ public:
+  struct Retire {
+    void operator()(ReadTxnState* state) const noexcept;
+  };
+  using Owner = std::unique_ptr<ReadTxnState, Retire>;
+  /// Returns one that no database uses.
+  static Owner make();
+  static ReadTxnState& of(const ReadTxn& txn) { return txn.state(); }
+  const state::Database& database() const noexcept { return *database_; }
+
+  /// Changes when the transaction ends. Thread: any.
+  std::uint64_t use() const noexcept { return use_.load(std::memory_order_relaxed); }
+
+  /// Keeps the transaction open until the result is destroyed, even if its ReadTxn ends first.
+  std::shared_ptr<ReadTxnState> share() {
+    is_shared_ = true;
+    sharers_.fetch_add(1, std::memory_order_relaxed);
+    return {this, [](ReadTxnState* state) { release(state); }};
+  }
+  /// Whether share() was called. Its cursors then keep the transaction open, too.
+  bool is_shared() const noexcept { return is_shared_; }
+  /// To be called when the ReadTxn or a result of share() ends. Returns whether it was the last of them.
+  bool leave() noexcept {
+    if (sharers_.load(std::memory_order_acquire) == 0) return true;
+    if (sharers_.fetch_sub(1, std::memory_order_acq_rel) != 0) return false;
+    sharers_.store(0, std::memory_order_relaxed);
+    return true;
+  }
+
+  /// The last log entry that the data includes.
+  DigestAt applied();
+
+  /// Lets find() search this table. `name` must stay valid until the transaction ends.
+  void will_search(MDB_dbi dbi, std::string_view name) noexcept;
+  /// Like get(), but faster. Requires: the table has no duplicates.
+  std::optional<std::string_view> find(MDB_dbi dbi, std::string_view key);
+
+ private:
+  friend class state::Database;
+  struct Searched {
+    MDB_dbi dbi = 0;
+    std::string_view name;
+    std::optional<state::MappedTree> tree;  ///< nullopt until the first search in this LMDB transaction
+  };
+  state::MappedTree tree_of(std::string_view name);
+  /// To be called when txn_ begins to see another commit.
+  void forget_trees() noexcept;
+  ReadTxnState() : TxnState(nullptr, nullptr) {}
+  void begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept;
+
+  void end() noexcept { use_.store(use() + 1, std::memory_order_relaxed); }  // only one thread writes
+
+  std::atomic<std::uint64_t> use_{1};
+  bool is_shared_ = false;
+  std::atomic<unsigned> sharers_{0};           ///< number of its owners minus 1
+  std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
+  MDB_dbi reserved_ = 0;
+  std::optional<DigestAt> applied_;
+  std::array<Searched, 8> searched_;  ///< by the handle's remainder; LMDB searches a table that has lost its place
+  // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
+  std::size_t stripe_ = 0;
+  bool kept_open_ = false;                       ///< it is in the pool, and its LMDB transaction was not reset
+  std::chrono::steady_clock::time_point begun_;  ///< up to a few milliseconds too early
+  ReadTxnState* older_ = nullptr;
+  ReadTxnState* newer_ = nullptr;
+};
+
+/// One LMDB cursor, which is opened at its first move.
+///
+/// A write closes it. The next move opens a new one and searches from the pair on which the old one stood. So nothing
+/// depends on what LMDB does with a cursor whose pages change. For example, it may repeat a pair that was removed and
+/// written again.
+class CursorState {
+ public:
+  CursorState(TxnState* txn, unsigned handle, TableKind kind);
+  CursorState(const CursorState&) = delete;
+  CursorState& operator=(const CursorState&) = delete;
+  ~CursorState();
+
+  void keep_open(std::shared_ptr<ReadTxnState> txn) noexcept { kept_txn_ = std::move(txn); }
+
+  bool first() { return arrive(move(MDB_FIRST)); }
+  bool last() { return arrive(move(MDB_LAST)); }
+  bool seek(std::string_view key);
+  bool find(std::string_view key);
+  bool find(std::string_view key, std::string_view value);
+  bool next();
+  bool previous();
+  bool next_key();
+  bool valid() const noexcept { return valid_; }
+  std::string_view key() const { return on_pair() ? key_ : std::string_view(); }
+  std::string_view value() const { return on_pair() ? value_ : std::string_view(); }
+
+ private:
+  friend class TxnState;
+  static constexpr std::string_view cursor_ended =
+      "a cursor was used after its transaction had ended; do not keep it for longer";
+  /// Moves LMDB's cursor and sets key_ and value_, which are valid until the next write.
+  bool move(MDB_cursor_op op, std::string_view key = {}, std::string_view value = {});
+  /// The last step of every public move: if a pair was found, keeps its bytes.
+  bool arrive(bool found);
+  /// Throws if the transaction has ended.
+  bool on_pair() const {
+    if (!valid_ && txn_ == nullptr) throw_ended(cursor_ended);
+    if (txn_ != nullptr) txn_->check_process();
+    return valid_;
+  }
+  bool open();
+  bool move_to_key(std::string_view key);
+  /// Moves to the first pair that is not before the one on which the cursor stood. `same`: whether it is that pair.
+  bool find_place(bool& same);
+  /// Whether a write has closed LMDB's cursor.
+  bool displaced() const noexcept { return cursor_ == nullptr; }
+  bool duplicates() const noexcept { return kind_ == TableKind::sorted_duplicates; }
+
+  std::shared_ptr<ReadTxnState> kept_txn_;  // ends after LMDB's cursor
+  TxnState* txn_;                           ///< nullptr after the end of the transaction
+  std::uint64_t command_ = 0;               ///< see RunningCommand::number; 0 in a read transaction
+  unsigned handle_;
+  TableKind kind_;
+  state::lmdb::CursorOwner cursor_;
+  bool valid_ = false;
+  std::string_view key_;
+  std::string_view value_;
+  CursorState* previous_cursor_ = nullptr;
+  CursorState* next_cursor_ = nullptr;
+};
+
+inline bool key_fits(std::string_view key) noexcept {
+  return !key.empty() && key.size() <= key_bytes_max;
+}
+/// Whether a table of sorted duplicates may have this value.
+inline bool duplicate_fits(std::string_view value) noexcept {
+  return !value.empty() && value.size() <= duplicate_bytes_max;
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,55 @@
+#include "state/txn/verification.hpp"
+
+#include "state/copies/content.hpp"
+#include "state/lmdb/read_ahead.hpp"
+#include "state/rows/checksums.hpp"
+#include "state/rows/content_hash.hpp"
+#include "state/rows/rows.hpp"
+#include "state/txn/database.hpp"
+#include "state/txn/txn_state.hpp"
+
+namespace flotilla::state {
+
+Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files::Cancelled& cancelled) {
+  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
+  const Environment& env = state.database().environment();
+  const auto found_damage = [&](const std::string& table) {
+    const Error damage = check_checksums({table}).error();
+    env.record_damage(damage);
+    return fail(damage);
+  };
+  Neighbors neighbors;
+  std::vector<VerifiedTable> tables;
+  for (const std::string& name : txn.tables()) {
+    const Table table = txn.table(name);
+    ContentHash hash;
+    hash.table(name, table.kind(), table.size());
+    std::uint64_t checksum = 0;
+    for (const auto& [key, value] : table.all()) {
+      if (cancelled()) return fail(Error(Errc::closed));
+      neighbors.load(key);
+      neighbors.load(value);
+      hash.pair(key, value);
+      // A damaged branch page hides a pair from a search, but not from this scan.
+      const bool is_found = table.kind() == TableKind::plain ? table.contains(key) : table.contains(key, value);
+      if (is_found) checksum += checksum_of({key, value});
+    }
+    const std::string key = table_key(name);
+    const auto row = decode_table(StoredRow{key, state.get(env.reserved(), key).value_or("")}.value());
+    if (txn.error()) break;
+    if (!row || row->checksum != checksum) return found_damage(name);
+    tables.push_back({name, table.size(), hash.digest()});
+  }
+  if (txn.error()) return fail(*txn.error());
+  bool is_intact = true;
+  const int code = Rows(state.txn(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
+    is_intact = row.is_intact();
+    return is_intact && !cancelled();
+  });
+  if (code != 0) return fail(lmdb::error_of(code, "read the reserved table"));
+  if (!is_intact) return found_damage(reserved_table);
+  if (cancelled()) return fail(Error(Errc::closed));
+  return tables;
+}
+
+}  // namespace flotilla::state

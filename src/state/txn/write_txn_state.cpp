@@ -1,0 +1,376 @@
+#include "state/txn/write_txn_state.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <limits>
+#include <stdexcept>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/assert.hpp"
+#include "base/command_label.hpp"
+#include "flotilla/command.hpp"
+#include "state/rows/rows.hpp"
+#include "state/rows/timers.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::detail {
+
+using Operation = Write::Operation;
+
+namespace {
+
+// Handles that are not those of LMDB, which are small numbers (at most tables_max + 2).
+constexpr unsigned missing_bit = 1u << 31;                          ///< the other bits are a position in missing_
+constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the table cannot be opened in this way
+
+/// Number of commands that this process has begun.
+std::atomic<std::uint64_t> commands_begun = 0;
+
+/// What a write costs besides its key and value, so that a command which writes without end fails after some seconds.
+constexpr std::size_t write_overhead_bytes = 256;
+constexpr std::size_t large_value_bytes_min = 8u << 10;
+
+Error other_kind(std::string_view name, TableKind kind) {
+  return {Errc::invalid_argument,
+          kind == TableKind::plain
+              ? fmt::format("table {} is plain, but was opened as a table with duplicates", name)
+              : fmt::format("table {} has sorted duplicates, but was opened as a plain table", name)};
+}
+
+}  // namespace
+
+WriteTxnState::WriteTxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog, MDB_dbi reserved,
+                             std::string_view map)
+    : TxnState(txn, std::move(catalog)), reserved_(reserved), kept_(txn, map) {
+  FLOTILLA_ASSERT(txn_ != nullptr);
+  FLOTILLA_ASSERT(catalog_ != nullptr);
+}
+
+WriteTxnState::~WriteTxnState() {
+  detach_cursors();
+}
+
+MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
+  if (handle == refused) return 0;
+  if ((handle & missing_bit) == 0) return handle;
+  const std::size_t position = handle & ~missing_bit;
+  return position < missing_.size() ? missing_[position].dbi : 0;
+}
+
+/// The copies are not the command's own memory, and differ between members. So they never decide its result.
+std::string_view WriteTxnState::keep(unsigned handle, std::string_view key, std::string_view bytes) {
+  try {
+    return kept_.keep(dbi(handle), key, bytes);
+  } catch (const std::bad_alloc&) {
+    // The command runs again: in a smaller batch, or else when there is more memory.
+    fault(kept_.shares_batch() ? MDB_TXN_FULL : ENOMEM,
+          fmt::format("copy what the command of entry {} reads", index_.value));
+    throw;
+  }
+}
+
+void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
+  FLOTILLA_ASSERT(missing_.empty());
+  FLOTILLA_ASSERT(!fault_);
+  misuse_.reset();
+  wrote_ = false;
+  written_ = {};
+  written_bytes_ = 0;
+  timers_ = 0;
+  follows_0_1_ = false;
+  term_ = term;
+  index_ = index;
+  time_ = time;
+  // Other databases, and this one after a restore, have the same terms and indexes.
+  const std::uint64_t origin = Random(term.value).next() ^ time;
+  random_ = Random(Random(origin).next() ^ index.value);
+  running_command = {++commands_begun, this, &misuse_};
+}
+
+void WriteTxnState::end_command() noexcept {
+  running_command = {};
+  detach_cursors();
+  missing_.clear();
+  missing_positions_.clear();
+  kept_.end_command();
+}
+
+void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
+                            const state::HashedPair& hashed) {
+  kept_.changed(dbi, key, operation == Operation::put ? value.size() : 0);
+  written_.add(operation, table_hashes_[dbi], hashed);
+  if (recorder_ != nullptr) recorder_->add(index_, time_, operation, name_of(dbi), key, value);
+}
+
+int WriteTxnState::write_checksums() const {
+  return checksums_.write(state::Rows(txn_, reserved_), *catalog_);
+}
+
+void WriteTxnState::notify(std::string_view topic, std::string_view message) {
+  count_write(topic.size() + message.size());
+  written_.add(Operation::notify, state::WrittenHash::table(topic, TableKind::plain), {{}, message});
+  if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::notify, topic, {}, message);
+}
+
+Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view command,
+                                      std::span<const std::string_view> args) {
+  if (fault_) return fail(*fault_);
+  const std::string content = state::encode_content(command, args);
+  count_write(content.size());
+  const auto refuse = [this](std::string_view rule, std::size_t most, std::string_view unit, std::size_t found) {
+    return misused(Errc::invalid_argument,
+                   fmt::format("a timer was not started: {} {} {}, not {}", rule, most, unit, found));
+  };
+  if (command.empty() || command.size() > Commands::name_bytes_max)
+    return refuse("the name of a command has 1 to", Commands::name_bytes_max, "bytes", command.size());
+  if (parse_label(command).version != 1) {
+    return misused(Errc::invalid_argument,
+                   fmt::format("a timer was not started: name its command without a version, not as '{}'", command));
+  }
+  if (args.size() > state::args_max) return refuse("a command has at most", state::args_max, "arguments", args.size());
+  if (content.size() > timer_bytes_max)
+    return refuse("its name and arguments, with their lengths, have at most", timer_bytes_max, "bytes", content.size());
+  const std::string key = state::timer_key(due, index_, timers_++);
+  const std::string_view id = std::string_view(key).substr(state::timer_prefix.size());
+  before_write();
+  wrote_ = timers_changed_ = true;
+  if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
+  written_.add(Operation::schedule, 0, {id, content});
+  if (recorder_ != nullptr) {  // the hash is for CommandRun::timer_arguments
+    recorder_->add(index_, time_, Operation::schedule, command, id,
+                   std::to_string(XXH3_64bits(content.data(), content.size())));
+  }
+  return Bytes(id);
+}
+
+Result<bool> WriteTxnState::cancel(std::string_view id) {
+  if (fault_) return fail(*fault_);
+  count_write(id.size());
+  const std::string key = state::timer_key(id);
+  const state::Rows rows(txn_, reserved_);
+  std::string_view content;
+  if (!key_fits(key)) return false;
+  int code = rows.get(key, content);
+  if (code == MDB_NOTFOUND) return false;
+  before_write();
+  wrote_ = timers_changed_ = true;
+  if (code == 0) code = rows.remove(key);
+  if (code != 0) return failed(code, "cancel a timer");
+  written_.add(Operation::cancel, 0, {id});
+  if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::cancel, {}, id, {});
+  return true;
+}
+
+std::uint64_t WriteTxnState::random() noexcept {
+  return random_.next();
+}
+
+void WriteTxnState::count_write(std::size_t bytes) {
+  written_bytes_ += bytes + write_overhead_bytes;
+  if (written_bytes_ <= command_write_bytes_max || follows_0_1_) return;
+  set_misuse({Errc::command_failed,
+              fmt::format("the command wrote more than {} MiB; look for a loop that inserts ahead of itself, or divide "
+                          "the work among several commands",
+                          command_write_bytes_max >> 20)});
+  throw std::runtime_error(misuse_->message());
+}
+
+void WriteTxnState::set_misuse(const Error& error) {
+  if (!misuse_) misuse_ = error;
+}
+
+tl::unexpected<Error> WriteTxnState::misused(Errc code, std::string message) {
+  Error error(code, std::move(message));
+  set_misuse(error);
+  return fail(std::move(error));
+}
+
+tl::unexpected<Error> WriteTxnState::failed(int code, std::string_view doing) {
+  fault(code, doing);
+  return fail(*fault_);
+}
+
+unsigned WriteTxnState::refuse(const Error& why) {
+  set_misuse(why);
+  return refused;
+}
+
+unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
+  if (const auto at = catalog_->find(name); at != catalog_->end()) {
+    if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
+    table_hashes_.at(at->second.dbi) = state::WrittenHash::table(name, kind);
+    return at->second.dbi;
+  }
+  if (!state::is_table_name(name)) {
+    return refuse({Errc::invalid_argument,
+                   fmt::format("a table name has 1 to {} bytes, none of them zero, and does not begin with \"__\"",
+                               table_name_bytes_max)});
+  }
+  auto at = missing_positions_.find(name);
+  if (at == missing_positions_.end()) {
+    missing_.push_back({std::string(name), kind, 0});
+    at = missing_positions_.emplace(name, static_cast<unsigned>(missing_.size() - 1)).first;
+  }
+  const TableKind first_kind = missing_[at->second].kind;
+  return first_kind == kind ? missing_bit | at->second : refuse(other_kind(name, first_kind));
+}
+
+std::string_view WriteTxnState::name_of(unsigned handle) const {
+  if ((handle & missing_bit) != 0) return missing_.at(handle & ~missing_bit).name;
+  const auto at = std::find_if(catalog_->begin(), catalog_->end(),
+                               [handle](const auto& table) { return table.second.dbi == handle; });
+  FLOTILLA_ASSERT(at != catalog_->end());
+  return at->first;
+}
+
+Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
+  if (fault_) return fail(*fault_);
+  if (handle == refused) {
+    FLOTILLA_ASSERT(misuse_);
+    return fail(*misuse_);
+  }
+  if (key_fits(key)) return {};
+  return misused(Errc::invalid_argument, fmt::format("a key in table {} has 1 to {} bytes, not {}", name_of(handle),
+                                                     key_bytes_max, key.size()));
+}
+
+Result<void> WriteTxnState::check(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
+  if (auto checked = check(handle, key); !checked) return checked;
+  if (kind == TableKind::sorted_duplicates) {
+    if (duplicate_fits(value)) return {};
+    return misused(Errc::invalid_argument,
+                   fmt::format("a value in table {}, which has sorted duplicates, has 1 to {} bytes, not {}",
+                               name_of(handle), duplicate_bytes_max, value.size()));
+  }
+  if (value.size() <= value_bytes_max) return {};
+  return misused(Errc::invalid_argument, fmt::format("a value in table {} has at most {} bytes, not {}",
+                                                     name_of(handle), value_bytes_max, value.size()));
+}
+
+Result<MDB_dbi> WriteTxnState::ensure(unsigned handle) {
+  const MDB_dbi known = dbi(handle);
+  if (known != 0) return known;
+  const std::size_t position = handle & ~missing_bit;
+  FLOTILLA_ASSERT((handle & missing_bit) != 0 && position < missing_.size());
+  return make_table(missing_[position]);
+}
+
+Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
+  FLOTILLA_ASSERT(missing.dbi == 0);
+  FLOTILLA_ASSERT(!catalog_->contains(missing.name));
+  if (catalog_->size() >= tables_max) {
+    return misused(Errc::too_many_tables,
+                   fmt::format("table {} was not created, because the database already has {} tables", missing.name,
+                               catalog_->size()));
+  }
+  before_write();
+  wrote_ = true;
+  const unsigned flags = MDB_CREATE | (missing.kind == TableKind::sorted_duplicates ? MDB_DUPSORT : 0u);
+  MDB_dbi dbi = 0;
+  if (const int code = mdb_dbi_open(txn_, missing.name.c_str(), flags, &dbi); code != 0) {
+    return failed(code, "make a table");
+  }
+  if (const int code =
+          state::Rows(txn_, reserved_).put(state::table_key(missing.name), encode(state::TableRow{missing.kind}));
+      code != 0) {
+    return failed(code, "record a table");
+  }
+  // The catalog is copied, because read transactions share it, and because this batch may abort.
+  if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
+  staged_->emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn_)});
+  missing.dbi = dbi;
+  table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
+  return dbi;
+}
+
+void WriteTxnState::replaces(MDB_dbi dbi, std::string_view key, std::string_view value) {
+  checksums_.remove(dbi, key, value);
+}
+
+void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) {
+  kept_.before_write();
+  kept_.changed(dbi, key, value_bytes);
+}
+
+Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
+  if (auto checked = check(handle, kind, key, value); !checked) return checked;
+  const auto dbi = ensure(handle);
+  if (!dbi) return fail(dbi.error());
+  before_write();
+  wrote_ = true;
+  if (const int code = writer(*dbi, kind).put(key, value); code != 0) return failed(code, "put");
+  if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
+  const state::HashedPair hashed(key, value);
+  checksums_.add(*dbi, hashed);
+  changed(Operation::put, *dbi, key, value, hashed);
+  return {};
+}
+
+Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
+  if (auto checked = check(handle, kind, key, value); !checked) return fail(checked.error());
+  const bool duplicates = kind == TableKind::sorted_duplicates;
+  // Looked up first, because an insert that changes nothing must not count as a write.
+  const MDB_dbi known = dbi(handle);
+  const bool there = duplicates ? contains_pair(known, key, value) : get(known, key).has_value();
+  if (fault_) return fail(*fault_);
+  if (there) return false;
+  if (auto put_done = put(handle, kind, key, value); !put_done) return fail(put_done.error());
+  return true;
+}
+
+Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key) {
+  if (auto checked = check(handle, key); !checked) return fail(checked.error());
+  const MDB_dbi known = dbi(handle);
+  if (known == 0) return false;
+  before_write();
+  const int code = writer(known, kind).remove(key);
+  if (code == MDB_NOTFOUND) return false;
+  wrote_ = true;
+  if (code != 0) return failed(code, "remove");
+  changed(Operation::remove, known, key, {}, {key});
+  return true;
+}
+
+Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value) {
+  if (auto checked = check(handle, kind, key, value); !checked) return fail(checked.error());
+  const MDB_dbi known = dbi(handle);
+  if (known == 0) return false;
+  if (kind == TableKind::plain) {
+    // In a plain table, LMDB would remove the key whatever its value is.
+    if (get(known, key) != value) {
+      if (fault_) return fail(*fault_);
+      return false;
+    }
+    return remove(handle, kind, key);
+  }
+  before_write();
+  const int code = writer(known, kind).remove(key, value);
+  if (code == MDB_NOTFOUND) return false;
+  wrote_ = true;
+  if (code != 0) return failed(code, "remove a pair");
+  changed(Operation::remove_pair, known, key, value, {key, value});
+  return true;
+}
+
+Result<void> WriteTxnState::clear(unsigned handle) {
+  constexpr std::string_view any_key = "k";
+  if (auto checked = check(handle, any_key); !checked) return checked;
+  const MDB_dbi known = dbi(handle);
+  if (known == 0 || size(known) == 0) {
+    if (fault_) return fail(*fault_);
+    // The checksum of an empty table is always 0, so this needs no undo if the command fails.
+    if (known != 0) checksums_.clear(known);
+    return {};
+  }
+  before_write();
+  wrote_ = true;
+  if (const int code = mdb_drop(txn_, known, 0); code != 0) return failed(code, "clear a table");
+  checksums_.clear(known);
+  changed(Operation::clear, known, {}, {}, {});
+  return {};
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,149 @@
+// The LMDB write transaction of a batch, as one command after another sees it.
+//
+// Thread: apply.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/random.hpp"
+#include "flotilla/txn.hpp"
+#include "flotilla/write.hpp"
+#include "state/lmdb/catalog.hpp"
+#include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/writes.hpp"
+#include "state/rows/checksums.hpp"
+#include "state/txn/kept_views.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/values/digest.hpp"
+#include "state/values/event_list.hpp"
+
+namespace flotilla::detail {
+
+class WriteTxnState final : public TxnState, private state::WriteObserver {
+ public:
+  /// Does not own `txn`, which must live as long as this. `reserved` is the handle of the reserved table, and `map` the
+  /// memory to which LMDB has mapped the file.
+  WriteTxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog, MDB_dbi reserved, std::string_view map);
+  ~WriteTxnState() override;
+
+  bool writable() const noexcept override { return true; }
+  MDB_dbi dbi(unsigned handle) const noexcept override;
+  std::string_view keep(unsigned handle, std::string_view key, std::string_view bytes) override;
+
+  /// Begins the command of one entry, which runs on this thread.
+  void begin_command(Term term, Index index, std::uint64_t time);
+  /// Makes the rest of the running command follow the rules of 0.1.0 (FORMAT.md#entries-of-010).
+  void follow_0_1() noexcept {
+    if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);
+  }
+  bool follows_0_1() const noexcept { return follows_0_1_; }
+  /// Ends the command. Cursors, tables and views that it kept can no longer be used.
+  void end_command() noexcept;
+  /// The memory for copies of what the running command has read.
+  std::size_t copied_bytes() const noexcept { return kept_.copied_bytes(); }
+  /// Whether the command has changed anything, so that undoing it means aborting the batch.
+  bool wrote() const noexcept { return wrote_; }
+  /// The first error that the command caused itself, such as a key that is too long. The command fails with it,
+  /// whatever it returns. All members find the same error.
+  const std::optional<Error>& misuse() const noexcept { return misuse_; }
+  /// A hash of everything that the command has changed. It does not depend on other commands.
+  std::uint64_t written() const noexcept { return written_.value(); }
+  /// Where the changes of commands are recorded, also if they are undone later; nullptr: nowhere.
+  state::EventList* recorder() const noexcept { return recorder_; }
+  void record_to(state::EventList* recorder) noexcept { recorder_ = recorder; }
+
+  /// To be called before each write of the command, also if that changes nothing. Throws if the command has written too
+  /// much. That depends only on what the command did, so all members agree.
+  void count_write(std::size_t bytes);
+  /// Returns the handle of the table.
+  unsigned open_table(std::string_view name, TableKind kind);
+  Result<void> put(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
+  Result<bool> insert(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
+  Result<bool> remove(unsigned handle, TableKind kind, std::string_view key);
+  Result<bool> remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
+  Result<void> clear(unsigned handle);
+  void notify(std::string_view topic, std::string_view message);
+  /// Returns the id of the timer. `due` is in log time.
+  Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args);
+  /// Returns whether the timer existed.
+  Result<bool> cancel(std::string_view id);
+  /// Whether this transaction may have changed when the first timer is due.
+  bool timers_changed() const noexcept { return timers_changed_; }
+  /// Sum of the sizes of the values that were put and need pages of their own.
+  std::uint64_t large_value_bytes() const noexcept { return large_value_bytes_; }
+
+  Index index() const noexcept { return index_; }
+  std::uint64_t time() const noexcept { return time_; }
+  std::uint64_t random() noexcept;
+
+  /// Records the checksums of the tables that this transaction has changed. To be called once, before the commit.
+  /// Returns LMDB's code.
+  int write_checksums() const;
+  /// Whether this transaction has created tables.
+  bool made_tables() const noexcept { return staged_ != nullptr; }
+  /// All tables as they will be after the commit.
+  std::shared_ptr<const state::Catalog> staged_catalog() const noexcept { return catalog_; }
+
+ private:
+  struct Missing {
+    std::string name;
+    TableKind kind;
+    MDB_dbi dbi;  ///< 0 until a write creates the table
+  };
+  void set_misuse(const Error& error);
+  /// Returns the handle of a table that cannot be used: each write to it fails.
+  unsigned refuse(const Error& why);
+  /// For error messages. Takes time in proportion to the number of tables.
+  std::string_view name_of(unsigned handle) const;
+  Result<void> check(unsigned handle, std::string_view key);
+  Result<void> check(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
+  Result<MDB_dbi> ensure(unsigned handle);
+  Result<MDB_dbi> make_table(Missing& missing);
+  /// To be called after each write that has changed something.
+  void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
+               const state::HashedPair& hashed);
+  state::TableWriter writer(MDB_dbi dbi, TableKind kind) noexcept { return {txn_, dbi, kind, this}; }
+  void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) override;
+  void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) override;
+  tl::unexpected<Error> misused(Errc code, std::string message);
+  tl::unexpected<Error> failed(int code, std::string_view doing);
+  /// To be called before each call of LMDB that may write.
+  void before_write() noexcept {
+    close_cursors();
+    kept_.before_write();
+  }
+
+  const MDB_dbi reserved_;
+  state::EventList* recorder_ = nullptr;
+  state::KeptViews kept_;
+  state::ChecksumChanges checksums_;
+  std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has created a table
+  bool timers_changed_ = false;
+  std::uint64_t large_value_bytes_ = 0;
+  std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
+  // All of the running command:
+  std::vector<Missing> missing_;
+  std::map<std::string, unsigned, std::less<>> missing_positions_;
+  std::optional<Error> misuse_;
+  bool wrote_ = false;
+  state::WrittenHash written_;
+  std::size_t written_bytes_ = 0;  ///< see count_write()
+  std::uint64_t timers_ = 0;       ///< number of timers that the command has started
+  bool follows_0_1_ = false;
+  Term term_;
+  Index index_;
+  std::uint64_t time_ = 0;
+  Random random_{0};
+};
+
+}  // namespace flotilla::detail

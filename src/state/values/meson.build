@@ -1,0 +1,1 @@
+state_sources += files('encoding.cpp', 'keys.cpp', 'payload.cpp', 'shape.cpp', 'skipped.cpp')

@@ -1,0 +1,168 @@
+#include "state/values/payload.hpp"
+
+#include <utility>
+
+#include "base/assert.hpp"
+#include "base/codec.hpp"
+#include "base/command_label.hpp"
+#include "flotilla/command.hpp"
+
+namespace flotilla::state {
+namespace {
+
+constexpr std::size_t length_bytes = 4;
+constexpr std::size_t call_header_bytes = 8 + 8 + 8;
+constexpr std::size_t command_header_bytes = call_header_bytes + length_bytes + length_bytes;
+
+/// Writes the name and the arguments.
+template <class Out>
+void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args) {
+  encoder.bytes(name).u32(static_cast<std::uint32_t>(args.size()));
+  for (const std::string_view arg : args) encoder.bytes(arg);
+}
+
+}  // namespace
+
+std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
+                                  const RequestName& request) {
+  std::size_t bytes = command_header_bytes + name.size();
+  for (const std::string_view arg : args) bytes += length_bytes + arg.size();
+  if (!request.id.empty()) bytes += length_bytes + request.id.size() + sizeof request.memory;
+  if (!request.id.empty() && request.until != 0) bytes += sizeof request.until;
+  return bytes;
+}
+
+SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below, std::string_view name,
+                           std::span<const std::string_view> args, const RequestName& request) {
+  FLOTILLA_ASSERT(request.id.size() <= request_id_bytes_max);
+  const std::size_t bytes = encoded_command_bytes(name, args, request);
+  return SharedBytes::of(bytes, [&](char* to) {
+    Memory out(to);
+    BasicEncoder encoder(out);
+    encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
+    encode_content(encoder, name, args);
+    if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
+    if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
+    FLOTILLA_ASSERT(out.end() == to + bytes);
+  });
+}
+
+std::string encode_content(std::string_view name, std::span<const std::string_view> args) {
+  std::string out;
+  Encoder encoder(out);
+  encode_content(encoder, name, args);
+  return out;
+}
+
+SharedBytes encode_timer(std::string_view id, std::string_view content) {
+  std::string out(call_header_bytes, '\0');
+  Encoder(out).raw(content).bytes(id).u64(0);
+  return SharedBytes(std::move(out));
+}
+
+bool decode_command(std::string_view payload, CommandPayload& command) {
+  Decoder in(payload);
+  command.call.session = in.u64();
+  command.call.sequence = in.u64();
+  command.acknowledged_below = in.u64();
+  command.name = in.bytes();
+  const std::size_t count = in.u32();
+  // Checked before memory is reserved, because a malformed payload may claim any count.
+  if (!in.ok() || count > args_max || count > in.remaining() / length_bytes) return false;
+  if (command.name.empty() || command.name.size() > Commands::name_bytes_max) return false;
+  command.args.clear();
+  command.args.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) command.args.push_back(in.bytes());
+  command.request = {};
+  if (in.done()) return true;
+  command.content = payload.substr(call_header_bytes, payload.size() - call_header_bytes - in.remaining());
+  command.request.id = in.bytes();
+  command.request.memory = in.u64();
+  if (in.ok() && !in.done()) {
+    command.request.until = in.u64();
+    if (command.request.until == 0 || command.request.is_timer()) return false;
+  }
+  return in.done() && !command.request.id.empty() && command.request.id.size() <= request_id_bytes_max;
+}
+
+std::optional<CommandPayload> decode_command(std::string_view payload) {
+  CommandPayload command;
+  if (!decode_command(payload, command)) return std::nullopt;
+  return command;
+}
+
+std::string_view command_name(std::string_view payload) {
+  Decoder in(payload);
+  static_cast<void>(in.raw(call_header_bytes));
+  return in.bytes();
+}
+
+void encode_names(std::string& out, const std::vector<std::string>& names) {
+  Encoder encoder(out);
+  encoder.u32(static_cast<std::uint32_t>(names.size()));
+  for (const std::string& name : names) encoder.bytes(name);
+}
+
+std::optional<std::vector<std::string>> decode_names(Decoder& in) {
+  const std::size_t count = in.u32();
+  if (!in.ok() || count > Commands::commands_max || count > in.remaining() / length_bytes) return std::nullopt;
+  std::vector<std::string> names;
+  names.reserve(count);
+  for (std::size_t i = 0; i < count; ++i) {
+    const std::string_view name = in.bytes();
+    if (name.empty() || parse_label(name).name.size() > Commands::name_bytes_max) return std::nullopt;
+    if (!names.empty() && names.back() >= name) return std::nullopt;
+    names.emplace_back(name);
+  }
+  return names;
+}
+
+void encode_shapes(std::string& out, const Shapes& shapes) {
+  for (const auto& [label, shape] : shapes) Encoder(out).bytes(label).bytes(shape);
+}
+
+std::optional<Shapes> decode_shapes(Decoder& in) {
+  Shapes shapes;
+  while (!in.done()) {
+    const std::string_view label = in.bytes();
+    const std::string_view shape = in.bytes();
+    if (!in.ok() || shapes.size() == Commands::commands_max) return std::nullopt;
+    if (!shapes.empty() && shapes.rbegin()->first >= label) return std::nullopt;
+    shapes.emplace(label, shape);
+  }
+  return shapes;
+}
+
+std::string encode_session(const SessionPayload& session) {
+  std::string out;
+  Encoder(out).u64(session.node_id.value).u64(session.incarnation).u64(session.session);
+  encode_names(out, session.commands);
+  encode_shapes(out, session.shapes);
+  return out;
+}
+
+std::optional<SessionPayload> decode_session(std::string_view payload) {
+  Decoder in(payload);
+  SessionPayload session;
+  session.node_id.value = in.u64();
+  session.incarnation = in.u64();
+  session.session = in.u64();
+  auto commands = decode_names(in);
+  auto shapes = decode_shapes(in);
+  if (!commands || !shapes) return std::nullopt;
+  session.commands = std::move(*commands);
+  session.shapes = std::move(*shapes);
+  return session;
+}
+
+bool is_readable(const raft::Entry& entry, CommandPayload& command) {
+  switch (entry.type) {
+    case raft::EntryType::noop: return true;
+    case raft::EntryType::configuration: return true;  // the core checks it
+    case raft::EntryType::command: return decode_command(entry.payload.view(), command);
+    case raft::EntryType::session: return decode_session(entry.payload.view()).has_value();
+  }
+  return false;
+}
+
+}  // namespace flotilla::state
