@@ -12,7 +12,7 @@
 
 #include <fmt/format.h>
 
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "cli/verb.hpp"
-#include "net/secrets.hpp"
+#include "net/tls/secrets.hpp"
 
 namespace flotilla::cli {
 namespace {

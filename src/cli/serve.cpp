@@ -18,7 +18,7 @@
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/redis.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -21,7 +21,7 @@
 #include "client/record.hpp"
 #include "client/retries.hpp"
 #include "files/file.hpp"
-#include "net/port.hpp"
+#include "net/port/port.hpp"
 #include "services/change.hpp"
 
 namespace flotilla {

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "flotilla/client.hpp"
-#include "net/port.hpp"
+#include "net/port/port.hpp"
 
 namespace flotilla::detail {
 

@@ -1,4 +1,4 @@
-// Frames (net/frame.hpp) on a public Stream, for both sides of the service for clients.
+// Frames (net/wire/frame.hpp) on a public Stream, for both sides of the service for clients.
 #pragma once
 
 #include <atomic>
@@ -12,9 +12,9 @@
 
 #include "base/task.hpp"
 #include "flotilla/stream.hpp"
-#include "net/frame.hpp"
-#include "net/hello.hpp"
-#include "net/stream_impl.hpp"
+#include "net/port/stream_impl.hpp"
+#include "net/wire/frame.hpp"
+#include "net/wire/hello.hpp"
 
 namespace flotilla::client {
 

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/record.hpp"
-#include "net/mux.hpp"
+#include "net/links/mux.hpp"
 
 namespace flotilla::client {
 namespace {

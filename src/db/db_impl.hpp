@@ -16,7 +16,7 @@
 #include "db/thread_executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
-#include "net/port.hpp"
+#include "net/port/port.hpp"
 
 namespace flotilla::detail {
 

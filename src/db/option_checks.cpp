@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 #include "raft/entry.hpp"
 #include "state/values/skipped.hpp"
 

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "base/log_sink.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 #include "services/consensus.hpp"
 
 namespace flotilla::member {

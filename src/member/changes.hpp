@@ -15,7 +15,7 @@
 #include "base/executor.hpp"
 #include "files/cancellable_file.hpp"
 #include "member/membership.hpp"
-#include "net/link.hpp"
+#include "net/links/link.hpp"
 
 namespace flotilla::member {
 

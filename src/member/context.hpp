@@ -5,7 +5,7 @@
 #include "flotilla/options.hpp"
 #include "member/identity.hpp"
 #include "member/platform.hpp"
-#include "net/link.hpp"
+#include "net/links/link.hpp"
 #include "services/service.hpp"
 
 namespace flotilla::member {

@@ -8,7 +8,7 @@
 
 #include "base/log_sink.hpp"
 #include "member/lost_files.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 
 namespace flotilla::member {
 

@@ -8,7 +8,7 @@
 
 #include "member/agreement.hpp"
 #include "member/command_sets.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 #include "raft/quorum.hpp"
 
 namespace flotilla::member {

@@ -6,8 +6,8 @@
 #include <functional>
 
 #include "base/executor.hpp"
-#include "net/mux.hpp"
-#include "net/transport.hpp"
+#include "net/links/mux.hpp"
+#include "net/wire/transport.hpp"
 
 namespace flotilla::member {
 

@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "flotilla/error.hpp"
-#include "net/link.hpp"
+#include "net/links/link.hpp"
 #include "raft/entry.hpp"
 #include "state/store.hpp"
 

@@ -24,7 +24,7 @@
 #include "member/skip.hpp"
 #include "member/space.hpp"
 #include "member/unfinished.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/txn/environment.hpp"

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <optional>
 
-#include "net/link.hpp"
+#include "net/links/link.hpp"
 #include "raft/message.hpp"
 
 namespace flotilla::services {

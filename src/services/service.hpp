@@ -18,9 +18,9 @@
 #include <vector>
 
 #include "base/executor.hpp"
-#include "net/link.hpp"
-#include "net/mux.hpp"
-#include "net/transport.hpp"
+#include "net/links/link.hpp"
+#include "net/links/mux.hpp"
+#include "net/wire/transport.hpp"
 
 namespace flotilla::services {
 

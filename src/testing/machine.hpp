@@ -15,8 +15,8 @@
 #include "flotilla/command.hpp"
 #include "flotilla/options.hpp"
 #include "member/member.hpp"
-#include "net/mux.hpp"
-#include "net/secure_transport.hpp"
+#include "net/links/mux.hpp"
+#include "net/tls/secure_transport.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/sim_transport.hpp"
 

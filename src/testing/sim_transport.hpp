@@ -17,8 +17,8 @@
 #include <utility>
 #include <vector>
 
-#include "net/address.hpp"
-#include "net/transport.hpp"
+#include "net/wire/address.hpp"
+#include "net/wire/transport.hpp"
 #include "testing/sim_loop.hpp"
 
 namespace flotilla::testing {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/codec.hpp"
-#include "net/frame.hpp"
+#include "net/wire/frame.hpp"
 #include "raft/message.hpp"
 #include "services/administration.hpp"
 #include "services/change.hpp"

@@ -17,7 +17,7 @@
 #include "catalog.hpp"
 #include "files/file.hpp"
 #include "member/identity.hpp"
-#include "net/secrets.hpp"
+#include "net/tls/secrets.hpp"
 #include "support/eventually.hpp"
 
 namespace attack {

@@ -11,7 +11,7 @@
 
 #include "base/random.hpp"
 #include "flotilla/types.hpp"
-#include "net/hello.hpp"
+#include "net/wire/hello.hpp"
 
 namespace attack {
 

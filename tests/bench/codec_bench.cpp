@@ -4,7 +4,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include "net/frame.hpp"
+#include "net/wire/frame.hpp"
 #include "raft/entry.hpp"
 #include "services/raft_message.hpp"
 #include "state/values/payload.hpp"

@@ -6,7 +6,7 @@
 #include <benchmark/benchmark.h>
 
 #include "db/thread_executor.hpp"
-#include "net/port.hpp"
+#include "net/port/port.hpp"
 
 namespace {
 

@@ -20,10 +20,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "net/address.hpp"
-#include "net/frame.hpp"
-#include "net/link.hpp"
-#include "net/port.hpp"
+#include "net/links/link.hpp"
+#include "net/port/port.hpp"
+#include "net/wire/address.hpp"
+#include "net/wire/frame.hpp"
 #include "testing/sim_loop.hpp"
 
 namespace {

@@ -15,8 +15,8 @@
 #include "base/crc32c.hpp"
 #include "client/protocol.hpp"
 #include "db_fixture.hpp"
-#include "net/frame.hpp"
-#include "net/mux.hpp"
+#include "net/links/mux.hpp"
+#include "net/wire/frame.hpp"
 #include "state/copies/backup.hpp"
 
 using namespace flotilla;

@@ -15,9 +15,9 @@
 #include "client/protocol.hpp"
 #include "client/record.hpp"
 #include "flotilla/client.hpp"
-#include "net/mux.hpp"
-#include "net/port.hpp"
-#include "net/service_threads.hpp"
+#include "net/links/mux.hpp"
+#include "net/port/port.hpp"
+#include "net/port/service_threads.hpp"
 #include "support/eventually.hpp"
 #include "support/temp_dir.hpp"
 

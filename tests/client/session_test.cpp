@@ -12,8 +12,8 @@
 #include "db_fixture.hpp"
 #include "flotilla/client.hpp"
 #include "log/log.hpp"
-#include "net/frame.hpp"
-#include "net/mux.hpp"
+#include "net/links/mux.hpp"
+#include "net/wire/frame.hpp"
 #include "services/change.hpp"
 #include "state/values/payload.hpp"
 

@@ -17,8 +17,8 @@
 #include "base/codec.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
-#include "net/secrets.hpp"
-#include "net/tls_connection.hpp"
+#include "net/tls/secrets.hpp"
+#include "net/tls/tls_connection.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/temp_dir.hpp"
 

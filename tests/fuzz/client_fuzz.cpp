@@ -20,7 +20,7 @@
 #include "flotilla/standard.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
-#include "net/mux.hpp"
+#include "net/links/mux.hpp"
 #include "services/change.hpp"
 #include "testing/temp_dir.hpp"
 

@@ -10,8 +10,8 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
-#include "net/frame.hpp"
-#include "net/hello.hpp"
+#include "net/wire/frame.hpp"
+#include "net/wire/hello.hpp"
 
 using namespace flotilla;
 using namespace flotilla::net;

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "base/codec.hpp"
-#include "net/frame.hpp"
-#include "net/hello.hpp"
 #include "net/support.hpp"
+#include "net/wire/frame.hpp"
+#include "net/wire/hello.hpp"
 
 using namespace flotilla;
 using namespace flotilla::test;

@@ -10,7 +10,7 @@
 #include <openssl/rand.h>
 
 #include "base/random.hpp"
-#include "net/transport.hpp"
+#include "net/wire/transport.hpp"
 
 namespace flotilla::test {
 

@@ -5,8 +5,8 @@
 
 #include "base/codec.hpp"
 #include "db_fixture.hpp"
-#include "net/link.hpp"
-#include "net/port.hpp"
+#include "net/links/link.hpp"
+#include "net/port/port.hpp"
 #include "services/administration.hpp"
 
 using namespace flotilla;

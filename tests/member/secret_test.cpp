@@ -4,7 +4,7 @@
 #include <doctest/doctest.h>
 
 #include "flotilla/testing.hpp"
-#include "net/secrets.hpp"
+#include "net/tls/secrets.hpp"
 #include "supervised.hpp"
 
 using namespace flotilla;

@@ -11,7 +11,7 @@
 #include "db_fixture.hpp"
 #include "log/log.hpp"
 #include "member/log_writer.hpp"
-#include "net/asio_loop.hpp"
+#include "net/tcp/asio_loop.hpp"
 #include "support/few_descriptors.hpp"
 #include "testing/sim_loop.hpp"
 

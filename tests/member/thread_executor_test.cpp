@@ -7,7 +7,7 @@
 
 #include <doctest/doctest.h>
 
-#include "net/port.hpp"
+#include "net/port/port.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

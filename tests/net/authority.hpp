@@ -8,7 +8,7 @@
 
 #include <doctest/doctest.h>
 
-#include "net/secrets.hpp"
+#include "net/tls/secrets.hpp"
 
 namespace flotilla::test {
 

@@ -3,9 +3,9 @@
 
 #include <doctest/doctest.h>
 
-#include "net/hello.hpp"
-#include "net/link.hpp"
+#include "net/links/link.hpp"
 #include "net/support.hpp"
+#include "net/wire/hello.hpp"
 
 namespace link_test {
 

@@ -14,7 +14,7 @@
 #include <unistd.h>
 
 #include "flotilla/stream.hpp"
-#include "net/address.hpp"
+#include "net/wire/address.hpp"
 #include "support/eventually.hpp"
 
 namespace stream_test {

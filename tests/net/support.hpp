@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "net/link.hpp"
-#include "net/mux.hpp"
+#include "net/links/link.hpp"
+#include "net/links/mux.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/sim_transport.hpp"
 

@@ -5,7 +5,7 @@
 #include <doctest/doctest.h>
 #include <fmt/format.h>
 
-#include "net/frame.hpp"
+#include "net/wire/frame.hpp"
 
 using namespace flotilla;
 using namespace flotilla::net;

@@ -1,7 +1,7 @@
 #include "wiretap.hpp"
 
-#include "net/frame.hpp"
-#include "net/hello.hpp"
+#include "net/wire/frame.hpp"
+#include "net/wire/hello.hpp"
 #include "services/consensus.hpp"
 #include "services/raft_message.hpp"
 

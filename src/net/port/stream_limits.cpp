@@ -1,0 +1,38 @@
+#include "flotilla/stream_limits.hpp"
+
+#include <utility>
+
+#include "net/port/client_memory.hpp"
+#include "net/port/stream_impl.hpp"
+#include "net/port/stream_mux.hpp"
+
+namespace flotilla::detail {
+
+HeldMemory::HeldMemory(const Stream& stream) : account_(stream.impl()->account()) {}
+
+bool HeldMemory::is_expelled() const {
+  return account_ && account_->is_expelled();
+}
+
+void HeldMemory::change(std::size_t bytes) {
+  const std::size_t before = std::exchange(bytes_, bytes);
+  bytes > before ? account_->add(bytes - before) : account_->remove(before - bytes);
+}
+
+std::size_t client_memory_limit(const StreamMux& port) {
+  return port.impl() != nullptr ? port.impl()->client_memory().bytes_max.load() : 0;
+}
+
+void limit_client_memory(StreamMux& port, std::size_t bytes_max) {
+  if (port.impl() != nullptr) port.impl()->client_memory().bytes_max = bytes_max;
+}
+
+void set_stranger(const Stream& stream, bool stranger) {
+  stream.impl()->set_stranger(stranger);
+}
+
+void on_expulsion(const Stream& stream, std::function<void()> handler) {
+  stream.impl()->on_expulsion(std::move(handler));
+}
+
+}  // namespace flotilla::detail

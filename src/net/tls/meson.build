@@ -1,0 +1,1 @@
+net_sources += files('secrets.cpp', 'secure_transport.cpp', 'tls_connection.cpp')
