@@ -43,7 +43,7 @@ declare -A home=(
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
   ['CLI/']='src/cli/'
-  ['toml']='src/cli/config_file.cpp'
+  ['toml']='src/cli/serve/config_file.cpp'
 )
 # What the pure core must not know: threads, clocks, chance, files, streams.
 impure='thread|mutex|shared_mutex|condition_variable|future|atomic|random|chrono|ctime|fstream|iostream|filesystem|unistd\.h|sys/[a-z]+\.h|fcntl\.h|time\.h|pthread\.h'

@@ -3,7 +3,7 @@
 
 #include <fmt/format.h>
 
-#include "cli/verb.hpp"
+#include "cli/common/verb.hpp"
 
 namespace flotilla::cli {
 namespace {

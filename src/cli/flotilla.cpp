@@ -11,8 +11,8 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
-#include "cli/report.hpp"
-#include "cli/verb.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/verb.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/version.h"
 

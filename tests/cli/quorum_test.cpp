@@ -1,9 +1,9 @@
 // Which transfers of leadership the program refuses, and when the next member may be restarted.
-#include "cli/quorum.hpp"
+#include "cli/online/quorum.hpp"
 
 #include <doctest/doctest.h>
 
-#include "cli/status.hpp"
+#include "cli/online/status.hpp"
 
 namespace quorum_test {
 

@@ -4,10 +4,10 @@
 
 #include <doctest/doctest.h>
 
-#include "cli/bytes.hpp"
-#include "cli/key_type.hpp"
-#include "cli/report.hpp"
-#include "cli/table.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/key_type.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/table.hpp"
 #include "flotilla/keys.hpp"
 
 using namespace flotilla::cli;

@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
-#include "cli/doctor_report.hpp"
+#include "cli/offline/doctor_report.hpp"
 #include "db_fixture.hpp"
 #include "log/format.hpp"
 #include "member/start.hpp"

@@ -1,0 +1,112 @@
+#include <algorithm>
+
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/verb.hpp"
+#include "flotilla/replay.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto explain_details =
+    R"(Prints the time of the entry, its command with the arguments, the result, and all writes. DIR is not changed.
+
+To find the writes, this runs the commands in the log again. It needs room for the whole database in the directory for
+temporary files (TMPDIR). The installed program has only the built-in commands. For other commands, it prints what the
+log says, but no writes. The header flotilla/replay.hpp shows how to build a program that has yours.
+
+The arguments and results of this program's typed commands are printed as JSON. Elsewhere, bytes that are not printable
+ASCII are printed as \xHH.
+
+Exit status: 0 explained; 1 refused, or the writes are not known; 64 wrong usage.)";
+
+struct ExplainWords {
+  std::string directory;
+  std::uint64_t index = 0;
+  std::string backup;
+  bool full = false;
+};
+
+std::string_view text_of(CommandEffect::Run run) {
+  switch (run) {
+    case CommandEffect::Run::ran: return "it ran";
+    case CommandEffect::Run::repeated_call: return "it did not run again, because an earlier entry has the same call";
+    case CommandEffect::Run::repeated_request: return "it did not run again, because its request id was used before";
+    case CommandEffect::Run::refused: return "it was refused, and did not run";
+  }
+  return {};
+}
+
+void add_effect(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
+  const CommandEffect& effect = *explained.effect;
+  const bool timer_is_gone = explained.timer && effect.run == CommandEffect::Run::repeated_request;
+  lines.add(
+      "effect", "{}",
+      timer_is_gone ? "it did not run, because the timer had been cancelled or had already run" : text_of(effect.run));
+  if (effect.result) {
+    lines.add("result", "{}", value_text(*effect.result, typed, bytes_max));
+  } else {
+    lines.add("error", "{}", in_quotes(effect.result.error().message(), bytes_max));
+  }
+  const bool undone = !effect.result && !effect.writes.empty();
+  if (undone) lines.add("writes", "all rolled back, because the command failed:");
+  if (effect.writes.empty()) lines.add("writes", "none");
+  for (const Write& write : effect.writes) {
+    lines.add(&write == &effect.writes.front() && !undone ? "writes" : "", "{}",
+              write_text(write.operation, write.table, write.key, write.value, bytes_max));
+  }
+}
+
+void add_command(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
+  lines.add("command", "{}", explained.command);
+  for (const Bytes& argument : explained.args) {
+    lines.add(&argument == &explained.args.front() ? "arguments" : "", "{}", value_text(argument, typed, bytes_max));
+  }
+  if (!explained.request_id.empty() && explained.timer)
+    lines.add("timer", "{}", in_quotes(explained.request_id, bytes_max));
+  if (!explained.request_id.empty() && !explained.timer)
+    lines.add("request id", "{}", in_quotes(explained.request_id, bytes_max));
+  if (explained.effect) add_effect(lines, explained, typed, bytes_max);
+}
+
+int run_explain(const ExplainWords& words, const Commands& commands) {
+  ReplayOptions options;
+  options.member_dir = words.directory;
+  options.backup = words.backup;
+  const auto explained = flotilla::explain(options, Index{words.index}, commands);
+  if (!explained) return refuse(explained.error());
+  Lines lines;
+  lines.add("entry", "{} (term {})", explained->index.value, explained->term.value);
+  lines.add("time", "{}", exact_time_text(explained->time));
+  switch (explained->kind) {
+    case Explanation::Kind::command:
+      add_command(lines, *explained, is_typed(commands, explained->command),
+                  words.full ? std::string_view::npos : shown_bytes_max);
+      break;
+    case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
+    case Explanation::Kind::session: lines.add("kind", "the member {} has started", hex(explained->member)); break;
+    case Explanation::Kind::empty: lines.add("kind", "an empty entry; it changes no data"); break;
+  }
+  for (const MemberInfo& member : explained->members) add_member(lines, member);
+  print(stdout, lines.take());
+  if (explained->effect) return Exit::done;
+  print(stderr, fmt::format("\nIts result and its writes are not known: {}\n", explained->effect.error().message()));
+  return Exit::refused;
+}
+
+}  // namespace
+
+void add_explain(Program& program) {
+  const auto run = [&commands = program.commands](const ExplainWords& words) { return run_explain(words, commands); };
+  auto [verb, words] = program.add<ExplainWords>("explain", "say what an entry of the log did", explain_details, run);
+  add_path(verb, "DIR", words.directory, "the data directory of a member that does not run, or a copy of it");
+  verb.add_option("INDEX", words.index, "the entry")->required()->check(at_least_one());
+  verb.add_option("--backup", words.backup,
+                  "begin with this backup, which must be older than the entry. Default: begin with the last checkpoint "
+                  "in DIR or with the first entry of the log")
+      ->option_text("FILE");
+  verb.add_flag("--full", words.full, "do not cut off long texts");
+}
+
+}  // namespace flotilla::cli

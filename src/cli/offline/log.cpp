@@ -1,0 +1,120 @@
+#include <deque>
+#include <span>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/verb.hpp"
+#include "cli/offline/redis_entry.hpp"
+#include "member/history.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto log_details =
+    R"(Prints the entry, its time in UTC, the command and its arguments. This finds the entry that `flotilla explain` and
+`flotilla replay` need. It changes nothing. The arguments of this program's typed commands are printed as JSON.
+
+An entry may have several Redis commands. Each gets a line with the number of its database, such as redis[0] DEL("a").
+--command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
+Changes of users and settings have other names, such as redis_set_user.
+
+Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
+
+struct LogWords {
+  std::string directory;
+  std::optional<std::uint64_t> from;
+  std::optional<std::uint64_t> last;
+  std::string command;
+};
+
+constexpr std::size_t argument_bytes_max = 40;
+constexpr std::size_t line_bytes_max = 160;
+
+std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args,
+                    bool typed = false) {
+  std::string arguments;
+  for (const std::string_view argument : args) {
+    if (!arguments.empty()) arguments += ", ";
+    if (arguments.size() > line_bytes_max) {
+      arguments += "...";
+      break;
+    }
+    arguments += value_text(argument, typed, argument_bytes_max);
+  }
+  return fmt::format("{:>10}  {}  {}({})\n", entry.index.value,
+                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), name, arguments);
+}
+
+/// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
+std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted,
+                     const Commands& commands) {
+  const std::string label = command_label(command.name, entry.version());
+  const bool all = wanted.empty() || command.name == wanted || label == wanted;
+  const auto redis = decode_redis_entry(command.name, command.args);
+  if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";
+  std::string lines;
+  std::string_view database = redis->database;
+  for (const RedisEntry::Command& one : redis->commands) {
+    if (all || one.is(wanted)) lines += line_of(entry, fmt::format("{}[{}] {}", label, database, one.name), one.args);
+    const bool selects = one.is("SELECT") && one.args.size() == 1 &&
+                         one.args[0].find_first_not_of("0123456789") == std::string_view::npos;
+    if (selects) database = one.args[0];
+  }
+  return lines;
+}
+
+int run_log(const LogWords& words, const Commands& commands) {
+  const bool first = words.from && !words.last;
+  const std::uint64_t count = words.last.value_or(100);
+  ReplayOptions options;
+  options.member_dir = words.directory;
+  const auto history = member::History::open(options);
+  if (!history) return refuse(history.error());
+  std::deque<std::string> lines;
+  std::uint64_t matches = 0;
+  for (Index next = std::max(Index{words.from.value_or(1)}, (*history)->first_index());
+       next <= (*history)->last_index() && !(first && matches > count);) {
+    const auto entries = (*history)->entries(next);
+    if (!entries) return refuse(entries.error());
+    next = entries->back().index.next();
+    for (const raft::Entry& entry : *entries) {
+      if (entry.type != raft::EntryType::command) continue;
+      const auto command = state::decode_command(entry.payload.view());
+      if (!command) continue;
+      std::string found = lines_of(entry, *command, words.command, commands);
+      if (found.empty()) continue;
+      if (++matches > count && first) break;
+      lines.push_back(std::move(found));
+      if (lines.size() > count) lines.pop_front();
+    }
+  }
+  for (const std::string& line : lines) print(stdout, line);
+  if (matches > count) {
+    print(stderr, first ? "Later calls are not shown. Repeat this with a higher --from.\n"
+                        : fmt::format("Earlier calls are not shown. --last {} shows all.\n", matches));
+  }
+  print(stderr, fmt::format("The log has the entries {} to {}.\n", (*history)->first_index().value,
+                            (*history)->last_index().value));
+  return Exit::done;
+}
+
+}  // namespace
+
+void add_log(Program& program) {
+  const auto run = [&commands = program.commands](const LogWords& words) { return run_log(words, commands); };
+  auto [verb, words] =
+      program.add<LogWords>("log", "list the commands in the log of a member that does not run", log_details, run);
+  add_path(verb, "DIR", words.directory, "the data directory");
+  verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")->option_text("INDEX");
+  verb.add_option("--command", words.command, "only calls of this command")->option_text("NAME");
+  verb.add_option("--last", words.last, "only the last N entries (default: 100, or the first 100 if you use --from)")
+      ->option_text("N")
+      ->check(at_least_one());
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,111 @@
+#include "member/skip.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <filesystem>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "cli/common/verb.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto skip_details =
+    R"(The command of that entry then fails without running, and its caller gets the error command_failed. All other
+entries keep their place, and the cluster keeps its id and its members.
+
+Stop all members, and run this with the same ENTRY for the directory of each one, including learners. Then start them.
+A start and `flotilla doctor` print the id of an entry in which a member has crashed or was killed:
+  flotilla skip 4711-9f3a01c26b7c DIR
+
+If ENTRY is only an index, this prints the id and the command of that entry, and changes nothing.
+
+It refuses if one of the members has already applied the entry, and then changes no directory. It records the entry in
+the file DIR/skipped. As long as no member was started, removing the line there takes it back.
+
+Exit status: 0 recorded; 1 refused, and the output says why; 64 wrong usage.)";
+
+struct SkipWords {
+  std::string entry;
+  std::vector<std::string> directories;
+  bool yes = false;
+};
+
+/// An index alone is not accepted, because a typo in it would name an innocent entry.
+Result<state::EntryId> entry_to_skip(const std::string& text, std::vector<member::StoppedMember>& members) {
+  Index index;
+  const char* const end = text.data() + text.size();
+  if (std::from_chars(text.data(), end, index.value).ptr != end) return state::parse_entry_id(text);
+  for (member::StoppedMember& one : members) {
+    if (const auto command = one.command_at(index)) {
+      return fail(Errc::invalid_argument,
+                  fmt::format("Entry {} of {} runs the command {}. Nothing was changed. To skip it, repeat this with "
+                              "its id: {}",
+                              index.value, one.directory().string(), command->label, state::to_text(command->entry)));
+    }
+  }
+  return fail(
+      Errc::invalid_argument,
+      fmt::format("No log of these directories has a command at entry {}. Nothing was changed. Take the id from a "
+                  "member that has the entry, with `flotilla doctor DIR`.",
+                  text));
+}
+
+std::string what_is_skipped(member::StoppedMember& member, const state::EntryId& id) {
+  const auto command = member.command_at(id.index);
+  if (!command || command->entry != id) {
+    return member.skips(id) ? "already skips this entry"
+                            : "does not have this entry yet, and skips it only if exactly that one arrives";
+  }
+  return fmt::format("{} the command {} of entry {}", member.skips(id) ? "already skips" : "will skip",
+                     printable(command->label), id.index.value);
+}
+
+int run_skip(const SkipWords& words) {
+  std::vector<member::StoppedMember> members;
+  for (const std::string& directory : words.directories) {
+    const auto is_same = [&](const member::StoppedMember& one) {
+      std::error_code unknown;
+      return std::filesystem::equivalent(one.directory(), directory, unknown);
+    };
+    if (std::ranges::any_of(members, is_same)) continue;
+    auto opened = member::StoppedMember::open(directory);
+    if (!opened) return refuse(opened.error());
+    members.push_back(std::move(*opened));
+  }
+  const auto id = entry_to_skip(words.entry, members);
+  if (!id) return refuse(id.error());
+  for (member::StoppedMember& one : members) {
+    if (const auto allowed = one.check(*id); !allowed) {
+      return refuse(Error(Errc::invalid_argument, allowed.error().message() + ". Nothing was changed."));
+    }
+  }
+  for (member::StoppedMember& one : members) {
+    print(stdout, fmt::format("{} {}.\n", one.directory().string(), what_is_skipped(one, *id)));
+  }
+  if (!confirmed("Continue?", words.yes)) return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
+  for (member::StoppedMember& one : members) {
+    if (const auto done = one.skip(*id); !done) {
+      return refuse(
+          Error(Errc::io_error, done.error().message() + ". Fix that, and repeat this before you start any member."));
+    }
+  }
+  print(stdout, "Done. Do the same for all members that you did not name, and then start them all.\n");
+  return Exit::done;
+}
+
+}  // namespace
+
+void add_skip(Program& program) {
+  auto [verb, words] = program.add<SkipWords>("skip", "make an entry fail whose command crashes or never returns",
+                                              skip_details, run_skip);
+  verb.add_option("ENTRY", words.entry, "the id of the entry")->required();
+  verb.add_option("DIR", words.directories, "the data directories of the members on this machine")->required();
+  verb.add_flag("--yes", words.yes, "do not ask");
+}
+
+}  // namespace flotilla::cli

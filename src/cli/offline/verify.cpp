@@ -1,0 +1,68 @@
+#include "cli/common/report.hpp"
+#include "cli/common/verb.hpp"
+#include "state/copies/backup.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto verify_details = R"(It changes nothing.
+
+JSON has the names file, sound, problem (null or a text), cluster_id, time (microseconds since the epoch), bytes (of the
+database, which is one page smaller than the file), and content as `flotilla doctor` has it.
+If the backup is not sound, only the first three are there.
+
+Exit status: 0 sound; 1 do not use this backup; 64 wrong usage.)";
+
+struct VerifyWords {
+  std::string file;
+  bool json = false;
+};
+
+int run_verify(const VerifyWords& words) {
+  const std::filesystem::path path = words.file;
+  files::FileSystem& files = files::posix_file_system();
+  const auto refused = [&](const Error& error) {
+    if (!words.json) return refuse(error);
+    print(
+        stdout,
+        object({{"file", json_text(path.string())}, {"sound", json(false)}, {"problem", json_text(error.message())}}) +
+            "\n");
+    return int{Exit::refused};
+  };
+  const auto backup = state::read_backup(files, path);
+  if (!backup) return refused(backup.error());
+  const auto content = state::verify_backup(files, path, *backup, ReadProgress(backup->bytes));
+  if (!content) return refused(content.error());
+  if (words.json) {
+    print(stdout, object({{"file", json_text(path.string())},
+                          {"sound", json(true)},
+                          {"problem", "null"},
+                          {"cluster_id", json_text(hex(backup->cluster_id))},
+                          {"time", json(backup->time)},
+                          {"bytes", json(backup->bytes)},
+                          {"content", json(*content)}}) +
+                      "\n");
+    return Exit::done;
+  }
+  Lines lines;
+  lines.add("backup", "{}, {}", path.string(),
+            size_of(backup->bytes + content->pages.value().bytes));  // with the last page
+  lines.add("cluster id", "{}", hex(backup->cluster_id));
+  lines.add("time", "{}", time_text(backup->time));
+  add_content(lines, *content);
+  lines.add("verdict", "sound");
+  print(stdout, lines.take());
+  return Exit::done;
+}
+
+}  // namespace
+
+void add_verify(Program& program) {
+  auto [verb, words] =
+      program.add<VerifyWords>("verify", "read a whole backup, and check its hash and every page of the database in it",
+                               verify_details, run_verify);
+  add_path(verb, "FILE", words.file, "the backup");
+  verb.add_flag("--json", words.json, "print one JSON object");
+}
+
+}  // namespace flotilla::cli

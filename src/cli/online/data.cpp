@@ -1,0 +1,286 @@
+// The verbs that read and change data: call, get, put, del, ls.
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/key_type.hpp"
+#include "cli/common/report.hpp"
+#include "flotilla/call_json.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto data_details =
+    R"(Bytes that are no printable text are shown as \xHH. `get --raw` and `call --raw` print them as they are.
+In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
+
+`flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
+'[1,2]'. What is no JSON is text, so a text that looks like a number needs quotes: '"5"'.
+
+A typed table encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
+Use u8 for a bool, and the underlying integer for an enumeration, a time or a duration. A key of several parts is a JSON array:
+
+  flotilla get --key-type u64 orders 7
+  flotilla ls --key-type string,i64 visits '["alice"]'
+
+Exit status: 0 done; 1 failed, or the key does not exist; 64 wrong usage.)";
+
+struct DataWords {
+  ConnectionWords connection;
+  std::string table;
+  std::string key;  ///< `ls`: the prefix
+  std::string value;
+  std::vector<std::string> arguments;
+  std::string request_id;
+  std::size_t count_max = 0;
+  bool local = false;
+  bool json = false;
+  bool raw = false;
+  bool typed = false;
+  std::optional<KeyType> key_type;
+
+  Consistency consistency() const { return local ? Consistency::local : Consistency::linearizable; }
+  Result<Bytes> stored_key(bool is_prefix) const { return key_type ? key_type->encode(key, is_prefix) : key; }
+};
+
+/// Runs a command, and words its error for the command line.
+Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
+                          const std::vector<std::string>& arguments) {
+  auto result = client.command(name, arguments, {.request_id = words.request_id}).get();
+  constexpr std::string_view advice = "Repeat the call only if you had set CallOptions::request_id";
+  if (result || result.error().message().find(advice) == std::string::npos) return result;
+  const std::string& message = result.error().message();
+  return fail(Errc::outcome_unknown,
+              message.substr(0, message.find(advice)) +
+                  (words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
+                                              "the first attempt on, which makes a repetition safe."
+                                            : "Repeat it with the same --request-id to learn its outcome."));
+}
+
+std::string json_of(const DataWords& words, std::string_view value) {
+  return words.typed ? without_controls(json_result(Bytes(value), true)) : json_bytes(value);
+}
+
+void print_value(const DataWords& words, std::string_view value) {
+  if (words.raw) return print(stdout, value);
+  print(stdout, (words.json || words.typed ? json_of(words, value) : text_or_escaped(value)) + "\n");
+}
+
+/// A local read must not move on to a member that was not named.
+Result<Client> client_for(const DataWords& words) {
+  ClientOptions options = client_options(words.connection);
+  options.only_these = words.local;
+  return Client::open(std::move(options));
+}
+
+int run_call(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  const auto status = client->status();
+  if (!status) return refuse(status.error());
+  const std::vector<std::string>& all = status->typed_commands;
+  const bool typed = std::find(all.begin(), all.end(), words.key) != all.end();
+  std::vector<std::string> arguments = words.arguments;
+  if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
+  const auto result = run_command(*client, words, words.key, arguments);
+  if (!result) {
+    const bool needs_quotes = typed && result.error().message().find("must be text") != std::string::npos;
+    const int exit = refuse(result.error());
+    if (needs_quotes) print(stderr, "Arguments are read as JSON. To pass 123 as text, write '\"123\"'.\n");
+    return exit;
+  }
+  if (typed && !words.raw && !result->empty()) {
+    print(stdout, without_controls(json_result(*result, true)) + "\n");
+  } else if (!result->empty() || words.json) {
+    print_value(words, *result);
+  }
+  return Exit::done;
+}
+
+int run_put(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  const auto put = run_command(*client, words, "put", {words.table, words.key, words.value});
+  return put ? int{Exit::done} : refuse(put.error());
+}
+
+int missing(const DataWords& words) {
+  const bool is_number = words.key.find_first_not_of("-0123456789") == std::string::npos;
+  return refuse(
+      Error(Errc::not_found,
+            fmt::format("the table {} has no key {}{}", words.table, in_quotes(words.key),
+                        words.key_type             ? " of this type"
+                        : is_number || words.typed ? ". If it is a typed table, see --key-type in `flotilla get --help`"
+                                                   : "")));
+}
+
+int run_get(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  const auto key = words.stored_key(false);
+  if (!key) return refuse(key.error());
+  const auto value = client->get(words.table, *key, words.consistency());
+  if (!value) return refuse(value.error());
+  if (!*value) return missing(words);
+  print_value(words, **value);
+  return Exit::done;
+}
+
+int run_del(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  const auto removed = run_command(*client, words, "remove", {words.table, words.key});
+  if (!removed) return refuse(removed.error());
+  return *removed == std::string_view("\0", 1) ? missing(words) : int{Exit::done};
+}
+
+int list_tables(const DataWords& words, Client& client) {
+  const auto tables = client.tables(words.consistency());
+  if (!tables) return refuse(tables.error());
+  if (words.json) print(stdout, list(*tables, [](const std::string& name) { return json_bytes(name); }) + "\n");
+  for (const std::string& name : *tables) {
+    if (!words.json) print(stdout, text_or_escaped(name) + "\n");
+  }
+  return Exit::done;
+}
+
+int run_ls(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  if (words.table.empty()) return list_tables(words, *client);
+  const auto prefix = words.stored_key(true);
+  if (!prefix) return refuse(prefix.error());
+  Rows rows{.low = *prefix, .high = end_of_prefix(*prefix), .consistency = words.consistency()};
+  for (std::size_t left = words.count_max;;) {
+    rows.count_max = std::min<std::size_t>(left, 1000);
+    const auto page = client->read(words.table, rows);
+    if (!page) return refuse(page.error());
+    for (const auto& [key, value] : page->rows) {
+      const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
+      if (!shown) return refuse(shown.error());
+      print(stdout, words.json
+                        ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"
+                        : fmt::format("{}  {}\n", *shown, words.typed ? json_of(words, value) : in_quotes(value)));
+    }
+    left -= std::min(left, page->rows.size());
+    if (!page->more || page->rows.empty()) return Exit::done;
+    if (left == 0) break;
+    rows = page->next;
+  }
+  print(stderr, fmt::format("There are more. Add a prefix, or --count N (now {}).\n", words.count_max));
+  return Exit::done;
+}
+
+/// The parser leaves an unknown option after the name of a command among its arguments, and also the "--" before them.
+std::vector<std::string> without_options(std::vector<std::string> words) {
+  if (words.empty()) return words;
+  const std::string& first = words.front();
+  if (first == "--") return {words.begin() + 1, words.end()};
+  if (first.size() > 1 && first[0] == '-' && (first[1] < '0' || first[1] > '9')) {
+    throw CLI::ValidationError(first,
+                               "there is no such option. If it is an argument of the command, put -- before NAME");
+  }
+  return words;
+}
+
+}  // namespace
+
+void add_data(Program& program) {
+  struct Part {
+    CLI::App& verb;
+    DataWords& words;
+  };
+  const auto add = [&program](const char* name, const char* summary, int (*run)(const DataWords&)) {
+    auto [verb, words] = program.add<DataWords>(name, summary, data_details, run);
+    add_connection(verb, words.connection);
+    return Part{verb, words};
+  };
+  const auto add_output = [](const Part& part) {
+    part.verb.add_flag("--json", part.words.json, "print JSON");
+    part.verb.add_flag("--raw", part.words.raw, "print the bytes as they are");
+  };
+  const auto add_local = [](const Part& part) {
+    part.verb.add_flag("--local", part.words.local,
+                       "read what the member knows, which may be old. This works without a majority");
+  };
+  const auto add_typed = [](const Part& part) {
+    const auto set_type = [part](const std::string& names) {
+      const auto type = KeyType::parse(names);
+      if (!type) throw CLI::ValidationError("--key-type", type.error().message());
+      part.words.key_type = *type;
+    };
+    part.verb
+        .add_option_function<std::string>("--key-type", set_type,
+                                          "the parts of the key of a TableOf: string, i8 to i64, or u8 to u64")
+        ->option_text("TYPE,...");
+    return part.verb.add_flag("--typed", part.words.typed,
+                              "print the values of a TableOf as JSON. Not for strings, which are stored as they are");
+  };
+  const auto add_key = [](const Part& part) {
+    part.verb.add_option("TABLE", part.words.table, "the table")->required();
+    part.verb.add_option("KEY", part.words.key, "the key")->required();
+  };
+
+  const auto add_writer = [&add](const char* name, const char* summary, int (*run)(const DataWords&)) {
+    const Part part = add(name, summary, run);
+    part.verb
+        .add_option("--request-id", part.words.request_id,
+                    "a name for this call. Calls with the same name take effect once")
+        ->option_text("ID");
+    return part;
+  };
+
+  const Part call = add_writer("call", "run a command, and print its result", run_call);
+  CLI::Option* const name = call.verb.add_option(
+      "NAME", call.words.key,
+      "the command, followed by its arguments. Put options before it, because every word after the first argument is "
+      "an argument too. If the first argument looks like an option, put -- before NAME");
+  // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
+  name->check([call, name](const std::string&) {
+    if (name->count() == 0 && call.verb.remaining_size() > 0) throw CLI::ExtrasError(call.verb.remaining());
+    return std::string();
+  });
+  call.verb.validate_positionals()->prefix_command();
+  call.verb.parse_complete_callback([call, name] {
+    std::vector<std::string>& words = call.words.arguments;
+    words = without_options(call.verb.remaining());
+    if (name->count() > 0) return;
+    // Newer versions of the parser also leave NAME among the arguments, if it follows "--".
+    if (words.empty()) throw CLI::RequiredError("NAME");
+    call.words.key = words.front();
+    words.erase(words.begin());
+  });
+  add_output(call);
+
+  const Part get = add("get", "print the value of a key", run_get);
+  add_key(get);
+  add_local(get);
+  add_output(get);
+  add_typed(get)->excludes("--raw");
+
+  const Part put = add_writer("put", "store a value, with the standard command `put`", run_put);
+  add_key(put);
+  put.verb.add_option("VALUE", put.words.value, "the value")->required();
+
+  add_key(add_writer("del", "remove a key, with the standard command `remove`", run_del));
+
+  const Part ls = add("ls", "list the tables, or the keys and values of a table", run_ls);
+  ls.verb.add_option("TABLE", ls.words.table, "the table. Default: list all tables");
+  ls.verb.add_option("PREFIX", ls.words.key, "only keys that begin with this");
+  ls.words.count_max = 1000;
+  ls.verb.add_option("--count", ls.words.count_max, "largest number of keys. Default: 1000")
+      ->option_text("N")
+      ->check(at_least_one());
+  add_local(ls);
+  add_typed(ls);
+  ls.verb.add_flag("--json", ls.words.json, "print one JSON object per line");
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,87 @@
+#include <unistd.h>
+
+#include <string>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto watch_details =
+    R"(It first prints what is there, and then each change, until you end it with Ctrl-C. If a member is lost, it goes on with
+another one. If that member no longer knows all changes since then, it prints everything again: discard what you have. With
+--json, the line {"operation": "reset"} comes before the whole content. While no member answers, it says so on standard error. After a
+recovery or a restore, start it again.
+
+Exit status: 1 refused; 64 wrong usage.)";
+
+struct WatchWords {
+  ConnectionWords connection;
+  std::string table;
+  std::string prefix;
+  bool json = false;
+};
+
+std::string_view name_of(Write::Operation operation) {
+  switch (operation) {
+    case Write::Operation::put: return "put";
+    case Write::Operation::remove: return "remove";
+    case Write::Operation::remove_pair: return "remove_pair";
+    case Write::Operation::clear: return "clear";
+    case Write::Operation::notify: return "notify";
+    case Write::Operation::schedule: return "schedule";
+    case Write::Operation::cancel: return "cancel";
+  }
+  return "";
+}
+
+void print_event(const Event& event, bool as_json) {
+  if (as_json) {
+    return print(stdout, object({{"index", json(event.index.value)},
+                                 {"operation", json_text(name_of(event.operation))},
+                                 {"table", json_bytes(event.table)},
+                                 {"key", json_bytes(event.key)},
+                                 {"value", json_bytes(event.value)}}) +
+                             "\n");
+  }
+  print(stdout, write_text(event.operation, event.table, event.key, event.value, shown_bytes_max) + "\n");
+}
+
+int run_watch(const WatchWords& words) {
+  auto client = connect(words.connection);
+  if (!client) return refuse(client.error());
+  // A subscription waits for a member for ever, so a wrong address would look like silence.
+  if (const auto status = client->status(); !status) return refuse(status.error());
+  const auto tell = [&words](const ClientNews& news) {
+    if (news.reset && words.json) print(stdout, object({{"operation", json_text("reset")}}) + "\n");
+    if (news.reset && !words.json) print(stderr, "What is there now:\n");
+    for (const Event& event : news.events) print_event(event, words.json);
+  };
+  const auto subscription = client->subscribe({.table = words.table, .prefix = words.prefix}, tell);
+  if (!subscription) return refuse(subscription.error());
+  // Runs until a signal ends the process. Silence must mean that nothing changes.
+  constexpr int failover_seconds = 3;
+  for (int away = 0; std::ferror(stdout) == 0; ::sleep(1)) {
+    const auto connected = subscription->connected();
+    if (connected && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
+    if (!connected && ++away % 10 == failover_seconds) print(stderr, connected.error().message() + "\n");
+  }
+  return Exit::output_failed;
+}
+
+}  // namespace
+
+void add_watch(Program& program) {
+  auto [verb, words] = program.add<WatchWords>("watch", "print each change of the data", watch_details, run_watch);
+  verb.add_option("TABLE", words.table, "only this table");
+  verb.add_option("PREFIX", words.prefix, "only keys that begin with this");
+  add_connection(verb, words.connection);
+  verb.add_flag("--json", words.json, "print one JSON object per line: index, operation, table, key, value");
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,81 @@
+#include "cli/serve/config_file.hpp"
+
+#include <algorithm>
+#include <optional>
+#include <vector>
+
+#include <fmt/format.h>
+
+// A distribution's flags may ask for the compiled library.
+#undef TOML_HEADER_ONLY
+#undef TOML_SHARED_LIB
+#define TOML_ENABLE_FORMATTERS 0
+#define TOML_EXCEPTIONS 0
+#define TOML_ASSERT(condition) static_cast<void>(0)  // some malformed files trip an assertion before their error
+#include <toml++/toml.h>
+
+#include "base/printable.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+/// Returns a value as the command line would have it; nullopt if no option takes such a value.
+std::optional<std::string> word_of(const toml::node& value) {
+  if (const auto truth = value.value_exact<bool>()) return fmt::to_string(*truth);
+  if (const auto number = value.value_exact<std::int64_t>()) return fmt::to_string(*number);
+  return value.value_exact<std::string>();
+}
+
+/// Returns nullopt if `option` does not take this value.
+std::optional<std::vector<std::string>> words_for(const CLI::Option& option, const toml::node& value) {
+  const bool is_flag = option.get_items_expected_max() == 0;
+  if (is_flag != value.is_boolean()) return std::nullopt;
+  if (const auto word = word_of(value)) return std::vector{*word};
+  if (!value.is_array() || option.get_items_expected_max() == 1) return std::nullopt;
+  std::vector<std::string> words;
+  for (const toml::node& item : *value.as_array()) {
+    if (!item.is_string()) return std::nullopt;
+    words.push_back(item.as_string()->get());
+  }
+  return words;
+}
+
+std::string_view expected_by(const CLI::Option& option) {
+  switch (option.get_items_expected_max()) {
+    case 0: return "true or false";
+    case 1: return "one string or integer";
+    default: return "a list of strings";
+  }
+}
+
+}  // namespace
+
+void read_config(CLI::App& verb, const std::string& path) {
+  const auto text = read_small_file(path);
+  if (!text) throw CLI::FileError(text.error().message());
+  constexpr std::ptrdiff_t dots_max = 5000;  // the parser recurses for each dot in a name
+  if (std::ranges::count(*text, '.') > dots_max)
+    throw CLI::ConfigError(fmt::format("{} has more than {} dots, so it was not read", path, dots_max));
+  const auto mistake = [&](const toml::source_region& place, std::string_view what) {
+    return CLI::ConfigError(fmt::format("{}, line {}: {}", path, place.begin.line, printable(what)));
+  };
+  const toml::parse_result file = toml::parse(*text);
+  if (!file) {
+    throw mistake(file.error().source(), fmt::format("this is not TOML, which has lines such as name = \"text\". {}",
+                                                     file.error().description()));
+  }
+  for (const auto& [name, value] : file.table()) {
+    CLI::Option* const option = verb.get_option_no_throw(fmt::format("--{}", name.str()));
+    if (option == nullptr || name.str() == "config" || name.str() == "help")
+      throw mistake(name.source(), fmt::format("unknown option {}", name.str()));
+    const auto words = words_for(*option, value);
+    if (!words) throw mistake(name.source(), fmt::format("{} must be {}", name.str(), expected_by(*option)));
+    if (option->count() > 0 || words->empty()) continue;
+    option->add_result(*words);
+    option->run_callback();
+  }
+}
+
+}  // namespace flotilla::cli

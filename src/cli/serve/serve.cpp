@@ -1,0 +1,380 @@
+#include <algorithm>
+#include <cerrno>
+#include <csignal>
+#include <fstream>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <sys/resource.h>
+#include <sys/stat.h>
+
+#include <fmt/format.h>
+
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+#include "cli/serve/config_file.hpp"
+#include "cli/serve/member_output.hpp"
+#include "flotilla/db.hpp"
+#include "flotilla/http.hpp"
+#include "flotilla/redis.hpp"
+#include "net/wire/address.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto serve_details = R"(A cluster of one member, for a first try:
+  flotilla serve DIR
+
+A cluster of three, on three machines. All of them get the same list, and keep it for every start:
+  flotilla serve DIR --listen 10.0.0.1:7481 --cluster 10.0.0.1:7481,10.0.0.2:7481,10.0.0.3:7481 --secret FILE
+
+One more member for a running cluster. The address of any member is enough:
+  flotilla serve DIR --listen 10.0.0.4:7481 --join 10.0.0.1:7481 --secret FILE
+
+If a disk is lost, start the member again with the same words and an empty directory. It takes its old place.
+That needs --cluster or --join. Without them, it refuses to work, or forms a second cluster if no other member reaches it.
+
+All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
+without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
+SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
+Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
+come from a pipe, and the start then waits for its writer.
+
+A file for --config is in the TOML format, with a line for each option:
+  http = true
+  listen = "10.0.0.1:7481"
+  cluster = ["10.0.0.1:7481", "10.0.0.2:7481", "10.0.0.3:7481"]
+
+Exit status: 0 ended by a signal; 1 the member cannot start or has stopped, and the output says why; 64 wrong
+usage.)";
+
+struct ServeWords {
+  std::string directory;
+  std::string listen = default_address;
+  std::string advertise;
+  std::vector<std::string> cluster;
+  std::vector<std::string> join;
+  bool learner = false;
+  std::string secret;
+  std::string certificate;
+  std::string key;
+  std::string authority;
+  bool plain_text = false;
+  bool http = false;
+  std::string http_token;
+  std::vector<std::string> http_hosts;
+  bool redis = false;
+  std::string redis_password;
+  unsigned connections = 10'000;
+  Options limits;                     ///< only the fields that have a flag of the same name
+  std::vector<std::string> settings;  ///< NAME=VALUE
+  std::string config;
+};
+
+/// Many systems let a process open 1,024 files, and more if it asks.
+void allow_files(unsigned wanted) {
+  rlimit limit{};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= wanted) return;
+  limit.rlim_cur = std::min<rlim_t>(limit.rlim_max, wanted);
+  ::setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+void log_to_stderr(LogLevel level, std::string_view line) {
+  constexpr std::string_view names[] = {"debug", "info", "warning", "error"};
+  if (level == LogLevel::debug) return;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  print_without_blocking(
+      stderr, fmt::format("{}  {}: {}\n", time_text(static_cast<std::uint64_t>(now / std::chrono::microseconds(1))),
+                          names[static_cast<std::size_t>(level)], line));
+}
+
+Options options_of(const ServeWords& words) {
+  Options options = words.limits;
+  options.data_dir = words.directory;
+  options.listen = words.listen;
+  options.advertise = words.advertise;
+  options.cluster = words.cluster;
+  options.join = words.join;
+  if (words.cluster.empty() && words.join.empty()) {
+    options.cluster = {words.advertise.empty() ? words.listen : words.advertise};
+  }
+  options.join_as_learner = words.learner;
+  options.secret_file = words.secret;
+  options.certificate_file = words.certificate;
+  options.key_file = words.key;
+  options.authority_file = words.authority;
+  options.plain_text = words.plain_text;
+  // The member needs the other processors for itself. With fewer threads, more clients share a log entry.
+  options.service_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
+  options.connections_max = words.connections + 64;         // places that only members can take
+  options.connections_per_address_max = words.connections;  // all clients may be on one machine, or behind a proxy
+  options.log_sink = [opener = std::this_thread::get_id()](LogLevel level, std::string_view line) {
+    log_to_stderr(level, line);
+    // A start names the command that has ended the last run, and then runs it again. The line must be out by then.
+    if (level >= LogLevel::warning && std::this_thread::get_id() == opener) finish_printing(stderr);
+  };
+  return options;
+}
+
+Result<void> apply_setting(Options& options, std::string_view setting) {
+  const std::size_t equals = setting.find('=');
+  if (equals == std::string_view::npos) return fail(Errc::invalid_argument, "it must have the form NAME=VALUE");
+  const std::string_view name = setting.substr(0, equals);
+  // What this program checks and prints depends on these.
+  for (const std::string_view own :
+       {"data_dir", "listen", "advertise", "cluster", "join", "join_as_learner", "bootstrap", "secret_file",
+        "certificate_file", "key_file", "authority_file", "connections_max"}) {
+    if (name == own)
+      return fail(Errc::invalid_argument, fmt::format("other arguments decide {}; see `serve --help`", name));
+  }
+  return set_option(options, name, setting.substr(equals + 1));
+}
+
+/// Port 0 in --advertise stands for the port on which the member listens.
+Address advertised(const ServeWords& words, const Status& status) {
+  const auto wanted = net::parse_address(words.advertise);
+  const auto bound = net::parse_address(status.listen);
+  if (!wanted || !bound) return status.listen;
+  return net::format_address(wanted->host, wanted->port == 0 ? bound->port : wanted->port);
+}
+
+std::string greeting(const ServeWords& words, const Status& status, const Commands& commands) {
+  const std::string address = advertised(words, status);
+  const std::string connect = address == default_address ? "" : " -c " + address;
+  std::string secret = words.secret.empty() ? "" : " --secret " + words.secret;
+  if (secret.empty() && !words.authority.empty())
+    secret = fmt::format(" --authority {} --certificate {} --key {}", words.authority, words.certificate, words.key);
+  // Clients may use any member, so all of them need the same services.
+  std::string services = secret;
+  if (words.http) services += " --http";
+  if (!words.http_token.empty()) services += " --http-token " + words.http_token;
+  if (words.redis && words.redis_password.empty()) services += " --redis";
+  if (!words.redis_password.empty()) services += " --redis-password " + words.redis_password;
+  // Without a token or a password, these servers accept only clients on a loopback address.
+  const bool is_local =
+      address.starts_with("127.") || address.starts_with("[::1]") || address.starts_with("localhost:");
+  const bool http = (words.http && is_local) || !words.http_token.empty();
+  const std::string page = http ? fmt::format("  look at it:         http://{}/\n", address) : std::string();
+  const auto parts = net::parse_address(address);
+  const std::string redis = parts && ((words.redis && is_local) || !words.redis_password.empty())
+                                ? fmt::format("  use it as Redis:    redis-cli -h {} -p {}{}\n", parts->host,
+                                              parts->port, words.redis_password.empty() ? "" : " --askpass")
+                                : std::string();
+  const std::string use = commands.all().contains("put")
+                              ? fmt::format("store a value:      flotilla put{}{} TABLE KEY VALUE", connect, secret)
+                              : fmt::format("run a command:      flotilla call{}{} NAME ARGUMENT...", connect, secret);
+  // Another member needs the same commands, and so the same program.
+  const std::string_view this_program = program_invocation_short_name;
+  return fmt::format(
+      "This member listens at {0}, and has its data in {1}.\n"
+      "{4}{5}"
+      "  watch the cluster:  flotilla status{2}{3}\n"
+      "  {7}\n"
+      "  add a member:       {8} serve DIR --listen HOST:PORT --join {0}{6}\n",
+      address, words.directory, connect, secret, page, redis, services, use, this_program);
+}
+
+/// Each protocol has its own credentials. Whoever sets some of them may believe that they protect the others, too.
+void warn_of_open_protocols(const ServeWords& words) {
+  const bool has_secret = !words.secret.empty() || !words.authority.empty();
+  if (!has_secret && words.http_token.empty() && words.redis_password.empty()) return;
+  const auto warn = [](std::string_view option, std::string_view way) {
+    log_to_stderr(LogLevel::warning,
+                  fmt::format("without {}, every user of this machine can read and change the data {}", option, way));
+  };
+  if (!has_secret) warn("--secret", "with the program flotilla");
+  if (words.http && words.http_token.empty()) warn("--http-token", "over HTTP");
+  if (words.redis && words.redis_password.empty()) warn("--redis-password", "as a Redis client");
+}
+
+/// Reads the token or the password that clients must send. An empty `path` gives an empty one.
+Result<std::string> read_client_secret(const ServeWords& words, const std::string& path, std::string_view kind) {
+  auto secret = read_secret(path, kind);
+  if (!secret || secret->empty()) return secret;
+  if (*secret == read_secret(words.secret, "secret").value_or("")) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{} holds the secret of the cluster, so every client would get the rights of a member. "
+                            "Make a separate {}, for example with `flotilla secret FILE`",
+                            path, kind));
+  }
+  struct stat file {};
+  if (::stat(path.c_str(), &file) == 0 && (file.st_mode & (S_IROTH | S_IWOTH)) != 0) {
+    log_to_stderr(LogLevel::warning,
+                  fmt::format("other users may read or change the {}. To prevent that: chmod o-rw {}", kind, path));
+  }
+  return secret;
+}
+
+bool arrives(const sigset_t& signals, std::chrono::milliseconds within) {
+  const timespec time{.tv_sec = within.count() / 1000, .tv_nsec = within.count() % 1000 * 1'000'000};
+  return ::sigtimedwait(&signals, nullptr, &time) >= 0;
+}
+
+/// A member that lists only itself forms its cluster after a moment, unless another cluster expects it. Returns false if
+/// a signal of `end` arrives first. The operator may have forgotten --cluster, so the member must then close at once.
+bool wait_for_own_cluster(DB& db, const sigset_t& end) {
+  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(5);
+  while (std::chrono::steady_clock::now() < deadline) {
+    const Status now = db.status();
+    if (!now.members.empty() || now.fault || !now.foreign_caller.empty()) break;
+    if (arrives(end, std::chrono::milliseconds(10))) return false;
+  }
+  return true;
+}
+
+/// Returns when a signal of `end` arrives, or the member has stopped.
+void wait_for_end(DB& db, const sigset_t& end) {
+  while (!arrives(end, std::chrono::seconds(1))) {
+    if (db.status().fault) return;
+  }
+}
+
+void print_welcome(const ServeWords& words, const Status& status, const Commands& commands) {
+  if (!status.fault) print_without_blocking(stdout, greeting(words, status, commands));
+  warn_of_open_protocols(words);
+  if (status.members.size() > 1 && words.cluster.empty() && words.join.empty()) {
+    print_without_blocking(
+        stderr, fmt::format("This cluster has {} members. Start this one with --cluster or --join from now on. Without "
+                            "them, it cannot find its cluster if it loses its disk.\n",
+                            status.members.size()));
+  }
+}
+
+int run_serve(const ServeWords& words, const Commands& commands) {
+  // Everything that can be wrong is checked before there is a member.
+  if (words.learner && words.join.empty()) {
+    return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
+  }
+  const auto token = read_client_secret(words, words.http_token, "token for HTTP");
+  if (!token) return refuse(token.error());
+  const auto password = read_client_secret(words, words.redis_password, "password");
+  if (!password) return refuse(password.error());
+  allow_files(words.connections + 512);
+  Options options = options_of(words);
+  for (const std::string& setting : words.settings) {
+    if (const auto set = apply_setting(options, setting); !set) return refuse(set.error());
+  }
+  // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
+  if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
+  std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // a write beyond `ulimit -f` then fails with a message
+  // The threads of the member block these too, so only sigwait() receives the signals.
+  sigset_t end;
+  sigemptyset(&end);
+  sigaddset(&end, SIGINT);
+  sigaddset(&end, SIGTERM);
+  if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN)
+    sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
+  ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
+  auto db = DB::open(options, commands);
+  if (!db) return refuse(db.error());
+  if (words.http || !token->empty()) {
+    HttpOptions http{.token = *token, .hosts = words.http_hosts};
+    http.body_bytes_max = std::max<std::size_t>(http.body_bytes_max, options.entry_bytes_max);
+    if (const auto served = serve_http(*db, http); !served) return refuse(served.error());
+  }
+  if (words.redis || !password->empty()) {
+    const auto warn = [](std::string_view name) {
+      log_to_stderr(LogLevel::warning,
+                    fmt::format("Redis clients that call '{}' get the command of Redis. Other clients get that of this "
+                                "program. To offer it to Redis clients, add it under a second name",
+                                name));
+    };
+    const auto redis = redis::serve(*db, redis::data_types(), redis::Options{.password = *password, .on_hidden = warn});
+    if (!redis) return refuse(redis.error());
+    if (std::ranges::any_of(commands.all(), [](const auto& one) { return one.first.starts_with("redis:"); })) {
+      log_to_stderr(LogLevel::warning,
+                    "with --redis, the Redis commands that this program adds work only in part, and replace no "
+                    "built-in ones. Call redis::serve() instead, as docs/redis.md describes");
+    }
+  }
+  if (options.cluster.size() != 1 || wait_for_own_cluster(*db, end)) {
+    print_welcome(words, db->status(), commands);
+    wait_for_end(*db, end);
+  }
+  const auto fault = db->status().fault;  // the log has it already
+  print_without_blocking(
+      stderr, fault ? "The member has stopped. This program ends once it has saved what it can, so do not kill it.\n"
+                    : "The member is closing.\n");
+  // The signals stay blocked, because close() may have the only copy of a file that was removed.
+  const auto closed = db->close();
+  if (fault) print_without_blocking(stderr, "This program ends now. The lines above say why.\n");
+  finish_printing();
+  if (!closed) return refuse(closed.error());
+  return db->status().fault ? Exit::refused : Exit::done;
+}
+
+}  // namespace
+
+void add_serve(Program& program) {
+  const auto run = [&commands = program.commands](const ServeWords& words) { return run_serve(words, commands); };
+  auto [verb, words] = program.add<ServeWords>("serve", "run a member", serve_details, run);
+  add_path(verb, "DIR", words.directory, "the data directory of this member; it is created if it does not exist");
+  const auto text = [&verb = verb](const char* name, std::string& value, const char* kind, const char* description) {
+    // An empty value in the configuration file must not turn off --secret.
+    const auto is_empty = [](const std::string& word) { return word.empty() ? "the value is empty" : ""; };
+    verb.add_option(name, value, description)->option_text(kind)->check(is_empty);
+  };
+  const auto texts = [&verb = verb](const char* name, std::vector<std::string>& values, const char* description) {
+    verb.add_option(name, values, description)->option_text("A,B,...")->delimiter(',')->allow_extra_args(false);
+  };
+  text("--listen", words.listen, "HOST:PORT", "the address of this member. Default: 127.0.0.1:7481");
+  text("--advertise", words.advertise, "HOST:PORT", "the address at which others reach it. Default: that of --listen");
+  texts("--cluster", words.cluster, "the addresses of all members of a cluster, including this one");
+  texts("--join", words.join, "the addresses of some members of the cluster that this member joins");
+  verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
+  text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
+  text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
+  text("--key", words.key, "FILE", "see Options::key_file");
+  text("--authority", words.authority, "FILE", "see Options::authority_file");
+  verb.add_flag(
+      "--plain-text", words.plain_text,
+      "allow other addresses than loopback without a secret. Everybody who reaches the port can then read and "
+      "change all data");
+  verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
+  texts("--http-hosts", words.http_hosts,
+        "the DNS names under which HTTP clients may address this member, without ports");
+  text("--http-token", words.http_token, "FILE",
+       "like --http. Requests need the token in the first line of this file, and may come from other machines");
+  verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");
+  text("--redis-password", words.redis_password, "FILE",
+       "like --redis. Clients need the password in the first line of this file, and may come from other machines");
+  verb.add_option("--connections", words.connections, "how many clients may be connected. Default: 10000")
+      ->option_text("N")
+      ->check(CLI::Range(16, 1'000'000));
+  const auto size = [&verb = verb](const char* name, std::uint64_t& value, const char* description) {
+    verb.add_option(name, value, description)->option_text("SIZE")->transform(CLI::AsSizeValue(false));
+  };
+  size("--map-size", words.limits.map_size, "the largest size of the data, such as 500GiB; the same on all members");
+  size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
+  size("--client-memory-bytes-max", words.limits.client_memory_bytes_max,
+       "memory for the requests and answers of all clients. Default: 1GiB");
+  size("--log-bytes-max", words.limits.log_bytes_max, "the largest log that is kept while a copy of the data is sent");
+  const auto set_election = [&limits = words.limits](unsigned time) {
+    limits.election_timeout = std::chrono::milliseconds(time);
+  };
+  verb.add_option_function<unsigned>("--election-timeout", set_election, "see Options::election_timeout")
+      ->option_text("MS");
+  verb.add_option("--trailing-entries", words.limits.trailing_entries,
+                  "how many entries the log keeps for slow members and for `flotilla replay`")
+      ->option_text("N");
+  const auto check_setting = [](const std::string& setting) {
+    Options options;
+    const auto set = apply_setting(options, setting);
+    return set ? std::string() : set.error().message();
+  };
+  verb.add_option(
+          "--set", words.settings,
+          "set another field of Options, such as entry_bytes_max=16777216 or apply_interval_ms=5. Repeat it for "
+          "several fields. On the command line, it replaces all `set` entries of --config")
+      ->option_text("NAME=VALUE")
+      ->allow_extra_args(false)
+      ->check(check_setting);
+  text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
+  verb.parse_complete_callback([&verb = verb, &words = words] {
+    if (!words.config.empty()) read_config(verb, words.config);
+  });
+}
+
+}  // namespace flotilla::cli
