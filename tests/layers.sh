@@ -36,7 +36,7 @@ allowed() {
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
   ['boost/(asio|beast)']='src/net/tcp/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
-  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/payload.cpp lib/redis/sum.cpp'
+  ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
   ['nlohmann']='lib/http/'
   ['msgpack']='src/state/values/encoding.cpp include/flotilla/deprecated.hpp'
   ['fmt/']='src/ examples/ lib/'

@@ -42,8 +42,8 @@
 
 namespace flotilla::redis {
 
-class CommandTable;  // lib/redis/call.hpp
-class Writer;        // lib/redis/writer.hpp
+class CommandTable;  // lib/redis/table/call.hpp
+class Writer;        // lib/redis/resp/writer.hpp
 
 /// What a client gets as the result of a command.
 class Reply {

@@ -5,7 +5,7 @@
 
 #include <arpa/inet.h>
 
-#include "access.hpp"
+#include "common/access.hpp"
 #include "http/text.hpp"
 
 namespace flotilla::http {

@@ -6,7 +6,7 @@
 
 #include <fmt/format.h>
 
-#include "access.hpp"
+#include "common/access.hpp"
 #include "flotilla/http.hpp"
 #include "http/admission.hpp"
 #include "http/exchange.hpp"

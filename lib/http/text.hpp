@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "http/etag.hpp"
+#include "standard/etag.hpp"
 
 namespace flotilla::http {
 

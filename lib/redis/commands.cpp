@@ -4,13 +4,13 @@
 
 #include <fmt/format.h>
 
-#include "redis/call.hpp"
-#include "redis/channels.hpp"
-#include "redis/entry.hpp"
-#include "redis/limit.hpp"
-#include "redis/scripts.hpp"
-#include "redis/text.hpp"
-#include "redis/user.hpp"
+#include "redis/resp/limit.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/shared/channels.hpp"
+#include "redis/table/call.hpp"
+#include "redis/table/entry.hpp"
+#include "redis/table/scripts.hpp"
+#include "redis/table/user.hpp"
 
 namespace flotilla::redis {
 

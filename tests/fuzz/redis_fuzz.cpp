@@ -14,13 +14,13 @@
 #include "flotilla/testing.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
-#include "redis/call.hpp"
-#include "redis/catalogue.hpp"
-#include "redis/parser.hpp"
-#include "redis/payload.hpp"
-#include "redis/tracking.hpp"
-#include "redis/user.hpp"
-#include "redis/wait.hpp"
+#include "redis/resp/parser.hpp"
+#include "redis/shared/tracking.hpp"
+#include "redis/shared/wait.hpp"
+#include "redis/table/call.hpp"
+#include "redis/table/catalogue.hpp"
+#include "redis/table/user.hpp"
+#include "redis/types/payload.hpp"
 
 using namespace flotilla;
 using namespace flotilla::redis;

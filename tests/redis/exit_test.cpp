@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "redis/catalogue.hpp"
+#include "redis/table/catalogue.hpp"
 
 namespace {
 

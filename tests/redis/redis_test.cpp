@@ -8,8 +8,8 @@
 #include <thread>
 
 #include "flotilla/testing.hpp"
-#include "redis/call.hpp"
-#include "redis/catalogue.hpp"
+#include "redis/table/call.hpp"
+#include "redis/table/catalogue.hpp"
 #include "support/eventually.hpp"
 
 using namespace flotilla;

@@ -1,5 +1,5 @@
 // INCRBYFLOAT gives the same on all processors, and what it gave in Flotilla 1.0 for the entries of that version.
-#include "redis/sum.hpp"
+#include "redis/resp/sum.hpp"
 
 #include <cerrno>
 #include <cmath>
@@ -8,7 +8,7 @@
 #include <random>
 
 #include "flotilla/testing.hpp"
-#include "redis/entry.hpp"
+#include "redis/table/entry.hpp"
 #include "redis_server.hpp"
 
 namespace redis_sum_test {

@@ -2,8 +2,8 @@
 #include <string>
 
 #include "flotilla/testing.hpp"
-#include "redis/entry.hpp"
 #include "redis/redis_server.hpp"
+#include "redis/table/entry.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

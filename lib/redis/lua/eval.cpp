@@ -1,9 +1,9 @@
 // EVAL, EVALSHA and SCRIPT.
-#include "redis/catalogue.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/script.hpp"
-#include "redis/scripts.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/table/catalogue.hpp"
+#include "redis/table/scripts.hpp"
 
 namespace flotilla::redis {
 namespace lua {

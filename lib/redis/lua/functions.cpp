@@ -3,9 +3,9 @@
 #include <set>
 
 #include "redis/lua/registration.hpp"
-#include "redis/payload.hpp"
-#include "redis/scripts.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/table/scripts.hpp"
+#include "redis/types/payload.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

@@ -6,7 +6,7 @@
 #include <new>
 
 #include "redis/lua/library.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

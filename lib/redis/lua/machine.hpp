@@ -21,7 +21,7 @@
 
 #include "redis/lua/costs.hpp"
 #include "redis/lua/heap.hpp"
-#include "redis/scripts.hpp"
+#include "redis/table/scripts.hpp"
 
 namespace flotilla::redis::lua {
 

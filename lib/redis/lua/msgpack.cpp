@@ -5,7 +5,7 @@
 
 #include "redis/lua/bytes.hpp"
 #include "redis/lua/library.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

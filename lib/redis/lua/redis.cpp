@@ -2,14 +2,14 @@
 #include <algorithm>
 #include <forward_list>
 
-#include "redis/catalogue.hpp"
-#include "redis/channels.hpp"
-#include "redis/entry.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
 #include "redis/lua/script.hpp"
-#include "redis/text.hpp"
-#include "redis/user.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/shared/channels.hpp"
+#include "redis/table/catalogue.hpp"
+#include "redis/table/entry.hpp"
+#include "redis/table/user.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

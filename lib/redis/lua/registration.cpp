@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "redis/lua/library.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

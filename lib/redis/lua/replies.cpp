@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "redis/lua/library.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "redis/writer.hpp"
+#include "redis/resp/writer.hpp"
 
 struct lua_State;
 

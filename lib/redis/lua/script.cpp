@@ -2,11 +2,11 @@
 
 #include <atomic>
 
+#include "common/sha.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
-#include "redis/scripts.hpp"
-#include "redis/text.hpp"
-#include "sha.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/table/scripts.hpp"
 
 namespace flotilla::redis {
 namespace lua {

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
-#include "redis/call.hpp"
 #include "redis/lua/machine.hpp"
+#include "redis/table/call.hpp"
 
 namespace flotilla::redis::lua {
 

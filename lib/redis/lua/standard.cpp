@@ -3,9 +3,9 @@
 #include <cmath>
 #include <cstdio>
 
-#include "redis/call.hpp"
 #include "redis/lua/library.hpp"
-#include "redis/text.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/table/call.hpp"
 
 namespace flotilla::redis::lua {
 namespace {

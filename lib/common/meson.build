@@ -1,0 +1,1 @@
+standard_sources += files('access.cpp')

@@ -1,0 +1,126 @@
+#include "flotilla/survey.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <set>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "flotilla/thread.hpp"
+#include "health/symptoms.hpp"
+
+namespace flotilla {
+namespace {
+
+constexpr std::chrono::milliseconds answer_timeout{1500};
+/// Members are compared with each other, so their answers must be about equally old.
+constexpr std::chrono::milliseconds answer_age_max{20};
+
+/// The message of a client names the address before the reason. Here, the address is already known.
+Error shortened(const Error& error, const Address& address) {
+  const std::string& message = error.message();
+  const std::size_t at = message.rfind(address + ": ");
+  if (at == std::string::npos) return error;
+  std::string reason = message.substr(at + address.size() + 2);
+  if (reason.ends_with(")")) reason.pop_back();
+  return Error(error.code(), reason);
+}
+
+}  // namespace
+
+Survey::Asked Survey::ask(const Address& address) {
+  Client& client = clients_.at(address);
+  Asked asked{{address, client.status({.timeout = answer_timeout})}, std::nullopt};
+  if (!asked.answer.status) {
+    asked.answer.status = fail(shortened(asked.answer.status.error(), address));
+    return asked;
+  }
+  if (auto metrics = client.metrics({.timeout = answer_timeout})) asked.metrics = *metrics;
+  return asked;
+}
+
+Survey::Result Survey::ask() {
+  const auto begun = std::chrono::steady_clock::now();
+  std::set<Address> wanted(options_.addresses.begin(), options_.addresses.end());
+  std::map<Address, Asked> all;
+  // The first members that answer may name others.
+  while (!wanted.empty()) {
+    if (std::chrono::steady_clock::now() - begun > answer_age_max) {
+      for (const auto& [address, asked] : all) {
+        if (asked.answer.status) wanted.insert(address);
+      }
+    }
+    std::vector<detail::Background<Asked>> answers;
+    for (const Address& address : wanted) {
+      if (!clients_.contains(address)) {
+        ClientOptions one = options_;
+        one.addresses = {address};
+        one.only_these = true;
+        auto client = Client::open(std::move(one));
+        if (!client) {
+          all.insert_or_assign(address, Asked{{address, fail(client.error())}, std::nullopt});
+          continue;
+        }
+        clients_.emplace(address, std::move(*client));
+      }
+    }
+    // Only now, because these threads search clients_.
+    for (const Address& address : wanted) {
+      if (!clients_.contains(address)) continue;
+      answers.emplace_back("flotilla-ask", [this, &address] { return ask(address); });
+    }
+    for (auto& answer : answers) {
+      Asked asked = answer.get();
+      const Address address = asked.answer.address;
+      all.insert_or_assign(address, std::move(asked));
+    }
+    wanted.clear();
+    for (const auto& [address, asked] : all) {
+      if (!asked.answer.status) continue;
+      for (const MemberInfo& member : asked.answer.status->members) {
+        if (!all.contains(member.address)) wanted.insert(member.address);
+      }
+    }
+    if (std::ranges::any_of(all, [](const auto& one) { return one.second.answer.status.has_value(); })) continue;
+    for (const Address& address : last_members_) {
+      if (!all.contains(address)) wanted.insert(address);
+    }
+  }
+  // A client stays with its first cluster, but the next survey must see whatever answers at the address.
+  std::erase_if(clients_,
+                [&](const auto& one) { return !all.contains(one.first) || !all.at(one.first).answer.status; });
+  Result result;
+  std::vector<MemberAnswer> answers;
+  // The members that the caller named come first, because they say which cluster is meant.
+  for (const Address& address : options_.addresses) {
+    if (const auto at = all.find(address); at != all.end()) answers.push_back(at->second.answer);
+  }
+  for (const auto& [address, asked] : all) {
+    const auto same = [&address = address](const MemberAnswer& answer) { return answer.address == address; };
+    if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(asked.answer);
+  }
+  result.health = assess(answers);
+  if (result.health.condition != Condition::unavailable && result.health.working < result.health.needed) {
+    // Either this program cannot reach the others, or they have just stopped, and the leader has not noticed yet.
+    std::this_thread::sleep_until(begun + symptoms::silence_max);
+    for (MemberAnswer& answer : answers) {
+      if (answer.status) answer = ask(answer.address).answer;
+    }
+    result.health = assess(answers);
+  }
+  if (!result.health.members.empty()) last_members_.clear();
+  for (const MemberHealth& member : result.health.members) {
+    last_members_.push_back(member.info.address);
+    // A member may answer at several addresses, and another cluster may answer at some.
+    for (const auto& [address, asked] : all) {
+      const bool is_its = member.status && asked.metrics && asked.answer.status->node_id == member.info.id &&
+                          asked.answer.status->cluster_id == member.status->cluster_id &&
+                          std::ranges::count(result.health.outsiders, address) == 0;
+      if (is_its) result.metrics.emplace(member.info.address, *asked.metrics);
+    }
+  }
+  return result;
+}
+
+}  // namespace flotilla

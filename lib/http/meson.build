@@ -1,0 +1,14 @@
+# The status page is served as one file: its style sheet and its script replace the comments that name them.
+page_text = import('fs').read('page.html')
+foreach part : ['page.css', 'page.js']
+  page_text = page_text.replace('/* ' + part + ' */\n', import('fs').read(part))
+endforeach
+http_page = configure_file(input: 'page_text.hpp.in', output: 'page_text.hpp', configuration: {'page': page_text})
+http_api = configure_file(input: 'openapi_text.hpp.in', output: 'openapi_text.hpp',
+  configuration: {'openapi': import('fs').read('openapi.json')})
+http_sources = files('admission.cpp', 'backup.cpp', 'batch.cpp', 'call_json.cpp', 'commands.cpp', 'exchange.cpp',
+  'input.cpp', 'members.cpp', 'operations.cpp', 'page.cpp', 'server.cpp', 'tables.cpp', 'text.cpp', 'value.cpp',
+  'watch.cpp')
+http_lib = static_library('http', http_sources, http_api, http_page, override_options: small_units[http_sources.length()],
+  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
+  cpp_args: outer_args + coroutine_args)

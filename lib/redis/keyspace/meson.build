@@ -1,0 +1,1 @@
+redis_sources += files('elements.cpp', 'settings.cpp', 'space.cpp')

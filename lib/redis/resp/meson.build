@@ -1,0 +1,1 @@
+redis_sources += files('parser.cpp', 'sum.cpp', 'text.cpp', 'writer.cpp')

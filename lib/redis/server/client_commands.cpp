@@ -1,0 +1,223 @@
+// CLIENT and its subcommands.
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "redis/resp/text.hpp"
+#include "redis/server/session.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+using ClientList = std::vector<Server::Client>;
+
+bool has_subscriptions(const Server::Activity& does) {
+  return does.channels[Channels::plain] + does.channels[Channels::pattern] + does.channels[Channels::shard] > 0;
+}
+
+std::string client_lines(const ClientList& clients, const Address& listen) {
+  const std::int64_t now = local_time();
+  std::string lines;
+  for (const Server::Client& one : clients) {
+    const Server::Activity& does = *one.activity;
+    std::string flags = does.channels[Channels::monitor] > 0 ? "O" : "";
+    flags += has_subscriptions(does) ? "P" : "";
+    flags += does.queued >= 0 ? "x" : "";
+    flags += does.waits ? "b" : "";
+    flags += does.redirect >= 0 ? "t" : "";
+    lines += fmt::format(
+        "id={} addr={} laddr={} fd=0 name={} age={} idle={} flags={} db={} sub={} psub={} ssub={} multi={} qbuf={} "
+        "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={} user={} redir={} "
+        "resp={}\n",
+        one.id, one.address, listen, one.name, (now - one.since) / 1000, (now - does.at) / 1000,
+        flags.empty() ? "N" : flags, does.database.load(), does.channels[Channels::plain].load(),
+        does.channels[Channels::pattern].load(), does.channels[Channels::shard].load(), does.queued.load(),
+        does.input_bytes.load(), does.command.load(), one.user, does.redirect.load(), does.protocol.load());
+  }
+  return lines;
+}
+
+/// Removes the clients that do not pass a filter of CLIENT KILL.
+void filter_clients(const Server& server, ClientList& clients, std::string_view filter, std::string_view value) {
+  std::function<bool(const Server::Client&)> passes;
+  if (is(filter, "ID")) {
+    if (integer_of(value).value_or(0) < 1) refuse("ERR client-id should be greater than 0");
+    passes = [value](const Server::Client& one) { return std::to_string(one.id) == value; };
+  } else if (is(filter, "TYPE")) {
+    const bool known =
+        is(value, "NORMAL") || is(value, "PUBSUB") || is(value, "MASTER") || is(value, "REPLICA") || is(value, "SLAVE");
+    if (!known) refuse(fmt::format("ERR Unknown client type '{}'", value.substr(0, 128)));
+    passes = [value](const Server::Client& one) {
+      return is(value, has_subscriptions(*one.activity) ? "PUBSUB" : "NORMAL");
+    };
+  } else if (is(filter, "USER")) {
+    if (!server.rules_of(value)) refuse(fmt::format("ERR No such user '{}'", value.substr(0, 128)));
+    passes = [value](const Server::Client& one) { return one.user == value; };
+  } else if (is(filter, "ADDR")) {
+    passes = [value](const Server::Client& one) { return one.address == value; };
+  } else if (is(filter, "LADDR")) {
+    passes = [same = server.db.status().listen == value](const Server::Client&) { return same; };
+  } else {
+    refuse(syntax_error);
+  }
+  std::erase_if(clients, std::not_fn(passes));
+}
+
+ClientList listed_clients(const Server& server, const Words& words) {
+  ClientList clients = server.clients();
+  if (words.size() > 3 && is(words[2], "ID")) {
+    const std::set<std::string_view> ids(words.begin() + 3, words.end());
+    std::erase_if(clients, [&ids](const Server::Client& one) { return !ids.contains(std::to_string(one.id)); });
+  } else if (words.size() == 4 && is(words[2], "TYPE")) {
+    filter_clients(server, clients, words[2], words[3]);
+  } else if (words.size() > 2) {
+    refuse(syntax_error);
+  }
+  return clients;
+}
+
+/// Returns whether the word is `yes`. It must be one of the two.
+bool is_first_of(std::string_view word, std::string_view yes, std::string_view no) {
+  if (!is(word, yes) && !is(word, no)) refuse(syntax_error);
+  return is(word, yes);
+}
+
+/// Returns the number of PAUSE or UNBLOCK, after which one more word may follow.
+std::int64_t number_before_option(const Words& words) {
+  if (words.size() > 4) refuse(syntax_error);
+  const auto number = integer_of(words[2]);
+  if (!number) refuse(not_an_integer);
+  return *number;
+}
+
+bool unblock_client(const Server& server, const Words& words) {
+  const auto other = server.client(static_cast<std::uint64_t>(number_before_option(words)));
+  const bool fails = words.size() == 4 && is_first_of(words[3], "ERROR", "TIMEOUT");
+  return other && other->unblock(fails);
+}
+
+void pause_clients(Server& server, const Words& words) {
+  const std::int64_t milliseconds = number_before_option(words);
+  if (milliseconds < 0) refuse("ERR timeout is negative");
+  const std::chrono::milliseconds time(std::min(milliseconds, std::int64_t{1} << 40));
+  server.pause(Clock::now() + time, words.size() == 3 || is_first_of(words[3], "ALL", "WRITE"));
+}
+
+}  // namespace
+
+void Session::set_name(std::string_view name) {
+  if (std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; }))
+    throw Refusal{"ERR Client names cannot contain spaces, newlines or special characters."};
+  std::string(name).swap(name_);  // an assignment would keep the memory of a longer name
+  mailbox_->hold(Held::name, indexed_bytes(name));
+  server_->change(id_, [name](Server::Client& client) { std::string(name).swap(client.name); });
+}
+
+void Session::kill_clients(const Words& words, Writer& out) {
+  ClientList clients = server_->clients();
+  const bool by_address = words.size() == 3;
+  if (by_address) filter_clients(*server_, clients, "ADDR", words[2]);
+  if (!by_address && words.size() % 2 != 0) throw Refusal{std::string(syntax_error)};
+  bool spared = !by_address;
+  for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
+    if (is(words[i], "SKIPME")) {
+      spared = is_first_of(words[i + 1], "YES", "NO");
+    } else {
+      filter_clients(*server_, clients, words[i], words[i + 1]);
+    }
+  }
+  std::erase_if(clients, [&](const Server::Client& one) { return spared && one.id == id_; });
+  for (const Server::Client& one : clients) {
+    server_->remove(one.id);
+    if (one.id != id_) one.mailbox->expel();
+    open_ = open_ && one.id != id_;  // this client still gets its reply
+  }
+  !by_address ? out.integer(std::ssize(clients)) : clients.empty() ? out.error("ERR No such client") : out.status("OK");
+}
+
+void Session::stop_tracking() {
+  if (tracking_) server_->tracking.turn_off(id_);
+  tracking_.reset();
+  caching_ = false;
+}
+
+void Session::set_tracking(const Words& words) {
+  if (!is_first_of(words[2], "ON", "OFF")) return stop_tracking();
+  const TrackingOptions options{std::span(words).subspan(3), tracking_ ? &*tracking_ : nullptr};
+  const auto target = server_->client(options.redirect != 0 ? options.redirect : id_);
+  if (!target) throw Refusal{"ERR The client ID you want redirect to does not exist"};
+  // Enough invalidations disconnect their receiver.
+  if (user_ && target->user != user_->name &&
+      user_->rights.objection(Words{"client", "kill", "id", "0"}, *server_->table))
+    throw Refusal{"NOPERM redirecting to a client of another user needs the right to run CLIENT KILL"};
+  server_->tracking.turn_on(id_, user_id(), options, mailbox_, target->mailbox);
+  tracking_ = options;
+}
+
+void Session::set_caching(bool wanted) {
+  if (!tracking_ || tracking_->mode != (wanted ? TrackingOptions::opt_in : TrackingOptions::opt_out)) {
+    throw Refusal{fmt::format("ERR CLIENT CACHING {} is only valid when tracking is enabled in {} mode.",
+                              wanted ? "YES" : "NO", wanted ? "OPTIN" : "OPTOUT")};
+  }
+  caching_ = true;
+}
+
+void Session::write_tracking(Writer& out) const {
+  Words flags{tracking_ ? "on" : "off"};
+  if (tracking_) {
+    constexpr std::array<std::string_view, 4> modes = {"", "optin", "optout", "bcast"};
+    if (tracking_->mode != TrackingOptions::all_reads) flags.push_back(modes[tracking_->mode]);
+    if (caching_) flags.emplace_back(tracking_->mode == TrackingOptions::opt_in ? "caching-yes" : "caching-no");
+    if (tracking_->no_loop) flags.emplace_back("noloop");
+    if (server_->tracking.is_broken(id_)) flags.emplace_back("broken_redirect");
+  }
+  out.map(3);
+  out.bulk("flags");
+  out.set(flags.size());
+  for (const std::string_view flag : flags) out.bulk(flag);
+  out.bulk("redirect");
+  out.integer(activity_->redirect);
+  out.bulk("prefixes");
+  tracking_ ? write_all(out, tracking_->prefixes) : out.array(0);
+}
+
+void Session::set_replies(std::string_view word) {
+  if (in_exec_) throw Refusal{"ERR Command not allowed inside a transaction"};
+  if (!is(word, "SKIP")) {
+    replies_ = is_first_of(word, "ON", "OFF") ? Replies::on : Replies::off;
+  } else if (replies_ != Replies::off) {
+    replies_ = Replies::skip_next;
+  }
+}
+
+void Session::answer_client(const Words& words, Writer& out) {
+  note_state();
+  const std::string what = lower(words[1]);
+  if (what == "id") return out.integer(static_cast<std::int64_t>(id_));
+  if (what == "getname") return name_.empty() ? out.null() : out.bulk(name_);
+  if (what == "getredir") return out.integer(activity_->redirect);
+  if (what == "trackinginfo") return write_tracking(out);
+  if (what == "kill") return kill_clients(words, out);
+  if (what == "unblock") return out.integer(unblock_client(*server_, words) ? 1 : 0);
+  if (what == "list") return out.bulk(client_lines(listed_clients(*server_, words), db_.status().listen));
+  if (what == "info") {
+    const auto self = server_->client(id_);
+    return out.bulk(self ? client_lines({*self}, db_.status().listen) : "");
+  }
+  if (what == "setname") set_name(words[2]);
+  if (what == "reply") set_replies(words[2]);
+  if (what == "tracking") set_tracking(words);
+  if (what == "caching") set_caching(is_first_of(words[2], "YES", "NO"));
+  if (what == "pause") pause_clients(*server_, words);
+  if (what == "unpause") server_->unpause();
+  out.status("OK");  // SETINFO and NO-EVICT have no effect
+}
+
+asio::awaitable<void> Session::client(const Words& words) {
+  if (is(words[1], "TRACKING") && is(words[2], "ON")) co_await begin_feed(server_->tracking.feed());
+  Writer out;
+  answer_client(words, out);
+  append(out);
+}
+
+}  // namespace flotilla::redis

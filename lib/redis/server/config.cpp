@@ -1,0 +1,70 @@
+// CONFIG. Some settings belong to the whole cluster (settings.hpp), and the others to this member (server.hpp).
+#include <algorithm>
+
+#include "redis/resp/text.hpp"
+#include "redis/server/session.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+std::map<std::string, std::string> matching(std::map<std::string, std::string> all,
+                                            std::span<const std::string_view> patterns) {
+  Matcher matcher;
+  std::erase_if(all, [&](const auto& setting) {
+    return std::none_of(patterns.begin(), patterns.end(),
+                        [&](std::string_view pattern) { return matcher.matches(pattern, setting.first, true); });
+  });
+  return all;
+}
+
+void write_settings(const Server& server, std::span<const std::string_view> patterns, bool of_cluster, Writer& out) {
+  std::map<std::string, std::string> all;
+  if (of_cluster) {
+    const ReadResult txn = server.db.read();
+    if (!txn) refuse(text_of(txn.error()));
+    all = Settings(txn->table(meta_table)).all();
+  }
+  all.merge(server.settings());
+  all = matching(std::move(all), patterns);
+  out.map(all.size());
+  for (const auto& [name, value] : all) {
+    out.bulk(name);
+    out.bulk(value);
+  }
+}
+
+Words settings_of_cluster(std::span<const std::string_view> pairs) {
+  Words shared;
+  for (std::size_t i = 0; i < pairs.size(); i += 2) {
+    if (Settings::has(pairs[i])) shared.insert(shared.end(), {pairs[i], pairs[i + 1]});
+  }
+  return shared;
+}
+
+}  // namespace
+
+asio::awaitable<void> Session::config(const Words& words) {
+  const std::span<const std::string_view> rest = std::span(words).subspan(2);
+  if (is(words[1], "GET")) {
+    // Monitoring tools ask for everything, and must get an answer during an outage too.
+    const bool is_survey = rest.size() == 1 && rest[0] == "*" && !db_.leader();
+    const bool of_cluster = !is_survey && !matching(Settings().all(), rest).empty();
+    if (of_cluster) co_await see_all_writes();
+    Writer out;
+    write_settings(*server_, rest, of_cluster, out);
+    co_return append(out);
+  }
+  if (is(words[1], "RESETSTAT")) server_->counts.reset();
+  if (is(words[1], "SET")) {
+    Server::check_settings(rest);
+    const Words shared = settings_of_cluster(rest);
+    if (!shared.empty()) {
+      co_await confirm_rights(words);
+      co_await run_or_refuse(Settings::command, shared);
+    }
+    for (std::size_t i = 0; i < rest.size(); i += 2) server_->set(rest[i], rest[i + 1]);
+  }
+  status("OK");
+}
+
+}  // namespace flotilla::redis

@@ -1,0 +1,70 @@
+// Calls of the commands that the application has registered in the database itself.
+#include "flotilla/call_json.hpp"
+#include "flotilla/schema.hpp"
+#include "redis/resp/text.hpp"
+#include "redis/server/session.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+/// A word for a string parameter stays as it is. The others are JSON.
+std::vector<std::string> typed_arguments(const Words& words, const CommandTypes& types) {
+  const std::string text = schema_of<std::string>();
+  std::vector<std::string> typed;
+  for (const std::string_view word : words) {
+    const bool is_text = typed.size() < types.parameters.size() && types.parameters[typed.size()] == text;
+    typed.push_back(is_text ? encode_value(word) : typed_argument(word));
+  }
+  return typed;
+}
+
+/// Writes the next value of a typed result as the reply of the same type.
+bool write_value(ValueReader& in, Writer& out) {
+  if (in.nothing()) return out.null(), true;
+  if (bool value = false; in.boolean(value)) return out.boolean(value), true;
+  if (std::int64_t value = 0; in.integer(value)) return out.integer(value), true;
+  if (std::uint64_t value = 0; in.natural(value)) return out.big_number(std::to_string(value)), true;
+  if (double value = 0; in.number(value)) return out.number(value), true;
+  if (std::string_view value; in.text(value)) return out.bulk(value), true;
+  std::size_t size = 0;
+  const bool is_list = in.list(size);
+  if (!is_list && !in.map(size)) return false;
+  is_list ? out.array(size) : out.map(size);
+  for (std::size_t left = is_list ? size : 2 * size; left > 0; --left) {
+    if (!write_value(in, out)) return false;
+  }
+  in.leave();
+  return true;
+}
+
+}  // namespace
+
+asio::awaitable<void> Session::call_other(const Words& words) {
+  if (const auto why = refuse_writes()) co_return refuse(text_of(*why));
+  const CommandInfo* const known = server_->other_command(lower(words[0]));
+  std::vector<std::string> typed;
+  Words arguments(words.begin() + 1, words.end());
+  if (known->types) {
+    typed = typed_arguments(arguments, *known->types);
+    arguments.assign(typed.begin(), typed.end());
+  }
+  Bytes result;
+  try {
+    co_await confirm_rights(words);
+    result = co_await run_or_refuse(known->name, arguments);
+  } catch (const Refusal& refusal) {
+    co_return refuse(refusal.text);
+  }
+  Writer out;
+  if (!known->types) {
+    out.bulk(result);
+  } else if (ValueReader in(result); in.at_end()) {
+    out.status("OK");
+  } else if (!write_value(in, out)) {
+    out = Writer();
+    out.error("ERR the command took effect, but its result has too many levels for a reply");
+  }
+  append(out);
+}
+
+}  // namespace flotilla::redis

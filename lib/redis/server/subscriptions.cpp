@@ -1,0 +1,168 @@
+// SUBSCRIBE and its relatives, and how messages reach the client.
+#include "redis/resp/text.hpp"
+#include "redis/server/session.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+/// `name` is in small letters.
+Channels::Kind kind_of_subscription(std::string_view name) {
+  return name[0] == 'p'                                   ? Channels::pattern
+         : name == "ssubscribe" || name == "sunsubscribe" ? Channels::shard
+                                                          : Channels::plain;
+}
+
+Index newest_index(DB& db) {
+  const ReadResult txn = db.read();
+  if (!txn) refuse(text_of(txn.error()));
+  return txn->index();
+}
+
+}  // namespace
+
+void Session::hear_bell() {
+  if (mailbox_->is_expelled()) {
+    open_ = false;
+    client_.close();
+  }
+  send();
+  wake_.cancel();
+}
+
+/// Unlike replies, these are also sent after CLIENT REPLY OFF.
+void Session::push(std::string_view reply) {
+  const std::size_t begin = out_.size();
+  convert(reply, protocol_, out_);
+  if (protocol_ == 3 && out_[begin] == '*') out_[begin] = '>';
+}
+
+void Session::take_mail() {
+  const std::vector<Letter> letters = mailbox_->take();
+  if (letters.empty() || !refresh_user()) return;
+  for (const Letter& letter : letters) {
+    if (letter.kind != Letter::invalidation) {
+      if (letter.kind == Letter::message || protocol_ == 3) push(*letter.reply);
+    } else if (protocol_ == 3 || is_subscribed()) {
+      Writer out;
+      out.array(protocol_ == 3 ? 2 : 3);
+      if (protocol_ == 2) out.bulk("message");
+      out.bulk(protocol_ == 3 ? "invalidate" : "__redis__:invalidate");
+      out.append(*letter.reply);
+      push(out.take());
+    }
+  }
+}
+
+/// Waits until the feed has passed on everything that this member has applied. A new subscription tells when that is,
+/// because the feed's thread makes its first call after all calls that were due before.
+asio::awaitable<bool> Session::catch_up(const LazyFeed& feed) {
+  if (const ReadResult txn = db_.read(); !txn || !feed.is_behind(txn->index())) co_return txn.has_value();
+  const auto reached = std::make_shared<std::atomic<bool>>(false);
+  Subscribe nothing;
+  nothing.topic = "redis:nothing";
+  const Result<Subscription> marker = db_.subscribe(nothing, [reached, mailbox = mailbox_](const News&) {
+    *reached = true;
+    mailbox->ring();
+  });
+  const auto deadline = Clock::now() + std::chrono::seconds(30);
+  while (marker && open_ && !*reached && Clock::now() < deadline) co_await sleep_until(deadline);
+  co_return reached->load();
+}
+
+/// What happens after the reply to the client must not be missed.
+asio::awaitable<void> Session::begin_feed(LazyFeed& feed) {
+  feed.begin();
+  const bool begun = co_await catch_up(feed);
+  if (!begun)
+    throw Refusal{"TRYAGAIN this member cannot follow the changes now. The command had no effect. Use another member"};
+}
+
+void Session::join(Channels::Kind kind, std::string_view name, Index since) {
+  if (!channels_[kind].emplace(name).second) return;
+  server_->channels.subscribe(kind, name, mailbox_, since);
+  mailbox_->hold_more(Held::subscriptions, indexed_bytes(name));
+}
+
+void Session::confirm(const std::string& what, std::optional<std::string_view> name) {
+  const bool shard = kind_of_subscription(what) == Channels::shard;
+  Writer out;
+  out.array(3);
+  out.bulk(what);
+  name ? out.bulk(*name) : out.null();
+  out.integer(shard ? std::ssize(channels_[Channels::shard])
+                    : std::ssize(channels_[Channels::plain]) + std::ssize(channels_[Channels::pattern]));
+  push(out.take());
+}
+
+asio::awaitable<void> Session::subscribe(const Words& words) {
+  co_await begin_feed(server_->channels.feed());
+  require_rights(words);
+  const std::string what = lower(words[0]);
+  const Index since = newest_index(db_);
+  for (std::size_t i = 1; i < words.size() && !mailbox_->is_expelled(); ++i) {
+    join(kind_of_subscription(what), words[i], since);
+    confirm(what, words[i]);
+  }
+  watch_leader();
+}
+
+/// A client that waits for a failover asks for the leader again when it is disconnected. An event would need the name that
+/// the client uses for the master.
+void Session::watch_leader() {
+  if (!channels_[Channels::plain].contains(std::string(failover_channel))) return;
+  const auto leader = db_.leader();
+  const Address address = leader ? leader->address : Address();  // a member that is cut off hears of no successor
+  if (!known_leader_) known_leader_ = address;
+  if (address != known_leader_) return mailbox_->expel();
+  leader_check_.expires_after(std::chrono::milliseconds(250));
+  leader_check_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
+    if (const auto self = weak.lock(); self && !error) self->watch_leader();
+  });
+}
+
+asio::awaitable<void> Session::monitor(const Words& words) {
+  co_await begin_feed(server_->channels.feed());
+  require_rights(words);
+  join(Channels::monitor, "", newest_index(db_));
+  status("OK");
+}
+
+asio::awaitable<void> Session::unsubscribe(const Words& words) {
+  co_await catch_up(server_->channels.feed());  // the client first gets all messages that were sent before
+  const std::string what = lower(words[0]);
+  const Channels::Kind kind = kind_of_subscription(what);
+  std::vector<std::string> wanted(words.begin() + 1, words.end());
+  if (wanted.empty()) wanted.assign(channels_[kind].begin(), channels_[kind].end());
+  for (const std::string& name : wanted) server_->channels.unsubscribe(kind, name, mailbox_);
+  take_mail();  // after the confirmation, the client would take a message for a reply
+  if (wanted.empty()) confirm(what, std::nullopt);
+  for (const std::string& name : wanted) {
+    if (channels_[kind].erase(name) > 0) mailbox_->hold_less(Held::subscriptions, indexed_bytes(name));
+    confirm(what, name);
+  }
+}
+
+void Session::unsubscribe_all() {
+  for (unsigned char kind = 0; kind < Channels::kinds; ++kind) {
+    for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channels::Kind(kind), name, mailbox_);
+    channels_[kind].clear();
+  }
+  if (mailbox_) mailbox_->hold(Held::subscriptions, 0);
+}
+
+void Session::pubsub(const Words& words, Writer& out) {
+  std::string what = lower(words[1]);
+  const Channels::Kind kind = what.starts_with("shard") ? Channels::shard : Channels::plain;
+  if (what == "numpat") return out.integer(static_cast<std::int64_t>(server_->channels.patterns()));
+  if (what.ends_with("channels")) {
+    if (words.size() > 3) throw Refusal{std::string(syntax_error)};
+    return write_all(out, server_->channels.names(kind, words.size() == 3 ? words[2] : "*"));
+  }
+  out.array(2 * (words.size() - 2));
+  for (std::size_t i = 2; i < words.size(); ++i) {
+    out.bulk(words[i]);
+    out.integer(static_cast<std::int64_t>(server_->channels.subscribers(kind, words[i])));
+  }
+}
+
+}  // namespace flotilla::redis

@@ -1,0 +1,1 @@
+redis_sources += files('call.cpp', 'catalogue.cpp', 'catalogue_replies.cpp', 'entry.cpp', 'user.cpp')

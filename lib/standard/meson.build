@@ -1,0 +1,1 @@
+standard_sources += files('etag.cpp', 'standard.cpp', 'standard_db.cpp')
