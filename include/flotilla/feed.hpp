@@ -103,7 +103,7 @@ struct Subscribe {
 };
 
 namespace detail {
-class Subscriber;  // src/member/subscriber.hpp
+class Subscriber;  // src/member/feed/subscriber.hpp
 }
 
 /// A subscription, which ends when this object is destroyed. Move-only.

@@ -5,8 +5,8 @@
 
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
-#include "member/absent_members.hpp"
-#include "member/formation_guard.hpp"
+#include "member/cluster/absent_members.hpp"
+#include "member/cluster/second_cluster.hpp"
 #include "member/skipped_file.hpp"
 #include "member/start.hpp"
 #include "state/lmdb/checkpoint.hpp"

@@ -8,7 +8,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
-#include "member/platform.hpp"
+#include "member/driver/platform.hpp"
 #include "member/start.hpp"
 #include "state/store.hpp"
 

@@ -21,11 +21,11 @@
 #include <vector>
 
 #include "flotilla/db.hpp"
+#include "member/apply/calls.hpp"
 #include "member/assembly.hpp"
-#include "member/calls.hpp"
-#include "member/platform.hpp"
+#include "member/driver/platform.hpp"
+#include "member/feed/subscriptions.hpp"
 #include "member/start.hpp"
-#include "member/subscriptions.hpp"
 
 namespace flotilla::member {
 

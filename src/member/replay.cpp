@@ -12,7 +12,7 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
-#include "member/checkpoints.hpp"
+#include "member/storage/checkpoints.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/values/payload.hpp"
 

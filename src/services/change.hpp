@@ -1,4 +1,4 @@
-// Requests to change the members or the leader. member/membership.hpp carries them out. net/PROTOCOL.md#changes
+// Requests to change the members or the leader. member/leader/membership.hpp carries them out. net/PROTOCOL.md#changes
 #pragma once
 
 #include <cstdint>

@@ -70,7 +70,7 @@ void Consensus::set_members(const std::vector<MemberInfo>& members) {
     if (at->second.address != member.address) {
       at->second.address = member.address;
       // While the member answers, its address is right, even if the configuration has another one. See
-      // member/membership.cpp.
+      // member/leader/membership.cpp.
       if (!at->second.link->up()) at->second.link->set_address(member.address);
     }
   }

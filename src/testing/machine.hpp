@@ -10,13 +10,13 @@
 #include <utility>
 #include <vector>
 
-#include "files/faulty_file.hpp"
-#include "files/memory_file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/options.hpp"
 #include "member/member.hpp"
 #include "net/links/mux.hpp"
 #include "net/tls/secure_transport.hpp"
+#include "testing/files/faulty_file.hpp"
+#include "testing/files/memory_file.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/sim_transport.hpp"
 

@@ -1,3 +1,4 @@
+subdir('files')
 # Tests of an application's own commands, and what our own tests share with them. A library of its own, so that programs
 # do not carry it.
 testing_sources = files('cluster.cpp', 'machine.cpp', 'referee.cpp', 'scratch.cpp')

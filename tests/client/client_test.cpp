@@ -14,10 +14,10 @@
 
 #include "base/crc32c.hpp"
 #include "client/protocol.hpp"
-#include "db_fixture.hpp"
 #include "net/links/mux.hpp"
 #include "net/wire/frame.hpp"
 #include "state/copies/backup.hpp"
+#include "support/db_fixture.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

@@ -12,8 +12,8 @@
 #include <thread>
 
 #include "base/log_sink.hpp"
-#include "db_fixture.hpp"
 #include "flotilla/client.hpp"
+#include "support/db_fixture.hpp"
 
 using namespace flotilla;
 

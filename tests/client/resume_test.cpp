@@ -4,8 +4,8 @@
 #include <string>
 #include <utility>
 
-#include "db_fixture.hpp"
 #include "flotilla/client.hpp"
+#include "support/db_fixture.hpp"
 
 using namespace flotilla;
 

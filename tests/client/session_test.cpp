@@ -9,13 +9,13 @@
 
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
-#include "db_fixture.hpp"
 #include "flotilla/client.hpp"
 #include "log/log.hpp"
 #include "net/links/mux.hpp"
 #include "net/wire/frame.hpp"
 #include "services/change.hpp"
 #include "state/values/payload.hpp"
+#include "support/db_fixture.hpp"
 
 using namespace flotilla;
 using namespace std::chrono_literals;

@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "base/executor.hpp"
-#include "member/applier.hpp"
-#include "member/calls.hpp"
-#include "member/compaction.hpp"
-#include "member/log_writer.hpp"
+#include "member/apply/applier.hpp"
+#include "member/apply/calls.hpp"
+#include "member/driver/log_writer.hpp"
 #include "member/member.hpp"
+#include "member/storage/compaction.hpp"
 #include "model.hpp"
 
 namespace crash {

@@ -11,12 +11,12 @@
 #include "convert/convert.hpp"
 #include "convert/old_database.hpp"
 #include "convert/old_log.hpp"
-#include "files/faulty_file.hpp"
-#include "files/memory_file.hpp"
 #include "formats/old_set.hpp"
 #include "log/log.hpp"
 #include "member/conversion.hpp"
 #include "state/copies/content.hpp"
+#include "testing/files/faulty_file.hpp"
+#include "testing/files/memory_file.hpp"
 
 namespace flotilla::golden {
 namespace {

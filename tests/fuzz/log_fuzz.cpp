@@ -9,10 +9,10 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
-#include "files/memory_file.hpp"
 #include "log/format.hpp"
 #include "log/log.hpp"
 #include "log/synced_position.hpp"
+#include "testing/files/memory_file.hpp"
 
 using namespace flotilla;
 

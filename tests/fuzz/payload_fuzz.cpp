@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "flotilla/typed.hpp"
-#include "member/membership.hpp"
+#include "member/leader/membership.hpp"
 #include "raft/configuration.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/payload.hpp"

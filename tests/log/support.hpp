@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "base/assert.hpp"
-#include "files/faulty_file.hpp"
-#include "files/memory_file.hpp"
 #include "log/format.hpp"
 #include "log/log.hpp"
 #include "log/log_map.hpp"
 #include "log/synced_position.hpp"
+#include "testing/files/faulty_file.hpp"
+#include "testing/files/memory_file.hpp"
 
 #include <doctest/doctest.h>
 

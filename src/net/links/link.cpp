@@ -27,7 +27,7 @@ constexpr std::size_t greeting_max = 8;
 // All unfinished frames of a service together may take the memory of this many frames of the largest size.
 constexpr std::size_t unfinished_frames_max = 8;
 
-/// Dials within one machine cost almost nothing, and a new member waits for them (member/formation_guard.hpp).
+/// Dials within one machine cost almost nothing, and a new member waits for them (member/cluster/second_cluster.hpp).
 Duration back_off_max_for(const Address& address) {
   return is_loopback(address) ? 2 * back_off_min : back_off_max;
 }

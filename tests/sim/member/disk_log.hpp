@@ -6,10 +6,10 @@
 #include <string>
 #include <vector>
 
-#include "files/memory_file.hpp"
 #include "flotilla/error.hpp"
 #include "log/log.hpp"
 #include "raft/ready.hpp"
+#include "testing/files/memory_file.hpp"
 
 namespace flotilla::sim {
 

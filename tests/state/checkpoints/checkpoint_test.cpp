@@ -5,9 +5,9 @@
 #include <fstream>
 #include <random>
 
-#include "files/faulty_file.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/support.hpp"
+#include "testing/files/faulty_file.hpp"
 
 using namespace state_test;
 using flotilla::state::Checkpoint;

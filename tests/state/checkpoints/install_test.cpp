@@ -6,9 +6,9 @@
 #include <optional>
 #include <thread>
 
-#include "files/faulty_file.hpp"
 #include "state/copies/content.hpp"
 #include "state/snapshot_fixture.hpp"
+#include "testing/files/faulty_file.hpp"
 
 namespace snapshot_test {
 

@@ -13,12 +13,12 @@
 #include <thread>
 #include <vector>
 
-#include "files/faulty_file.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/content.hpp"
 #include "state/copies/snapshot.hpp"
 #include "state/snapshot_fixture.hpp"
 #include "support/rounds.hpp"
+#include "testing/files/faulty_file.hpp"
 
 namespace snapshot_test {
 

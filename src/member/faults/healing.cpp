@@ -1,0 +1,129 @@
+#include "member/faults/healing.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+#include <fmt/format.h>
+
+#include "base/advice.hpp"
+#include "base/log_sink.hpp"
+#include "member/start.hpp"
+#include "state/txn/verification.hpp"
+
+namespace flotilla::member {
+namespace {
+
+constexpr Duration ask_interval = std::chrono::seconds(1);
+/// A member that differs again within this time waits before it asks for another copy, and each time it waits longer.
+/// Otherwise a command that never has the same effect on all members would keep the leader busy with copies.
+constexpr Duration relapse_time = std::chrono::hours(1);
+constexpr Duration pause_max = std::chrono::minutes(10);
+
+}  // namespace
+
+void Healing::begin(const Error& why, Index at_least, bool outvoted) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  FLOTILLA_ASSERT(!reason_);
+  const Errc code = why == Errc::diverged ? Errc::diverged : Errc::unknown_command;
+  reason_ = Error(code, fmt::format("{}. This member serves no reads and completes no commands until it has a copy of "
+                                    "the database from another member",
+                                    why.message()));
+  log_line(options_.log_sink, code == Errc::diverged ? LogLevel::error : LogLevel::warning, "{}", reason_->message());
+  at_least_ = at_least;
+  const Duration now = parts_.loop.now();
+  const bool again = healed_at_ && now - *healed_at_ < relapse_time;
+  // Soon after a voter has started with an older program, the leader accepts only commands that this program has. The
+  // next copy then suffices, so a longer pause is useless.
+  const Duration longest = code == Errc::diverged ? pause_max : ask_interval;
+  pause_ = again ? std::clamp(2 * pause_, ask_interval, longest) : Duration(0);
+  ask_at_ = now + pause_;
+  parts_.driver.core().set_reluctant(true);
+  parts_.agreement.set_fenced(parts_.driver.core().id(), true);
+  parts_.compaction.abort(*reason_);  // before fence(), because abort() may let apply go on
+  parts_.applier.fence(code, parts_.snapshots.installed(), outvoted);
+  // Data that is only old may be sent. The only voter that could take over may need it.
+  if (code == Errc::diverged) parts_.snapshots.fence();
+}
+
+void Healing::replace_damaged(const Error& damage) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  if (reason_) return;
+  const raft::Core& core = parts_.driver.core();
+  const std::string what = damaged_database(damage);
+  if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), core.commit_index());
+  if (damage_) return;
+  damage_ = Error(Errc::damaged, fmt::format("{}, and no other voter can repair it. It still serves its data, but no "
+                                             "other member can receive it. See {}",
+                                             what, damage_page));
+  log_line(options_.log_sink, LogLevel::error, "{}", damage_->message());
+  parts_.compaction.abort(*damage_);  // the next start would not verify the copy
+}
+
+void Healing::verify_if_contested() {
+  if (reason_ || !parts_.agreement.is_contested()) return verification_.reset();
+  if (verification_) return;
+  verification_ = std::make_shared<const bool>();
+  parts_.bulk.post([&store = parts_.store, wanted = std::weak_ptr(verification_)] {
+    if (wanted.expired()) return;
+    // tick() notices the damage that this finds.
+    if (const auto txn = store.read()) static_cast<void>(state::verify_tables(*txn, [&] { return wanted.expired(); }));
+  });
+}
+
+void Healing::tick() {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  if (const auto damage = parts_.store.damage()) replace_damaged(*damage);
+  verify_if_contested();
+  if (!reason_) {
+    const auto difference = parts_.agreement.own_difference();
+    // While a snapshot is installed, the database in use may no longer be the one that differs.
+    if (!difference || parts_.snapshots.is_installing()) return;
+    parts_.store.record_divergence();  // at once, because a command may keep the apply executor busy
+    begin(*parts_.agreement.differences(), difference->differs, true);
+  }
+  const raft::Core& core = parts_.driver.core();
+  if (core.role() == Role::leader) return transfer_leadership();
+  const Duration now = parts_.loop.now();
+  if (parts_.snapshots.heal_this() || !core.leader_id() || now < ask_at_) return;
+  ask_at_ = now + ask_interval;
+  ask_(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
+}
+
+std::optional<Error> Healing::trouble() const {
+  if (!reason_) return damage_;
+  return parts_.store.damage() ? Error(Errc::damaged, reason_->message()) : *reason_;
+}
+
+bool Healing::needs_log() const {
+  if (reason_) return *reason_ == Errc::diverged;
+  return damage_ && parts_.driver.log_writer().log_bytes() < options_.log_bytes_max;  // an only voter keeps writing
+}
+
+/// A leader cannot install a snapshot, and while it is fenced, it completes none of the commands that it accepts.
+void Healing::transfer_leadership() {
+  const Duration now = parts_.loop.now();
+  if (now - transferred_at_ < options_.election_timeout) return;
+  transferred_at_ = now;
+  parts_.leadership.transfer_to_next([](NodeId) { return true; });
+}
+
+void Healing::end(const DigestAt& copy) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  parts_.agreement.replaced(copy);
+  damage_.reset();
+  if (!reason_) return;
+  const bool diverged = *reason_ == Errc::diverged;
+  reason_.reset();
+  healed_at_ = parts_.loop.now();
+  parts_.driver.core().set_reluctant(false);
+  parts_.agreement.set_fenced(parts_.driver.core().id(), false);
+  log_line(options_.log_sink, LogLevel::warning,
+           "the database was replaced by a copy from another member that ends at entry {}, and this member serves "
+           "again{}",
+           copy.index.value,
+           diverged ? fmt::format(". The wrong database is in {}/quarantine. Remove it when you have found the cause",
+                                  options_.data_dir.string())
+                    : std::string());
+}
+
+}  // namespace flotilla::member

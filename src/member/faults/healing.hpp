@@ -1,0 +1,77 @@
+// Takes this member out of service while its database is wrong, or while its program lacks a command of the log.
+// Replaces the database with a copy from the leader (docs/design.md, "Agreement"). The log and the core go on.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "base/executor.hpp"
+#include "flotilla/options.hpp"
+#include "member/apply/agreement.hpp"
+#include "member/apply/applier.hpp"
+#include "member/driver/driver.hpp"
+#include "member/leader/leadership.hpp"
+#include "member/storage/compaction.hpp"
+#include "member/storage/snapshots.hpp"
+#include "state/store.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop.
+class Healing {
+ public:
+  struct Parts {
+    Loop& loop;
+    Executor& bulk;
+    Driver& driver;
+    Agreement& agreement;
+    Applier& applier;
+    Compaction& compaction;
+    Leadership& leadership;
+    Snapshots& snapshots;
+    state::Store& store;
+  };
+  /// `ask` sends a request for a copy to the leader. The copy has to include the entry `at_least`.
+  Healing(Parts parts, const Options& options, std::function<void(NodeId leader, Index at_least)> ask)
+      : parts_(parts), options_(options), ask_(std::move(ask)) {}
+
+  /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
+  /// If a majority has `outvoted` its data, a restart does not end the fence.
+  void begin(const Error& why, Index at_least, bool outvoted = false);
+  /// Fences this member if it is damaged or differs from a majority. While it is fenced, asks for a copy and installs it.
+  void tick();
+  /// A snapshot that ends at this entry was installed. If this member was fenced, it serves again.
+  void end(const DigestAt& copy);
+  /// Why this member is fenced; nullopt if it is not.
+  const std::optional<Error>& reason() const { return reason_; }
+  /// Like reason(), but also returns the damage of an only voter, which is not fenced. Damage has the code `damaged`.
+  std::optional<Error> trouble() const;
+  /// Whether the log must not be trimmed. If no voter can repair this member, its log is what rebuilds the data.
+  bool needs_log() const;
+  /// Cancels the work on the bulk executor.
+  void stop() { verification_.reset(); }
+
+ private:
+  /// Begins healing because the database is damaged, if there is another voter. If all voters are damaged, none serves
+  /// any more, because a command that reads a wrong value would spread it.
+  void replace_damaged(const Error& damage);
+  /// Verifies the checksums once for each difference that no majority decides. They may show that this member is wrong.
+  void verify_if_contested();
+  void transfer_leadership();
+
+  const Parts parts_;
+  const Options& options_;
+  const std::function<void(NodeId leader, Index at_least)> ask_;
+  std::optional<Error> reason_;
+  Index at_least_;
+  Duration ask_at_{};
+  Duration transferred_at_{};
+  std::optional<Duration> healed_at_;
+  Duration pause_{};  ///< before the first request of this healing
+  std::optional<Error> damage_;
+  std::shared_ptr<const bool> verification_;  ///< releasing it cancels the verification
+};
+
+}  // namespace flotilla::member

@@ -1,0 +1,1 @@
+member_sources += files('subscriber.cpp', 'subscriber_index.cpp', 'subscriptions.cpp')

@@ -1,0 +1,193 @@
+#include "member/leader/command_sets.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+
+namespace flotilla::member {
+namespace {
+
+using Labels = std::vector<std::string>;
+
+const Labels* commands_of(NodeId id, const state::Nodes& nodes) {
+  const auto at = nodes.commands.find(id);
+  return at == nodes.commands.end() ? nullptr : &at->second;
+}
+
+bool has(const Labels& commands, std::string_view label) {
+  return std::binary_search(commands.begin(), commands.end(), label);
+}
+
+bool has_any_version(const Labels& commands, std::string_view name) {
+  return std::any_of(commands.begin(), commands.end(),
+                     [&](const std::string& label) { return parse_label(label).name == name; });
+}
+
+/// Returns the labels that are in all lists.
+Labels common_to(const std::vector<const Labels*>& lists) {
+  if (lists.empty()) return {};
+  Labels common = *lists.front();
+  for (const Labels* list : lists) std::erase_if(common, [&](const std::string& label) { return !has(*list, label); });
+  return common;
+}
+
+}  // namespace
+
+void CommandSets::update(const raft::Configuration& configuration, std::shared_ptr<const state::Nodes> nodes) {
+  if (nodes == nodes_ && configuration == configuration_) return;
+  configuration_ = configuration;
+  nodes_ = std::move(nodes);
+  const auto is_applied = [&](const auto& one) {
+    const auto run = nodes_->runs.find(one.first);
+    return run != nodes_->runs.end() && run->second.incarnation >= one.second.incarnation;
+  };
+  std::erase_if(inherited_, is_applied);
+  std::erase_if(registering_, is_applied);
+  compare();
+}
+
+void CommandSets::inherit(const std::vector<raft::Entry>& sessions) {
+  nodes_.reset();
+  inherited_.clear();
+  registering_.clear();
+  for (const raft::Entry& entry : sessions) {
+    const auto session = state::decode_session(entry.payload.view());
+    if (!session) continue;
+    state::SessionPayload& newest = inherited_.try_emplace(session->node_id, *session).first->second;
+    if (session->incarnation > newest.incarnation) newest = *session;
+  }
+}
+
+const Labels* CommandSets::recorded_commands(NodeId id) const {
+  const auto inherited = inherited_.find(id);
+  return inherited == inherited_.end() ? commands_of(id, *nodes_) : &inherited->second.commands;
+}
+
+void CommandSets::registers(const state::SessionPayload& session) {
+  registering_[session.node_id] = session;
+  compare();
+}
+
+void CommandSets::compare() {
+  std::vector<const Labels*> lists;
+  std::vector<const state::Shapes*> shapes{&own_shapes_};
+  for (const NodeId id : configuration_.ids()) {
+    if (!configuration_.is_voter(id)) continue;
+    const Labels* const recorded = recorded_commands(id);
+    const auto registering = registering_.find(id);
+    if (recorded != nullptr) lists.push_back(recorded);
+    if (registering != registering_.end()) lists.push_back(&registering->second.commands);
+    if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.push_back(&at->second);
+    if (registering != registering_.end()) shapes.push_back(&registering->second.shapes);
+    if (const auto at = inherited_.find(id); at != inherited_.end()) shapes.push_back(&at->second.shapes);
+  }
+  common_.clear();
+  for (const std::string& label : lists.empty() ? own_ : common_to(lists)) {
+    const CommandLabel command = parse_label(label);
+    unsigned& newest = common_[std::string(command.name)];
+    newest = std::max(newest, command.version);
+  }
+  collect_shapes(shapes);
+  const std::vector<std::string> reported = std::exchange(without_version_, {});
+  partial_.clear();
+  std::set<std::string_view> names;
+  for (const Labels* list : lists) {
+    for (const std::string& label : *list) names.insert(parse_label(label).name);
+  }
+  for (const std::string_view name : names) {
+    if (mixed_.contains(name) && std::ranges::count(reported, name) > 0) without_version_.emplace_back(name);
+    if (common_.contains(name)) continue;
+    const auto has_it = [name](const Labels* list) { return has_any_version(*list, name); };
+    if (std::all_of(lists.begin(), lists.end(), has_it) || std::ranges::count(reported, name) > 0) {
+      without_version_.emplace_back(name);
+    } else {
+      partial_.emplace(name);  // that is normal during an upgrade, so it only matters if somebody calls it
+    }
+  }
+}
+
+void CommandSets::refused(std::string_view command) {
+  if (const auto at = partial_.find(command); at != partial_.end())
+    without_version_.push_back(std::move(partial_.extract(at).value()));
+}
+
+void CommandSets::examine(std::string_view command, std::string_view payload) {
+  if (!mixed_.contains(command) || std::ranges::count(without_version_, command) > 0) return;
+  const auto call = state::decode_command(payload);
+  const auto shapes = shapes_.find(command);
+  if (!call || shapes == shapes_.end()) return;
+  const auto fits = [&](const state::Shape& shape) { return shape.check(call->args).has_value(); };
+  if (std::ranges::any_of(shapes->second, fits) && !std::ranges::all_of(shapes->second, fits))
+    without_version_.emplace_back(command);
+}
+
+void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters) {
+  shapes_.clear();
+  mixed_.clear();
+  for (const auto& [name, version] : common_) {
+    const std::string label = command_label(name, version);
+    std::set<std::string_view> texts;
+    for (const state::Shapes* shapes : voters) {
+      if (const auto at = shapes->find(label); at != shapes->end()) texts.insert(at->second);
+    }
+    if (texts.size() > 1) mixed_.insert(name);
+    for (const std::string_view text : texts) {
+      if (auto shape = state::Shape::parse(text)) shapes_[name].push_back(std::move(*shape));
+    }
+  }
+}
+
+std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& timer) const {
+  const auto shapes = shapes_.find(timer.name);
+  if (shapes == shapes_.end()) return std::nullopt;
+  for (const state::Shape& shape : shapes->second) {
+    if (auto fits = shape.check(timer.args); !fits) return fits.error();
+  }
+  return std::nullopt;
+}
+
+Result<unsigned> CommandSets::version(std::string_view command) const {
+  if (const auto at = common_.find(command); at != common_.end()) return at->second;
+  for (const NodeId id : configuration_.ids()) {
+    if (!configuration_.is_voter(id)) continue;
+    const Labels* commands = recorded_commands(id);
+    if (commands == nullptr || has_any_version(*commands, command)) continue;
+    return fail(Errc::unknown_command,
+                fmt::format("member {:016x} has no command '{}', so the call was not applied. Start every voter with a "
+                            "program that has the command, then call it again",
+                            id.value, command));
+  }
+  return fail(Errc::unknown_command,
+              fmt::format("the voters have no common version of the command '{}', so the call was not applied. Start "
+                          "them with programs that share a version, then call it again",
+                          command));
+}
+
+std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
+                                          const state::Nodes& nodes) {
+  const Labels* commands = commands_of(id, nodes);
+  if (commands == nullptr) return fmt::format("member {:016x} has not recorded its commands yet", id.value);
+  std::set<std::string, std::less<>> wanted;
+  std::set<std::string, std::less<>> found;
+  std::vector<const Labels*> lists;
+  for (const NodeId voter : configuration.ids()) {
+    const Labels* const recorded = configuration.is_voter(voter) ? commands_of(voter, nodes) : nullptr;
+    if (recorded != nullptr) lists.push_back(recorded);
+  }
+  for (const std::string& label : common_to(lists)) {
+    const std::string_view name = parse_label(label).name;
+    wanted.emplace(name);
+    if (has(*commands, label)) found.emplace(name);
+  }
+  for (const std::string& name : wanted) {
+    if (found.contains(name)) continue;
+    return fmt::format("all voters have the command '{}', but member {:016x} lacks it or has only other versions", name,
+                       id.value);
+  }
+  return std::nullopt;
+}
+
+}  // namespace flotilla::member

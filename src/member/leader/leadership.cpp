@@ -1,0 +1,174 @@
+#include "member/leader/leadership.hpp"
+
+#include <utility>
+
+#include "base/log_sink.hpp"
+#include "member/driver/core_options.hpp"
+
+namespace flotilla::member {
+
+void Leadership::update_command_sets() {
+  const raft::Core& core = parts_.driver.core();
+  if (core.role() == Role::leader && std::exchange(term_, core.term()) != core.term()) {
+    command_sets_.inherit(core.unapplied(raft::EntryType::session));
+  }
+  command_sets_.update(core.configuration(), parts_.store.nodes());
+}
+
+void Leadership::append(Proposals& proposals) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  update_command_sets();
+  proposals.propose(parts_.driver.core(), parts_.timekeeper.log_time(),
+                    [this](raft::EntryType type, std::string_view payload) { return admit(type, payload); });
+}
+
+/// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not.
+Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view payload) {
+  if (type == raft::EntryType::session) {
+    const auto session = state::decode_session(payload);
+    if (!session) return fail(Errc::invalid_argument, "the session is malformed");
+    command_sets_.registers(*session);
+    return std::uint16_t{0};
+  }
+  FLOTILLA_ASSERT(type == raft::EntryType::command);
+  const std::string_view name = state::command_name(payload);
+  const auto version = command_sets_.version(name);
+  if (!version) command_sets_.refused(name);
+  if (!version) return fail(version.error());
+  command_sets_.examine(name, payload);
+  const auto removes = [&] { return parts_.store.removes(name, *version); };
+  if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
+    return fail(std::move(*full));
+  }
+  return static_cast<std::uint16_t>(*version - 1);
+}
+
+std::vector<services::Refusal> Leadership::append(std::vector<services::ForwardedCall> calls) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  std::vector<services::Refusal> refusals;
+  update_command_sets();
+  const std::uint64_t time = parts_.timekeeper.log_time();
+  for (services::ForwardedCall& call : calls) {
+    if (auto error = append(call, time)) {
+      refusals.push_back({call.sequence, call.attempt, static_cast<Errc>(error->code().value()), error->message()});
+    }
+  }
+  parts_.driver.schedule();
+  return refusals;
+}
+
+std::optional<Error> Leadership::append(services::ForwardedCall& call, std::uint64_t time) {
+  if (call.remaining.count() == 0)
+    return Error(Errc::timeout, "the deadline passed before the command reached the leader; it was not applied");
+  if (call.type == raft::EntryType::command) {
+    if (call.payload.size() > options_.entry_bytes_max) {
+      return Error(Errc::entry_too_large,
+                   "the command exceeds the leader's Options::entry_bytes_max, and was not applied. Raise it "
+                   "on all members");
+    }
+    if (!state::decode_command(call.payload.view())) return Error(Errc::invalid_argument, "the command is malformed");
+  }
+  return propose(call.type, std::move(call.payload), time);
+}
+
+std::optional<Error> Leadership::append(SharedBytes timed_command) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  update_command_sets();
+  command_sets_.examine(state::command_name(timed_command.view()), timed_command.view());
+  if (auto unfit = command_sets_.refuse_timer(state::decode_command(timed_command.view()).value())) return unfit;
+  parts_.driver.schedule();
+  return propose(raft::EntryType::command, std::move(timed_command), parts_.timekeeper.log_time());
+}
+
+std::optional<Error> Leadership::propose(raft::EntryType type, SharedBytes payload, std::uint64_t time) {
+  const auto revision = admit(type, payload.view());
+  if (!revision) return revision.error();
+  const auto position = parts_.driver.core().propose(type, std::move(payload), time, *revision);
+  return position ? std::nullopt : std::optional(position.error());
+}
+
+void Leadership::transfer_to_next(const std::function<bool(NodeId)>& is_suitable) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  const raft::Core& core = parts_.driver.core();
+  std::vector<NodeId> others = core.configuration().ids();
+  std::erase_if(others,
+                [&](NodeId id) { return id == core.id() || !core.configuration().is_voter(id) || !is_suitable(id); });
+  for (std::size_t tries = 0; tries < others.size(); ++tries) {
+    const auto next = std::upper_bound(others.begin(), others.end(), successor_);
+    successor_ = next == others.end() ? others.front() : *next;
+    if (carry_out(Change::transfer(successor_)).verdict == ChangeAnswer::Verdict::begun) return;
+  }
+}
+
+ChangeAnswer Leadership::carry_out(const Change& change) {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  parts_.driver.schedule();
+  using enum Change::Kind;
+  const bool may_remove = change.kind == remove || change.kind == replace || change.kind == configure;
+  const ChangeAnswer answer = member::carry_out(change, {.core = parts_.driver.core(),
+                                                         .store = parts_.store,
+                                                         .applied_index = parts_.store.applied_index(),
+                                                         .own_address = advertised_,
+                                                         .time = parts_.timekeeper.log_time(),
+                                                         .patience_ticks = election_ticks(options_),
+                                                         .agreement = &parts_.agreement,
+                                                         .asked_ticks = asked_ticks_.value_or(0),
+                                                         .asked_index = asked_index_,
+                                                         .transfers = &transfers_,
+                                                         .lacks_space = parts_.lacks_space});
+  const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
+  if (may_remove && asks_again && !asked_ticks_) asked_index_ = probe_voters();
+  if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;
+  return answer;
+}
+
+/// Returns an entry that shows which voters can still store. An idle cluster needs a new one for that.
+Index Leadership::probe_voters() {
+  raft::Core& core = parts_.driver.core();
+  if (core.role() == Role::leader && core.commit_index() == core.last_index() && !parts_.space.shortage().disk)
+    static_cast<void>(core.propose(raft::EntryType::noop, {}, parts_.timekeeper.log_time()));
+  return core.last_index();
+}
+
+std::vector<std::string> Leadership::commands_without_version() {
+  if (parts_.driver.core().role() != Role::leader) return {};
+  update_command_sets();
+  return command_sets_.without_version();
+}
+
+std::string Leadership::lacks(NodeId member) const {
+  const raft::Configuration& members = parts_.driver.core().configuration();
+  if (members.is_voter(member)) return {};
+  const auto nodes = parts_.store.nodes();
+  return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
+}
+
+/// Appends an empty entry, which removes expired request ids. A database that is full of them refuses commands.
+void Leadership::sweep() {
+  constexpr std::uint64_t patience_us = 5'000'000;  // commands usually do the work
+  raft::Core& core = parts_.driver.core();
+  if (core.role() != Role::leader || parts_.store.applied_index() != core.last_index()) return;
+  const std::uint64_t expiry = parts_.store.next_expiry();
+  if (expiry == state::no_timer || parts_.space.shortage().disk) return;
+  const std::uint64_t now = parts_.timekeeper.log_time();
+  if (now < expiry || now - expiry < patience_us) return;
+  static_cast<void>(core.propose(raft::EntryType::noop, {}, now));
+  parts_.driver.schedule();
+}
+
+void Leadership::tick() {
+  FLOTILLA_ASSERT_ON(parts_.loop);
+  raft::Core& core = parts_.driver.core();
+  // The caller may have given up, and the next one must not rely on old answers.
+  const auto patience = (3 * options_.election_timeout + std::chrono::seconds(1)) / tick_interval(options_);
+  if (asked_ticks_ && (core.role() != Role::leader || ++*asked_ticks_ > patience)) asked_ticks_.reset();
+  if (auto wanted = upkeep(core, parts_.store, advertised_, &parts_.agreement, election_ticks(options_))) {
+    static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
+  }
+  sweep();
+  if (silent_voters_.update(core, tick_interval(options_), parts_.timekeeper.wall_clock())) {
+    log_line(options_.log_sink, LogLevel::warning, "{}", silent_voters_.description());
+  }
+}
+
+}  // namespace flotilla::member

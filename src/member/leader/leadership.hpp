@@ -1,0 +1,85 @@
+// The work of a leader for its cluster: it appends commands to the log, carries out changes of the members, and watches
+// for voters that do not answer.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/executor.hpp"
+#include "flotilla/options.hpp"
+#include "member/driver/driver.hpp"
+#include "member/leader/command_sets.hpp"
+#include "member/leader/membership.hpp"
+#include "member/leader/silent_voters.hpp"
+#include "member/leader/timekeeper.hpp"
+#include "member/requests/proposals.hpp"
+#include "member/storage/space.hpp"
+#include "services/forwarding.hpp"
+#include "state/store.hpp"
+
+namespace flotilla::member {
+
+/// On a member that does not lead, each function refuses or does nothing. Thread: loop.
+class Leadership {
+ public:
+  struct Parts {
+    Loop& loop;
+    Driver& driver;
+    const state::Store& store;
+    Space& space;
+    Timekeeper& timekeeper;
+    const Agreement& agreement;
+    std::function<bool(NodeId)> lacks_space;  ///< see LeaderView
+  };
+  /// `advertised`: this member's address, once it is known.
+  Leadership(Parts parts, const Options& options, const Address& advertised)
+      : parts_(parts),
+        options_(options),
+        advertised_(advertised),
+        command_sets_(parts.store.command_labels(), parts.store.command_shapes()) {}
+
+  /// Appends the calls of this process that wait for a leader.
+  void append(Proposals& proposals);
+  /// Appends calls that another member forwarded. Returns those that were refused.
+  std::vector<services::Refusal> append(std::vector<services::ForwardedCall> calls);
+  /// Appends the command of a timer. Returns why it cannot be appended now.
+  std::optional<Error> append(SharedBytes timed_command);
+  /// Takes the next step of a change of the members or of the leader (see membership.hpp).
+  ChangeAnswer carry_out(const Change& change);
+  /// Begins a transfer of leadership to a suitable voter. That voter may refuse or lose its election, so each call asks
+  /// the next one.
+  void transfer_to_next(const std::function<bool(NodeId)>& is_suitable);
+  /// Makes the changes of the members that need no request (see upkeep()), sweeps out expired request ids, and warns of
+  /// voters that do not answer.
+  void tick();
+  /// See Status::commands_without_version.
+  std::vector<std::string> commands_without_version();
+  /// See MemberProgress::lacks.
+  std::string lacks(NodeId member) const;
+  /// See Status::silent_voters.
+  const std::string& silent_voters() const { return silent_voters_.description(); }
+
+ private:
+  Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
+  std::optional<Error> append(services::ForwardedCall& call, std::uint64_t time);
+  std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
+  void update_command_sets();
+  void sweep();
+  Index probe_voters();
+
+  const Parts parts_;
+  const Options& options_;
+  NodeId successor_;  ///< the voter that transfer_to_next() has last considered
+  const Address& advertised_;
+  CommandSets command_sets_;
+  Term term_;  ///< the last one in which this member has used command_sets_ as the leader
+  SilentVoters silent_voters_;
+  Transfers transfers_;
+  std::optional<unsigned> asked_ticks_;  ///< see LeaderView
+  Index asked_index_;
+};
+
+}  // namespace flotilla::member

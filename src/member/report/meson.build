@@ -1,0 +1,1 @@
+member_sources += files('announcer.cpp', 'recently.cpp', 'status_board.cpp')

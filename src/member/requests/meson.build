@@ -1,0 +1,1 @@
+member_sources += files('changes.cpp', 'proposals.cpp', 'reads.cpp', 'requests.cpp')

@@ -1,0 +1,93 @@
+// The requests of this process to its cluster: commands, barriers, and changes of the members. Each waits here until it
+// has a result, even if the leader is lost.
+#pragma once
+
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/histogram.hpp"
+#include "member/apply/calls.hpp"
+#include "member/driver/context.hpp"
+#include "member/driver/driver.hpp"
+#include "member/leader/leadership.hpp"
+#include "member/requests/changes.hpp"
+#include "member/requests/inbox.hpp"
+#include "member/requests/proposals.hpp"
+#include "member/requests/reads.hpp"
+#include "services/forwarding.hpp"
+#include "state/store.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop, except for submit().
+class Requests {
+ public:
+  struct Parts {
+    Driver& driver;
+    Calls& calls;
+    const state::Store& store;
+    Leadership& leadership;
+  };
+  Requests(const Context& context, Parts parts);
+
+  /// Requires: Calls has admitted the call. It will also deliver the result. Thread: any, for every submit().
+  void submit(Proposals::Call call) { inbox_.add(std::move(call)); }
+  void submit(Reads::Barrier barrier) { inbox_.add(std::move(barrier)); }
+  void submit(Changes::Request change);
+  void submit(Inbox::Request request) { inbox_.add(std::move(request)); }
+
+  /// Ends requests that arrived too late for the loop. Requires: the loop runs no more tasks.
+  void loop_ended() { inbox_.loop_ended(); }
+  /// Passes the waiting requests on: to the core, or over `forwarding` if another member leads.
+  void advance(services::Forwarding* forwarding);
+  void tick(const std::string& obstacle);
+
+  /// The first entry of a member's run registers its client session. Commands wait for that.
+  void register_session();
+  void session_registered() { proposals_.session_registered(); }
+  void refused(const std::vector<services::Refusal>& refusals);
+  /// Sends all calls again, because copies that were sent over the previous link to the leader may be lost.
+  void dispatch_again() { proposals_.dispatch_again(); }
+  void leader_changed();
+  void answer(const raft::ReadState& read) { reads_.answer(read, parts_.store.applied_index()); }
+  void applied(const std::vector<std::uint64_t>& ended);
+  bool has_changes() const { return !changes_.empty(); }
+  /// Sends the requests for changes that are due, and ends the changes that have taken effect.
+  void advance_changes() { changes_.advance(parts_.driver.core(), now()); }
+  /// Whether a caller waits for something to be applied here.
+  bool is_waiting() const { return !proposals_.empty() || !reads_.empty(); }
+
+  /// The cluster has removed this member. Requests for this removal end with success.
+  void end_removed() { changes_.end_removed(); }
+  /// Ends all requests with `why`, and from now on every new one.
+  void end_all(const Error& why);
+  // Thread of both: any.
+  Distribution queue_times() const { return queue_.distribution(); }
+  std::uint64_t linearizable_reads() const { return reads_.confirmed(); }
+
+ private:
+  struct Leader {
+    NodeId id;
+    Term term;
+    friend bool operator==(const Leader&, const Leader&) = default;
+  };
+  Duration now() const { return context_.platform.loop.now(); }
+  void take();
+  void add(Reads::Barrier barrier) { reads_.add(std::move(barrier), parts_.store.applied_index()); }
+  Changes make_changes();
+  void end_late(Inbox::Contents contents);
+
+  const Context& context_;
+  const Parts parts_;
+  Inbox inbox_;
+  Proposals proposals_;
+  Reads reads_;
+  Changes changes_;
+  Leader dispatched_to_;  ///< the leader to which the pending calls were last sent
+  Histogram queue_;
+  Error why_ended_{Errc::shutting_down, "the database was closed"};
+  bool ended_ = false;
+};
+
+}  // namespace flotilla::member

@@ -1,0 +1,180 @@
+#include "member/storage/checkpoints.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <iterator>
+#include <limits>
+#include <utility>
+
+#include "base/advice.hpp"
+#include "base/log_sink.hpp"
+#include "state/checkpoints/new_checkpoint.hpp"
+
+namespace flotilla::member {
+namespace {
+
+/// Time until the next try after a checkpoint failed because space or a free reader slot was missing.
+constexpr Duration patience = std::chrono::seconds(5);
+/// A checkpoint is due when the replaced pages add up to this many times the size of the contents. A copy is then
+/// cheaper than writing these pages.
+constexpr std::uint64_t growth_per_content = 2;
+constexpr std::uint64_t growth_bytes_min = 4u << 20;
+constexpr std::uint64_t no_limit = std::numeric_limits<std::uint64_t>::max();
+
+/// `growth` is what Checkpoints::growth_allowed() returned, so the disk has room for a copy of this size.
+state::CheckpointKind cheaper_kind(std::uint64_t replaced, std::uint64_t contents, std::uint64_t growth) {
+  const bool copies = contents <= growth && 2 * replaced >= std::max(3 * contents, growth);
+  return copies ? state::CheckpointKind::copy : state::CheckpointKind::in_place;
+}
+
+}  // namespace
+
+Checkpoints::Checkpoints(Loop& loop, Executor& apply, Executor& writer, state::Store& store, const Options& options,
+                         Events events)
+    : loop_(loop),
+      apply_(apply),
+      writer_(writer),
+      store_(store),
+      options_(options),
+      events_(std::move(events)),
+      growth_bytes_(growth_allowed(store, options)),
+      last_at_(loop.now()) {
+  // Makes a checkpoint due soon if the start has replayed entries. If each run ended before its first checkpoint, every
+  // start would have to replay more.
+  if (store.applied_index() > index()) log_bytes_ = options_.checkpoint_log_bytes;
+}
+
+Checkpoints::~Checkpoints() {
+  stop(Error(Errc::shutting_down));
+}
+
+void Checkpoints::stop(const Error& why) {
+  ending_->store(true);
+  running_.reset();  // a running checkpoint keeps the database open
+  answer(waiting_.size(), fail(why));
+}
+
+std::uint64_t Checkpoints::growth_allowed(const state::Store& store, const Options& options) {
+  const std::uint64_t contents = store.contents_bytes();
+  // The file may grow by three times this value before apply waits, and must still fit into the map.
+  const std::uint64_t room = (store.map_bytes() - std::min(contents, store.map_bytes())) / 4;
+  const std::uint64_t free = options.disk_reserve_bytes == 0 ? no_limit : store.free_disk_bytes();
+  const std::uint64_t disk = (free - std::min(free, options.disk_reserve_bytes)) / 4;
+  const std::uint64_t growth = std::min(growth_per_content * contents, disk);
+  return std::min({std::max(growth, growth_bytes_min), room, std::uint64_t{options.checkpoint_growth_bytes}});
+}
+
+bool Checkpoints::holds_back_apply() const {
+  if (*ending_) return false;
+  // The limit rises with the progress of the checkpoint, so callers have many short waits instead of a long one.
+  const double times = 2 + store_.checkpoint_progress();
+  return static_cast<double>(store_.grown_bytes()) > times * static_cast<double>(growth_bytes_);
+}
+
+bool Checkpoints::due() const {
+  // The data of a fenced store may be wrong. Without a new checkpoint of it, the previous program can still return to
+  // the last checkpoint and apply the log correctly.
+  if (store_.fenced()) return false;
+  if (running_ || loop_.now() < not_before_) return false;
+  if (store_.applied_index() <= index()) return hastened_;
+  // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
+  const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.damage();
+  // The log of a small database stays small, too.
+  return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
+         is_old || store_.grown_bytes() >= growth_bytes_;
+}
+
+void Checkpoints::tick() {
+  FLOTILLA_ASSERT_ON(loop_);
+  // It stays as it is during the next attempt, so that commands are not accepted for a moment each time.
+  if (!running_) obstacle_ = shortage_ && !store_.fenced() && holds_back_apply() ? shortage_ : std::nullopt;
+  if (!running_ && !waiting_.empty() && store_.damage()) {
+    answer(waiting_.size(),
+           fail(Errc::damaged,
+                fmt::format("no checkpoint was taken, because the database is damaged. See {}", damage_page)));
+  }
+  if (due()) return begin();
+  if (!running_ && store_.applied_index() <= index()) answer(waiting_.size(), {});
+}
+
+void Checkpoints::report(Status& status) const {
+  FLOTILLA_ASSERT_ON(loop_);
+  status.checkpoint_index = index();
+  // Without another attempt, nothing would show that the shortage has ended.
+  const bool tries_again = shortage_ && !store_.fenced() && !store_.damage() && store_.applied_index() > index();
+  status.cannot_checkpoint = tries_again ? shortage_ : std::nullopt;
+}
+
+void Checkpoints::take(Done done) {
+  FLOTILLA_ASSERT_ON(loop_);
+  if (store_.fenced()) return done(fail(Error(Errc::diverged)));
+  waiting_.push_back(std::move(done));
+  tick();
+}
+
+void Checkpoints::answer(std::size_t count, const Result<void>& result) {
+  const auto end = waiting_.begin() + static_cast<std::ptrdiff_t>(count);
+  std::vector<Done> served(std::make_move_iterator(waiting_.begin()), std::make_move_iterator(end));
+  waiting_.erase(waiting_.begin(), end);
+  for (const Done& done : served) done(result);
+}
+
+void Checkpoints::begin() {
+  const bool needs_pages = std::exchange(hastened_, false);
+  running_ = std::make_shared<Running>();
+  running_->is_hastened = needs_pages;
+  running_->log_bytes = log_bytes_;
+  running_->served = waiting_.size();
+  apply_.post([this, running = running_, ending = ending_, needs_pages] {
+    if (*ending) return;
+    const Result<void> released = needs_pages ? store_.release_pages() : Result<void>();
+    auto begun = released.and_then([this] { return store_.begin_checkpoint(); });
+    if (begun) running->checkpoint = std::move(*begun);
+    loop_.post([this, running, ending, result = std::move(begun).map([](auto&&) {})] {
+      if (*ending) return;
+      if (!result) return finished(running, fail(result.error()), growth_bytes_);
+      if (!events_.sync_log) return finish(running);
+      events_.sync_log([this, running, ending] {
+        if (!*ending) finish(running);
+      });
+    });
+  });
+}
+
+void Checkpoints::finish(const std::shared_ptr<Running>& running) {
+  writer_.post([this, running, ending = ending_, &store = store_, &loop = loop_, &options = options_,
+                growth = growth_bytes_.load()] {
+    // The checkpoint leaves half of the disk's time to the syncs of the log. It stops doing so when the database has
+    // since grown by half of what makes the next checkpoint due.
+    const auto hurry = [&] { return *ending || store.grown_bytes() >= 3 * growth / 2; };
+    const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
+    const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
+    running->checkpoint.reset();
+    loop.post([this, running, ending, result, next = growth_allowed(store, options)] {
+      if (!*ending) finished(running, result, next);
+    });
+  });
+}
+
+void Checkpoints::finished(const std::shared_ptr<Running>& running, const Result<Index>& result, std::uint64_t growth) {
+  FLOTILLA_ASSERT_ON(loop_);
+  running_.reset();
+  growth_bytes_ = growth;
+  shortage_ = !result && result.error() == Errc::disk_full ? std::optional(result.error()) : std::nullopt;
+  if (result) last_at_ = loop_.now();
+  // The index is 0 if another database was installed during the checkpoint.
+  if (result && *result) log_bytes_ -= running->log_bytes;
+  answer(running->served, Result<Index>(result).map([](Index) {}));
+  if (result) return;
+  // After these errors the previous checkpoint is still in force, and another one may be tried later.
+  if (result.error() == Errc::disk_full || result.error() == Errc::too_many_readers) {
+    failures_.write(loop_.now(), options_.log_sink, LogLevel::warning,
+                    "no checkpoint could be taken, so the log is not trimmed: {}", result.error().message());
+    not_before_ = loop_.now() + patience;
+    hastened_ = hastened_ || running->is_hastened;
+    return;
+  }
+  events_.failed(result.error());
+}
+
+}  // namespace flotilla::member

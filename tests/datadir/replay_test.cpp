@@ -1,0 +1,144 @@
+// A start applies the newest entries of the log again. Their commands must do what they did when they first ran. A real
+// member runs in virtual time.
+#include <doctest/doctest.h>
+
+#include "flotilla/testing.hpp"
+#include "support/supervised.hpp"
+
+using namespace flotilla;
+using namespace flotilla::sim;
+
+namespace {
+
+/// One member that ended without a checkpoint. One of its commands did something that it does not do any more.
+struct Changed : Supervised {
+  Changed() : Supervised(1, 1) {
+    start(0);
+    await_whole();
+    write(0, 20);
+    all[0]->misapply();
+    for (int i = 0; i < 5; ++i) write(0, 1);
+    all[0]->kill();
+    entry = all[0]->misapplied();
+    REQUIRE(entry);
+    all[0]->correct();
+  }
+  SimMember& member() { return *all[0]; }
+  Index entry;
+};
+
+Commands program(std::string value) {
+  return Commands().add("set", [value](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    txn.table("t").put("k", value);
+    return Bytes();
+  });
+}
+
+}  // namespace
+
+TEST_SUITE_BEGIN("member.replay");
+
+TEST_CASE("a start that would change what a command did is refused, and the program from before can go on (P8)") {
+  Changed changed;
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    const auto refused = changed.member().start();
+    REQUIRE_FALSE(refused);
+    CHECK(refused.error() == Errc::diverged);
+    CHECK(mentions(refused.error().message(), "'append'"));
+    CHECK(mentions(refused.error().message(), "entry " + std::to_string(changed.entry.value) + " of the log"));
+  }
+  changed.member().misapply(changed.entry);
+  changed.start(0);
+  changed.await_whole();
+  changed.write(0, 20);
+}
+
+TEST_CASE("a refused start leaves no changed result in a checkpoint, even if it takes one after each entry (P8)") {
+  Supervised members(1, 1);
+  members.start(0);
+  members.await_whole();
+  members[0].misapply();
+  members.write(0, 20);  // together, so the log has no digests between them
+  members.write(0, 1);
+  members.scheduler.run_for(1s);
+  members[0].kill();
+  const Index entry = members[0].misapplied();
+  members[0].correct();
+  members[0].options().batch_entries_max = 1;
+  members[0].options().checkpoint_growth_bytes = 0;
+  const auto refused = members[0].start();
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+  members[0].misapply(entry);
+  members.start(0);
+  members.await_whole();
+  members.write(0, 20);
+}
+
+TEST_CASE("the new results of a changed command can be accepted") {
+  Changed changed;
+  changed.member().options().accept_changed_replay = true;
+  changed.start(0);
+  changed.member().kill();
+  changed.member().options().accept_changed_replay = false;
+  changed.start(0);
+  changed.await_whole();
+  changed.write(0, 20);
+}
+
+TEST_CASE("what a command did is known after an idle second, even if nothing was written after it") {
+  Supervised members(1, 1);
+  members.start(0);
+  members.await_whole();
+  members.write(0, 5);
+  members[0].misapply();
+  members.write(0, 1);
+  members.scheduler.run_for(1s);
+  members[0].kill();
+  members[0].correct();
+  const auto refused = members[0].start();
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+}
+
+TEST_CASE("what a command did is known as soon as its caller has the result (P8)") {
+  testing::Cluster cluster(program("old"), {.members = 1});
+  REQUIRE(cluster.command(0, "set", {}));
+  cluster.kill(0);
+  cluster.set_program(0, program("new"));
+  const auto refused = cluster.start(0);
+  REQUIRE_FALSE(refused);
+  CHECK(refused.error() == Errc::diverged);
+}
+
+TEST_CASE("after an idle second, even a power loss does not erase what a command did (E1)") {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    CAPTURE(seed);
+    testing::Cluster cluster(program("old"), {.members = 1, .seed = seed});
+    cluster.run_for(1s);  // for the first checkpoint
+    REQUIRE(cluster.command(0, "set", {}));
+    cluster.run_for(1s);
+    cluster.lose_power(0);
+    cluster.set_program(0, program("new"));
+    CHECK_FALSE(cluster.start(0));
+  }
+}
+
+TEST_SUITE_END();
+
+TEST_CASE("a follower that is closed first applies the committed entries that it has held back") {
+  testing::Cluster cluster(program("old"), {.options = {.apply_interval = 1h}});
+  REQUIRE(cluster.run_until([&] { return cluster.leader().has_value(); }));
+  const std::size_t leader = *cluster.leader();
+  cluster.run_for(1s);
+  REQUIRE(cluster.command(leader, "set", {}));
+  cluster.run_for(500ms);
+  const std::size_t follower = (leader + 1) % 3;
+  const Index committed = cluster.status(follower).commit_index;
+  REQUIRE(cluster.status(follower).applied_index < committed);
+  for (std::size_t i = 0; i < 3; ++i) cluster.close((follower + i) % 3);
+  cluster.set_program(follower, program("new"));
+  REQUIRE(cluster.start(follower));
+  const ReadTxn txn = cluster.read(follower).value();
+  CHECK(txn.table("t").get("k") == "old");
+}
