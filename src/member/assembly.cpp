@@ -8,7 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "member/driver/core_options.hpp"
+#include "member/driver/context.hpp"
 #include "member/lost_files.hpp"
 #include "services/administration.hpp"
 #include "services/farewell.hpp"

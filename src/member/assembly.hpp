@@ -2,20 +2,22 @@
 // only parts that are constructed before it. Assembly handles every event that concerns several parts.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "base/executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/apply/agreement.hpp"
 #include "member/apply/applier.hpp"
 #include "member/apply/apply_queue.hpp"
 #include "member/apply/slow_command.hpp"
-#include "member/cluster/absent_members.hpp"
 #include "member/cluster/cluster_search.hpp"
 #include "member/cluster/runs.hpp"
+#include "member/cluster/second_cluster.hpp"
 #include "member/driver/context.hpp"
 #include "member/driver/driver.hpp"
 #include "member/driver/log_upkeep.hpp"
@@ -29,11 +31,9 @@
 #include "member/report/recently.hpp"
 #include "member/report/status_board.hpp"
 #include "member/requests/requests.hpp"
-#include "member/rest.hpp"
 #include "member/start.hpp"
 #include "member/storage/checkpoints.hpp"
 #include "member/storage/compaction.hpp"
-#include "member/storage/idle_compaction.hpp"
 #include "member/storage/retention.hpp"
 #include "member/storage/snapshots.hpp"
 #include "member/storage/space.hpp"
@@ -43,6 +43,30 @@
 #include "services/service.hpp"
 
 namespace flotilla::member {
+
+/// Decides when a member ticks less often.
+///
+/// A member that is alone sends no heartbeats and expects none. While it has no work, its ticks only look at the disk
+/// and the clock, so one per second is enough.
+/// Thread: loop.
+class Rest {
+ public:
+  /// Time between two ticks of a member that rests.
+  static constexpr Duration interval = std::chrono::seconds(1);
+
+  /// To be called with each tick. Returns whether the member rests until the next one.
+  bool tick(bool is_idle) {
+    idle_ticks_ = is_idle ? idle_ticks_ + (idle_ticks_ < ticks_before) : 0;
+    return idle_ticks_ == ticks_before;
+  }
+  /// The member has work. Returns whether it was resting.
+  bool end() { return std::exchange(idle_ticks_, 0) == ticks_before; }
+
+ private:
+  /// Enough for everything that follows the last write, such as a checkpoint's trim of the log.
+  static constexpr unsigned ticks_before = 25;
+  unsigned idle_ticks_ = 0;
+};
 
 /// Thread: loop, unless a function says otherwise.
 class Assembly {

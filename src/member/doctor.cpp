@@ -12,7 +12,6 @@
 #include "convert/convert.hpp"
 #include "convert/old_database.hpp"
 #include "convert/old_log.hpp"
-#include "member/cluster/absent_members.hpp"
 #include "member/cluster/runs.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "member/other_databases.hpp"

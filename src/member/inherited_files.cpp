@@ -5,7 +5,6 @@
 
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
-#include "member/cluster/absent_members.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "member/skipped_file.hpp"
 #include "member/start.hpp"

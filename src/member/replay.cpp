@@ -12,7 +12,6 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
-#include "member/storage/checkpoints.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/values/payload.hpp"
 
@@ -89,7 +88,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   if (count >= long_replay) log_line(options.log_sink, LogLevel::info, "replaying {} entries of the log", count);
   state::ReplayCheck& check = store.replay_check();
   if (!options.accept_changed_replay) check = state::ReplayCheck(log.recovered().marks);
-  std::uint64_t growth = Checkpoints::growth_allowed(store, options);
+  std::uint64_t growth = state::growth_allowed(store, options);
   std::optional<Index> released_at;
   for (Index next = first; next <= last;) {
     const auto entries = read(log, next, last);
@@ -101,7 +100,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       if (store.grown_bytes() > 2 * growth && check.confirms(store.applied().index)) {
         if (auto synced = log.sync(); !synced) return synced;
         if (auto done = store.checkpoint(); !done) return done;
-        growth = Checkpoints::growth_allowed(store, options);
+        growth = state::growth_allowed(store, options);
       }
       const Index before = store.applied().index;
       const Index end = check.last_mark(before, rest[std::min(rest.size(), options.batch_entries_max) - 1].index);

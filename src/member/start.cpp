@@ -14,7 +14,6 @@
 #include "log/format.hpp"
 #include "log/recovery.hpp"
 #include "log/synced_position.hpp"
-#include "member/cluster/absent_members.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "member/conversion.hpp"
 #include "member/inherited_files.hpp"

@@ -3,9 +3,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <atomic>
-
 #include <algorithm>
+#include <atomic>
+#include <limits>
 #include <utility>
 
 #include <fmt/format.h>
@@ -20,7 +20,7 @@
 #include "state/copies/compact_copy.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/writes.hpp"
-#include "state/rows/content_hash.hpp"
+#include "state/rows/checksums.hpp"
 #include "state/rows/timers.hpp"
 #include "state/txn/databases.hpp"
 #include "state/txn/running_command.hpp"
@@ -592,6 +592,21 @@ std::uint64_t Store::pinned_bytes() const {
 
 std::chrono::milliseconds Store::oldest_reader_age() const {
   return parts_->databases.oldest_reader_age();
+}
+
+std::uint64_t growth_allowed(const Store& store, const Options& options) {
+  /// A checkpoint is due when the replaced pages add up to this many times the size of the contents. A copy is then
+  /// cheaper than writing these pages.
+  constexpr std::uint64_t growth_per_content = 2;
+  constexpr std::uint64_t growth_bytes_min = 4u << 20;
+  constexpr std::uint64_t no_limit = std::numeric_limits<std::uint64_t>::max();
+  const std::uint64_t contents = store.contents_bytes();
+  // The file may grow by three times this value before apply waits, and must still fit into the map.
+  const std::uint64_t room = (store.map_bytes() - std::min(contents, store.map_bytes())) / 4;
+  const std::uint64_t free = options.disk_reserve_bytes == 0 ? no_limit : store.free_disk_bytes();
+  const std::uint64_t disk = (free - std::min(free, options.disk_reserve_bytes)) / 4;
+  const std::uint64_t growth = std::min(growth_per_content * contents, disk);
+  return std::min({std::max(growth, growth_bytes_min), room, std::uint64_t{options.checkpoint_growth_bytes}});
 }
 
 }  // namespace flotilla::state

@@ -33,7 +33,7 @@
 #include "state/rows/timers.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/values/applied.hpp"
-#include "state/values/outcome.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::state {
 
@@ -256,5 +256,9 @@ class Store {
 
 /// True on the apply thread while it runs a command, of any database of this process.
 bool inside_command() noexcept;
+
+/// Returns by how much a database may grow from one checkpoint to the next. A small database may grow only a little,
+/// so that its file stays small, and none may fill the disk.
+std::uint64_t growth_allowed(const Store& store, const Options& options);
 
 }  // namespace flotilla::state

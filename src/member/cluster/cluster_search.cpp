@@ -7,8 +7,7 @@
 
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
-#include "member/driver/core_options.hpp"
-#include "member/leader/membership.hpp"
+#include "member/driver/context.hpp"
 
 namespace flotilla::member {
 namespace {

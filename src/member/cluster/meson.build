@@ -1,1 +1,1 @@
-member_sources += files('absent_members.cpp', 'cluster_search.cpp', 'formation.cpp', 'runs.cpp', 'second_cluster.cpp')
+member_sources += files('cluster_search.cpp', 'formation.cpp', 'runs.cpp', 'second_cluster.cpp')

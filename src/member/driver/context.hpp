@@ -1,11 +1,15 @@
 // The data that all parts of a running member may read.
 #pragma once
 
+#include <cstdint>
+
+#include "base/executor.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "member/driver/platform.hpp"
 #include "member/identity.hpp"
 #include "net/links/link.hpp"
+#include "raft/core.hpp"
 #include "services/service.hpp"
 
 namespace flotilla::member {
@@ -24,5 +28,13 @@ struct Context {
   services::Context services() const { return services(hello()); }
   services::Context services(net::Hello local) const;
 };
+
+// The options of the consensus core, which counts time in ticks.
+
+/// A fifth of Options::heartbeat_interval, at least 1 ms.
+Duration tick_interval(const Options& options);
+/// Ticks in Options::election_timeout.
+unsigned election_ticks(const Options& options);
+raft::CoreOptions core_options(const Options& options, NodeId id, std::uint64_t seed);
 
 }  // namespace flotilla::member

@@ -1,5 +1,6 @@
 #include "member/driver/driver.hpp"
 
+#include <algorithm>
 #include <iterator>
 #include <utility>
 
@@ -12,6 +13,15 @@ namespace {
 constexpr std::ptrdiff_t waiting_messages_max = 1024;
 
 }  // namespace
+
+const MemberInfo* find_leader(const raft::Core& core) {
+  const NodeId id = core.leader_id();
+  if (!id) return nullptr;
+  const raft::Configuration& configuration = core.configuration();
+  if (const MemberInfo* member = configuration.find(id)) return member;
+  const auto outgoing = std::ranges::find(configuration.outgoing, id, &MemberInfo::id);
+  return outgoing == configuration.outgoing.end() ? nullptr : &*outgoing;
+}
 
 void QuorumTimes::add(const raft::Core& core, const std::vector<raft::Entry>& appended, Duration now) {
   if (core.role() != Role::leader) return uncommitted_.clear();

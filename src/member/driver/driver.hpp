@@ -16,6 +16,9 @@
 
 namespace flotilla::member {
 
+/// Returns the leader, or nullptr if `core` knows none.
+const MemberInfo* find_leader(const raft::Core& core);
+
 /// Measures how long a leader's entries wait for a majority. Thread: loop.
 class QuorumTimes {
  public:

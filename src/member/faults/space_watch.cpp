@@ -6,7 +6,7 @@
 
 #include <fmt/ranges.h>
 
-#include "member/driver/core_options.hpp"
+#include "member/driver/context.hpp"
 #include "raft/quorum.hpp"
 
 namespace flotilla::member {

@@ -6,7 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "member/driver/core_options.hpp"
+#include "member/driver/context.hpp"
 #include "member/leader/membership.hpp"
 
 namespace flotilla::member {

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/log_sink.hpp"
-#include "member/driver/core_options.hpp"
+#include "member/driver/context.hpp"
 
 namespace flotilla::member {
 
@@ -15,14 +15,12 @@ void Leadership::update_command_sets() {
   command_sets_.update(core.configuration(), parts_.store.nodes());
 }
 
-void Leadership::append(Proposals& proposals) {
+std::uint64_t Leadership::begin_appending() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   update_command_sets();
-  proposals.propose(parts_.driver.core(), parts_.timekeeper.log_time(),
-                    [this](raft::EntryType type, std::string_view payload) { return admit(type, payload); });
+  return parts_.timekeeper.log_time();
 }
 
-/// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not.
 Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view payload) {
   if (type == raft::EntryType::session) {
     const auto session = state::decode_session(payload);
@@ -44,10 +42,8 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
 }
 
 std::vector<services::Refusal> Leadership::append(std::vector<services::ForwardedCall> calls) {
-  FLOTILLA_ASSERT_ON(parts_.loop);
   std::vector<services::Refusal> refusals;
-  update_command_sets();
-  const std::uint64_t time = parts_.timekeeper.log_time();
+  const std::uint64_t time = begin_appending();
   for (services::ForwardedCall& call : calls) {
     if (auto error = append(call, time)) {
       refusals.push_back({call.sequence, call.attempt, static_cast<Errc>(error->code().value()), error->message()});

@@ -15,7 +15,6 @@
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
 #include "member/leader/timekeeper.hpp"
-#include "member/requests/proposals.hpp"
 #include "member/storage/space.hpp"
 #include "services/forwarding.hpp"
 #include "state/store.hpp"
@@ -41,8 +40,10 @@ class Leadership {
         advertised_(advertised),
         command_sets_(parts.store.command_labels(), parts.store.command_shapes()) {}
 
-  /// Appends the calls of this process that wait for a leader.
-  void append(Proposals& proposals);
+  /// Prepares admit() for calls of this process, and returns the log time for their entries.
+  std::uint64_t begin_appending();
+  /// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not.
+  Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
   /// Appends calls that another member forwarded. Returns those that were refused.
   std::vector<services::Refusal> append(std::vector<services::ForwardedCall> calls);
   /// Appends the command of a timer. Returns why it cannot be appended now.
@@ -63,7 +64,6 @@ class Leadership {
   const std::string& silent_voters() const { return silent_voters_.description(); }
 
  private:
-  Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
   std::optional<Error> append(services::ForwardedCall& call, std::uint64_t time);
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
   void update_command_sets();

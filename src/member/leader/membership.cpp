@@ -291,14 +291,6 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
 
 }  // namespace
 
-const MemberInfo* find_leader(const raft::Core& core) {
-  const NodeId id = core.leader_id();
-  if (!id) return nullptr;
-  const raft::Configuration& configuration = core.configuration();
-  const MemberInfo* member = find(configuration.members, id);
-  return member != nullptr ? member : find(configuration.outgoing, id);
-}
-
 bool is_done(const Change& change, const std::vector<MemberInfo>& members) {
   const auto is_there = [&](NodeId id) { return find(members, id) != nullptr; };
   if (change.kind == Kind::promote && !is_there(change.id)) return false;

@@ -24,9 +24,6 @@ class Agreement;
 /// Whether `members` already is the result of the change. Not for Kind::transfer.
 bool is_done(const Change& change, const std::vector<MemberInfo>& members);
 
-/// Returns the leader, or nullptr if `core` knows none.
-const MemberInfo* find_leader(const raft::Core& core);
-
 /// Where the log ended when this member last began a transfer of leadership to each other member.
 using Transfers = std::map<NodeId, raft::Core::Position>;
 

@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "base/log_sink.hpp"
-#include "member/driver/core_options.hpp"
+#include "member/driver/context.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::member {

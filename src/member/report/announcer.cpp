@@ -11,7 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
-#include "member/leader/membership.hpp"
+#include "member/driver/driver.hpp"
 
 namespace flotilla::member {
 namespace {

@@ -3,7 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "member/leader/membership.hpp"
+#include "member/driver/driver.hpp"
 
 namespace flotilla::member {
 

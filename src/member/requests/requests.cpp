@@ -64,7 +64,9 @@ void Requests::advance(services::Forwarding* forwarding) {
   advance_changes();
   if (proposals_.has_undispatched()) {
     if (core.role() == Role::leader) {
-      parts_.leadership.append(proposals_);
+      proposals_.propose(
+          core, parts_.leadership.begin_appending(),
+          [this](raft::EntryType type, std::string_view payload) { return parts_.leadership.admit(type, payload); });
     } else if (forwarding != nullptr) {
       proposals_.forward(*forwarding, now());
     }

@@ -15,13 +15,8 @@ namespace {
 
 /// Time until the next try after a checkpoint failed because space or a free reader slot was missing.
 constexpr Duration patience = std::chrono::seconds(5);
-/// A checkpoint is due when the replaced pages add up to this many times the size of the contents. A copy is then
-/// cheaper than writing these pages.
-constexpr std::uint64_t growth_per_content = 2;
-constexpr std::uint64_t growth_bytes_min = 4u << 20;
-constexpr std::uint64_t no_limit = std::numeric_limits<std::uint64_t>::max();
 
-/// `growth` is what Checkpoints::growth_allowed() returned, so the disk has room for a copy of this size.
+/// `growth` is what state::growth_allowed() returned, so the disk has room for a copy of this size.
 state::CheckpointKind cheaper_kind(std::uint64_t replaced, std::uint64_t contents, std::uint64_t growth) {
   const bool copies = contents <= growth && 2 * replaced >= std::max(3 * contents, growth);
   return copies ? state::CheckpointKind::copy : state::CheckpointKind::in_place;
@@ -52,16 +47,6 @@ void Checkpoints::stop(const Error& why) {
   ending_->store(true);
   running_.reset();  // a running checkpoint keeps the database open
   answer(waiting_.size(), fail(why));
-}
-
-std::uint64_t Checkpoints::growth_allowed(const state::Store& store, const Options& options) {
-  const std::uint64_t contents = store.contents_bytes();
-  // The file may grow by three times this value before apply waits, and must still fit into the map.
-  const std::uint64_t room = (store.map_bytes() - std::min(contents, store.map_bytes())) / 4;
-  const std::uint64_t free = options.disk_reserve_bytes == 0 ? no_limit : store.free_disk_bytes();
-  const std::uint64_t disk = (free - std::min(free, options.disk_reserve_bytes)) / 4;
-  const std::uint64_t growth = std::min(growth_per_content * contents, disk);
-  return std::min({std::max(growth, growth_bytes_min), room, std::uint64_t{options.checkpoint_growth_bytes}});
 }
 
 bool Checkpoints::holds_back_apply() const {

@@ -53,9 +53,6 @@ class Checkpoints {
   bool holds_back_apply() const;
   /// The error of the last checkpoint, if it lacked space and apply waits for the next one.
   const std::optional<Error>& obstacle() const { return obstacle_; }
-  /// Returns by how much a database may grow from one checkpoint to the next. A small database may grow only a little,
-  /// so that its file stays small, and none may fill the disk.
-  static std::uint64_t growth_allowed(const state::Store& store, const Options& options);
   /// Starts no more checkpoints, and ends the calls of take() with `why`. A checkpoint that is being written finishes
   /// without pauses, and its result is ignored.
   void stop(const Error& why);

@@ -21,6 +21,7 @@
 #include "flotilla/options.hpp"
 #include "member/apply/applier.hpp"
 #include "member/driver/log_writer.hpp"
+#include "member/storage/space.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
@@ -81,6 +82,30 @@ class Compaction {
   /// What the last run needs. It expires when that run can no longer replace the database.
   std::weak_ptr<const Index> ending_;
   std::uint64_t runs_ = 0;
+};
+
+/// Decides when a member compacts its database by itself. It does so when most of the file is unused and few entries are
+/// applied, or when commands wait for room in a map whose free pages are too scattered for them. It also does so
+/// before the database outgrows a map that is smaller than Options::map_size, because address space was short.
+/// Thread: loop.
+class IdleCompaction {
+ public:
+  IdleCompaction(const Loop& loop, const state::Store& store, const Options& options)
+      : loop_(loop), store_(store), options_(options) {}
+
+  /// Returns whether a compaction should begin now. To be called at every tick.
+  bool due(Space::Shortage shortage);
+
+ private:
+  bool is_stuck(bool map_is_full);
+
+  const Loop& loop_;
+  const state::Store& store_;
+  const Options& options_;
+  Duration next_look_{};
+  Index last_seen_;  ///< applied index at the last look
+  Index stuck_after_;
+  Duration stuck_at_{};  ///< when the wait for room after that entry counts as lasting
 };
 
 }  // namespace flotilla::member

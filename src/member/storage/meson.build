@@ -1,2 +1,1 @@
-member_sources += files('checkpoints.cpp', 'compaction.cpp', 'idle_compaction.cpp', 'retention.cpp', 'snapshots.cpp',
-  'space.cpp')
+member_sources += files('checkpoints.cpp', 'compaction.cpp', 'retention.cpp', 'snapshots.cpp', 'space.cpp')

@@ -27,7 +27,6 @@
 #include "state/values/applied.hpp"
 #include "state/values/digest.hpp"
 #include "state/values/event_list.hpp"
-#include "state/values/outcome.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {

@@ -22,7 +22,6 @@
 #include "state/txn/database.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/values/applied.hpp"
-#include "state/values/outcome.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {

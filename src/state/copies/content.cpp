@@ -11,12 +11,11 @@
 
 #include "base/printable.hpp"
 #include "state/lmdb/catalog.hpp"
-#include "state/lmdb/file_claim.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/lock_file.hpp"
 #include "state/lmdb/page.hpp"
 #include "state/lmdb/read_ahead.hpp"
 #include "state/rows/checksums.hpp"
-#include "state/rows/content_hash.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"

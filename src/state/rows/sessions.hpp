@@ -19,8 +19,8 @@
 #include "flotilla/error.hpp"
 #include "raft/configuration.hpp"
 #include "state/rows/rows.hpp"
+#include "state/values/applied.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/versions_in_use.hpp"
 
 namespace flotilla::state {
 

@@ -15,9 +15,9 @@
 #include "flotilla/error.hpp"
 #include "state/lmdb/checkpoint.hpp"
 #include "state/lmdb/data_file.hpp"
-#include "state/lmdb/file_claim.hpp"
 #include "state/lmdb/freed_pages.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/lock_file.hpp"
 
 namespace flotilla::state {
 

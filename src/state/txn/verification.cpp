@@ -3,7 +3,6 @@
 #include "state/copies/content.hpp"
 #include "state/lmdb/read_ahead.hpp"
 #include "state/rows/checksums.hpp"
-#include "state/rows/content_hash.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/txn_state.hpp"

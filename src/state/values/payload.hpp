@@ -12,6 +12,7 @@
 
 #include "base/bytes.hpp"
 #include "base/codec.hpp"
+#include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 #include "raft/entry.hpp"
 
@@ -93,5 +94,13 @@ std::optional<std::vector<std::string>> decode_names(Decoder& in);
 /// The shapes are the rest of a payload or row.
 void encode_shapes(std::string& out, const Shapes& shapes);
 std::optional<Shapes> decode_shapes(Decoder& in);
+
+/// What a caller gets for a command or a session entry once it is applied.
+struct Outcome {
+  CallId call;  ///< the sequence of a session entry is 0
+  Index index;
+  Term term;
+  Result<Bytes> result;
+};
 
 }  // namespace flotilla::state

@@ -8,7 +8,7 @@
 #include <doctest/doctest.h>
 #include <fmt/ranges.h>
 
-#include "member/cluster/absent_members.hpp"
+#include "member/cluster/second_cluster.hpp"
 #include "support/rounds.hpp"
 #include "support/supervised.hpp"
 

@@ -3,7 +3,7 @@
 #include <doctest/doctest.h>
 
 #include "member/apply/applier.hpp"
-#include "member/storage/idle_compaction.hpp"
+#include "member/storage/compaction.hpp"
 #include "support/options.hpp"
 #include "support/store_fixture.hpp"
 #include "testing/files/faulty_file.hpp"
@@ -369,9 +369,9 @@ TEST_CASE("a database grows less between two checkpoints if its disk has little 
   REQUIRE(store->apply({&entry, 1}));
   Options options;
   options.disk_reserve_bytes = 1;
-  CHECK(Checkpoints::growth_allowed(*store, options) >= 8u << 20);
+  CHECK(state::growth_allowed(*store, options) >= 8u << 20);
   options.disk_reserve_bytes = std::size_t{1} << 60;
-  CHECK(Checkpoints::growth_allowed(*store, options) == 4u << 20);
+  CHECK(state::growth_allowed(*store, options) == 4u << 20);
 }
 
 TEST_SUITE_END();
