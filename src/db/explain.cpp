@@ -11,7 +11,7 @@
 #include "base/command_label.hpp"
 #include "db/replay_thread.hpp"
 #include "flotilla/replay.hpp"
-#include "member/history.hpp"
+#include "repair/history.hpp"
 #include "state/apply/observed_commands.hpp"
 #include "state/values/payload.hpp"
 

@@ -4,6 +4,6 @@ db_sources = files('client_backup.cpp', 'client_feed.cpp', 'client_session.cpp',
   'deprecated.cpp', 'explain.cpp', 'option_checks.cpp', 'option_names.cpp', 'options_1_0_0.cpp', 'replay.cpp',
   'thread_executor.cpp', 'unsent_backup.cpp')
 db_lib = static_library('db', db_sources, override_options: large_units[db_sources.length()],
-  cpp_args: db_args, dependencies: [member_dep, client_dep])
-db_dep = declare_dependency(link_with: db_lib, dependencies: [member_dep, client_dep])
+  cpp_args: db_args, dependencies: [member_dep, repair_dep, client_dep])
+db_dep = declare_dependency(link_with: db_lib, dependencies: [member_dep, repair_dep, client_dep])
 flotilla_parts += db_lib

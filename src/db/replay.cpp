@@ -7,8 +7,8 @@
 
 #include "db/option_checks.hpp"
 #include "db/replay_thread.hpp"
-#include "member/history.hpp"
-#include "member/restore.hpp"
+#include "repair/history.hpp"
+#include "repair/restore.hpp"
 
 namespace flotilla {
 namespace {

@@ -8,8 +8,8 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/lost_files.hpp"
 #include "member/driver/context.hpp"
-#include "member/lost_files.hpp"
 #include "services/administration.hpp"
 #include "services/farewell.hpp"
 

@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/executor.hpp"
+#include "datadir/start.hpp"
 #include "flotilla/db.hpp"
 #include "member/apply/agreement.hpp"
 #include "member/apply/applier.hpp"
@@ -31,7 +32,6 @@
 #include "member/report/recently.hpp"
 #include "member/report/status_board.hpp"
 #include "member/requests/requests.hpp"
-#include "member/start.hpp"
 #include "member/storage/checkpoints.hpp"
 #include "member/storage/compaction.hpp"
 #include "member/storage/retention.hpp"

@@ -7,7 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "member/lost_files.hpp"
+#include "datadir/lost_files.hpp"
 #include "net/wire/address.hpp"
 
 namespace flotilla::member {

@@ -20,12 +20,12 @@
 #include <string_view>
 #include <vector>
 
+#include "datadir/start.hpp"
 #include "flotilla/db.hpp"
 #include "member/apply/calls.hpp"
 #include "member/assembly.hpp"
 #include "member/driver/platform.hpp"
 #include "member/feed/subscriptions.hpp"
-#include "member/start.hpp"
 
 namespace flotilla::member {
 

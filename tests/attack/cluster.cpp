@@ -15,8 +15,8 @@
 #include <unistd.h>
 
 #include "catalog.hpp"
+#include "datadir/identity.hpp"
 #include "files/file.hpp"
-#include "member/identity.hpp"
 #include "net/tls/secrets.hpp"
 #include "support/eventually.hpp"
 

@@ -1,4 +1,4 @@
-#include "member/identity.hpp"
+#include "datadir/identity.hpp"
 
 #include <doctest/doctest.h>
 #include <fmt/format.h>

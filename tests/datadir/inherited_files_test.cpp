@@ -1,8 +1,8 @@
 // Starts in a directory that another program or an interrupted start has written.
 #include <doctest/doctest.h>
 
-#include "member/recover.hpp"
-#include "member/start.hpp"
+#include "datadir/start.hpp"
+#include "repair/recover.hpp"
 #include "support/copy_killed.hpp"
 #include "support/db_fixture.hpp"
 #include "testing/files/faulty_file.hpp"

@@ -1,6 +1,6 @@
 // Commands that end their process, and entries that are skipped. A copy of the directory that is made while a command
 // runs is what a crash in that command leaves. tests/cli/skip_test.py has real crashes.
-#include "member/skip.hpp"
+#include "datadir/skip.hpp"
 
 #include <fstream>
 #include <future>
@@ -13,7 +13,7 @@
 
 #include "db/options_1_0_0.hpp"
 #include "flotilla/replay.hpp"
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 #include "support/copy_killed.hpp"
 #include "support/store_fixture.hpp"
 

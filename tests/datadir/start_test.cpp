@@ -4,7 +4,7 @@
 
 #include <doctest/doctest.h>
 
-#include "member/start.hpp"
+#include "datadir/start.hpp"
 #include "support/db_fixture.hpp"
 
 using namespace flotilla;

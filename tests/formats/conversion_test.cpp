@@ -11,9 +11,9 @@
 
 #include <doctest/doctest.h>
 
+#include "datadir/conversion.hpp"
 #include "formats/old_set.hpp"
-#include "member/conversion.hpp"
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 #include "support/eventually.hpp"
 
 namespace flotilla::golden {

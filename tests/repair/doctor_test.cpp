@@ -1,5 +1,5 @@
 // `flotilla doctor` reports the state of a data directory and does not change it.
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 
 #include <fstream>
 #include <map>
@@ -9,8 +9,8 @@
 
 #include "base/codec.hpp"
 #include "cli/offline/doctor_report.hpp"
+#include "datadir/start.hpp"
 #include "log/format.hpp"
-#include "member/start.hpp"
 #include "state/lmdb/checkpoint.hpp"
 #include "state/txn/environment.hpp"
 #include "support/copy_killed.hpp"

@@ -9,10 +9,10 @@
 
 #include <doctest/doctest.h>
 
+#include "datadir/layout.hpp"
 #include "files/file.hpp"
 #include "log/log.hpp"
-#include "member/doctor.hpp"
-#include "member/unfinished.hpp"
+#include "repair/doctor.hpp"
 #include "state/store.hpp"
 #include "state/values/payload.hpp"
 #include "support/copy_killed.hpp"

@@ -1,5 +1,5 @@
 // Backups, restores, and what is left after a majority was lost.
-#include "member/recover.hpp"
+#include "repair/recover.hpp"
 
 #include <fstream>
 #include <future>
@@ -10,9 +10,9 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "datadir/layout.hpp"
 #include "log/format.hpp"
-#include "member/restore.hpp"
-#include "member/unfinished.hpp"
+#include "repair/restore.hpp"
 #include "support/db_fixture.hpp"
 #include "support/store_fixture.hpp"
 #include "testing/files/faulty_file.hpp"

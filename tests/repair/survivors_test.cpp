@@ -1,7 +1,7 @@
 // Which member a recovery continues with.
 #include <doctest/doctest.h>
 
-#include "member/recover.hpp"
+#include "repair/recover.hpp"
 
 using namespace flotilla;
 using flotilla::member::Examination;

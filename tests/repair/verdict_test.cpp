@@ -9,8 +9,8 @@
 
 #include "flotilla/replay.hpp"
 #include "log/recovery.hpp"
-#include "member/doctor.hpp"
-#include "member/recover.hpp"
+#include "repair/doctor.hpp"
+#include "repair/recover.hpp"
 #include "support/db_fixture.hpp"
 #include "support/rounds.hpp"
 

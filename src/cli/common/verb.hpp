@@ -12,9 +12,9 @@
 
 #include <CLI/CLI.hpp>
 
+#include "datadir/start.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
-#include "member/start.hpp"
 
 namespace flotilla::cli {
 

@@ -1,4 +1,4 @@
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 
 #include "cli/common/verb.hpp"
 #include "cli/offline/doctor_report.hpp"

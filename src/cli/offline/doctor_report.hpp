@@ -32,7 +32,7 @@
 
 #include <string>
 
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 
 namespace flotilla::cli {
 

@@ -9,7 +9,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/redis_entry.hpp"
-#include "member/history.hpp"
+#include "repair/history.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::cli {

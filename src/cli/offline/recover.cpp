@@ -1,4 +1,4 @@
-#include "member/recover.hpp"
+#include "repair/recover.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -13,7 +13,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "flotilla/stream.hpp"
-#include "member/salvage.hpp"
+#include "repair/salvage.hpp"
 
 namespace flotilla::cli {
 namespace {

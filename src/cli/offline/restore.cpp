@@ -1,4 +1,4 @@
-#include "member/restore.hpp"
+#include "repair/restore.hpp"
 
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"

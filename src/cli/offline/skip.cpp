@@ -1,4 +1,4 @@
-#include "member/skip.hpp"
+#include "datadir/skip.hpp"
 
 #include <algorithm>
 #include <charconv>

@@ -4,10 +4,10 @@
 #include <cstdint>
 
 #include "base/executor.hpp"
+#include "datadir/identity.hpp"
 #include "files/file.hpp"
 #include "flotilla/options.hpp"
 #include "member/driver/platform.hpp"
-#include "member/identity.hpp"
 #include "net/links/link.hpp"
 #include "raft/core.hpp"
 #include "services/service.hpp"

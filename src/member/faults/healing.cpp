@@ -7,7 +7,7 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
-#include "member/start.hpp"
+#include "datadir/start.hpp"
 #include "state/txn/verification.hpp"
 
 namespace flotilla::member {

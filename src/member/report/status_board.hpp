@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/executor.hpp"
+#include "datadir/identity.hpp"
 #include "flotilla/status.hpp"
-#include "member/identity.hpp"
 #include "raft/core.hpp"
 
 namespace flotilla::member {

@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/lost_files.hpp"
+#include "datadir/start.hpp"
 #include "files/file.hpp"
-#include "member/lost_files.hpp"
-#include "member/start.hpp"
 #include "state/checkpoints/directory.hpp"
 
 namespace flotilla::member {

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 #include "support/change_bytes.hpp"
 #include "support/supervised.hpp"
 

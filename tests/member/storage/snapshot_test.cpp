@@ -11,8 +11,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "datadir/start.hpp"
 #include "log/log.hpp"
-#include "member/start.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "support/db_fixture.hpp"
 

@@ -16,8 +16,8 @@
 #include <map>
 #include <mutex>
 
-#include "member/doctor.hpp"
-#include "member/restore.hpp"
+#include "repair/doctor.hpp"
+#include "repair/restore.hpp"
 #include "support/db_fixture.hpp"
 
 using namespace flotilla;

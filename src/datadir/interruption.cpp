@@ -1,4 +1,4 @@
-#include "member/interruption.hpp"
+#include "datadir/interruption.hpp"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
-#include "member/skip.hpp"
+#include "datadir/skip.hpp"
 
 namespace flotilla::member {
 

@@ -1,13 +1,13 @@
-#include "member/inherited_files.hpp"
+#include "datadir/inherited_files.hpp"
 
 #include <string>
 #include <vector>
 
+#include "datadir/skipped_file.hpp"
+#include "datadir/start.hpp"
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "member/cluster/second_cluster.hpp"
-#include "member/skipped_file.hpp"
-#include "member/start.hpp"
 #include "state/lmdb/checkpoint.hpp"
 
 namespace flotilla::member {

@@ -1,4 +1,4 @@
-#include "member/other_databases.hpp"
+#include "datadir/other_databases.hpp"
 
 #include <fmt/format.h>
 

@@ -8,11 +8,11 @@
 #include <string>
 #include <utility>
 
+#include "datadir/directory_lock.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
-#include "member/directory_lock.hpp"
 #include "state/values/skipped.hpp"
 
 namespace flotilla::member {

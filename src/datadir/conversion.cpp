@@ -1,7 +1,7 @@
-#include "member/conversion.hpp"
+#include "datadir/conversion.hpp"
 
 #include "convert/convert.hpp"
-#include "member/start.hpp"
+#include "datadir/start.hpp"
 
 namespace flotilla::member {
 

@@ -1,4 +1,4 @@
-#include "member/history.hpp"
+#include "repair/history.hpp"
 
 #include <algorithm>
 #include <string>
@@ -8,12 +8,12 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/interruption.hpp"
+#include "datadir/layout.hpp"
+#include "datadir/replay.hpp"
+#include "datadir/skipped_file.hpp"
 #include "log/recovery.hpp"
-#include "member/interruption.hpp"
-#include "member/replay.hpp"
-#include "member/restore.hpp"
-#include "member/skipped_file.hpp"
-#include "member/unfinished.hpp"
+#include "repair/restore.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/copies/backup.hpp"

@@ -1,4 +1,4 @@
-#include "member/directory_lock.hpp"
+#include "datadir/directory_lock.hpp"
 
 #include <sys/file.h>
 #include <unistd.h>
@@ -11,7 +11,7 @@
 
 #include <fmt/format.h>
 
-#include "member/identity.hpp"
+#include "datadir/identity.hpp"
 #include "state/checkpoints/directory.hpp"
 
 namespace flotilla::member {

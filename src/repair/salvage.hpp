@@ -9,7 +9,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "log/log.hpp"
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 
 namespace flotilla::member {
 

@@ -1,10 +1,10 @@
-#include "member/salvage.hpp"
+#include "repair/salvage.hpp"
 
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "datadir/start.hpp"
 #include "log/recovery.hpp"
-#include "member/start.hpp"
 
 namespace flotilla::member {
 namespace {

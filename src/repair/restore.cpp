@@ -1,11 +1,11 @@
-#include "member/restore.hpp"
+#include "repair/restore.hpp"
 
 #include <string>
 #include <vector>
 
 #include <fmt/format.h>
 
-#include "member/unfinished.hpp"
+#include "datadir/layout.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
 

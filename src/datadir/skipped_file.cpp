@@ -1,4 +1,4 @@
-#include "member/skipped_file.hpp"
+#include "datadir/skipped_file.hpp"
 
 #include <sstream>
 

@@ -1,4 +1,4 @@
-#include "member/lost_files.hpp"
+#include "datadir/lost_files.hpp"
 
 #include <stdlib.h>
 #include <unistd.h>

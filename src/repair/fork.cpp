@@ -1,4 +1,4 @@
-#include "member/fork.hpp"
+#include "repair/fork.hpp"
 
 #include <algorithm>
 

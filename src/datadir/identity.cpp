@@ -1,4 +1,4 @@
-#include "member/identity.hpp"
+#include "datadir/identity.hpp"
 
 #include <fmt/format.h>
 

@@ -1,4 +1,4 @@
-#include "member/skip.hpp"
+#include "datadir/skip.hpp"
 
 #include <sys/stat.h>
 #include <unistd.h>
@@ -10,10 +10,10 @@
 
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "datadir/identity.hpp"
+#include "datadir/skipped_file.hpp"
+#include "datadir/start.hpp"
 #include "log/recovery.hpp"
-#include "member/identity.hpp"
-#include "member/skipped_file.hpp"
-#include "member/start.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/values/payload.hpp"
 

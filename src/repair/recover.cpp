@@ -1,4 +1,4 @@
-#include "member/recover.hpp"
+#include "repair/recover.hpp"
 
 #include <algorithm>
 #include <map>
@@ -10,13 +10,13 @@
 #include <fmt/ranges.h>
 
 #include "base/advice.hpp"
+#include "datadir/inherited_files.hpp"
+#include "datadir/layout.hpp"
 #include "log/synced_position.hpp"
 #include "member/cluster/second_cluster.hpp"
-#include "member/fork.hpp"
-#include "member/inherited_files.hpp"
-#include "member/salvage.hpp"
-#include "member/unfinished.hpp"
 #include "raft/quorum.hpp"
+#include "repair/fork.hpp"
+#include "repair/salvage.hpp"
 #include "state/store.hpp"
 #include "state/txn/environment.hpp"
 

@@ -5,11 +5,11 @@
 
 #include <optional>
 
+#include "datadir/start.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "member/driver/platform.hpp"
-#include "member/start.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::member {

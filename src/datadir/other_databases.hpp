@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
+#include "datadir/start.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
-#include "member/start.hpp"
 
 namespace flotilla::member {
 

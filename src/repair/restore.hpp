@@ -6,8 +6,8 @@
 #include <functional>
 #include <string_view>
 
+#include "datadir/start.hpp"
 #include "flotilla/error.hpp"
-#include "member/start.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::member {

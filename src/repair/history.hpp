@@ -8,14 +8,14 @@
 #include <string_view>
 #include <vector>
 
+#include "datadir/identity.hpp"
+#include "datadir/read_only_files.hpp"
+#include "datadir/start.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/types.hpp"
 #include "log/log.hpp"
-#include "member/identity.hpp"
-#include "member/read_only_files.hpp"
-#include "member/start.hpp"
 #include "raft/configuration.hpp"
 #include "raft/entry.hpp"
 #include "state/lmdb/checkpoint.hpp"

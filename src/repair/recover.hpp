@@ -4,9 +4,9 @@
 #include <cstddef>
 #include <vector>
 
+#include "datadir/start.hpp"
 #include "flotilla/error.hpp"
-#include "member/doctor.hpp"
-#include "member/start.hpp"
+#include "repair/doctor.hpp"
 
 namespace flotilla::member {
 

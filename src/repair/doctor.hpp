@@ -13,13 +13,13 @@
 #include <utility>
 #include <vector>
 
+#include "datadir/identity.hpp"
+#include "datadir/interruption.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/types.hpp"
 #include "log/log.hpp"
 #include "log/recovery.hpp"
-#include "member/identity.hpp"
-#include "member/interruption.hpp"
 #include "raft/configuration.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/checkpoint.hpp"

@@ -1,4 +1,4 @@
-#include "member/replay.hpp"
+#include "datadir/replay.hpp"
 
 #include <algorithm>
 #include <optional>

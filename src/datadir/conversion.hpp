@@ -1,11 +1,11 @@
 // Where a start meets a directory of version 0.1.0. The folder `convert` does the work.
 #pragma once
 
+#include "datadir/identity.hpp"
 #include "files/file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
-#include "member/identity.hpp"
 
 namespace flotilla::member {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "member/doctor.hpp"
+#include "repair/doctor.hpp"
 
 namespace flotilla::member {
 

@@ -10,13 +10,13 @@
 #include <optional>
 #include <string>
 
+#include "datadir/directory_lock.hpp"
+#include "datadir/identity.hpp"
 #include "files/file.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
-#include "member/directory_lock.hpp"
-#include "member/identity.hpp"
 #include "raft/core.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"

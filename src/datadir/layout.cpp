@@ -1,4 +1,4 @@
-#include "member/unfinished.hpp"
+#include "datadir/layout.hpp"
 
 #include <fmt/format.h>
 
