@@ -8,15 +8,15 @@ namespace flotilla::net {
 namespace {
 
 /// One attempt to connect. Its owner may drop it at any time.
-class Dial : public std::enable_shared_from_this<Dial> {
+class SecureDial : public std::enable_shared_from_this<SecureDial> {
  public:
-  Dial(Loop& loop, Credentials credentials, Address address, Duration timeout, Transport::DialDone done)
+  SecureDial(Loop& loop, Credentials credentials, Address address, Duration timeout, Transport::DialDone done)
       : loop_(loop),
         credentials_(std::move(credentials)),
         address_(std::move(address)),
         timeout_(timeout),
         done_(std::move(done)) {}
-  ~Dial() {
+  ~SecureDial() {
     if (timer_ != 0) loop_.cancel(timer_);
   }
 
@@ -71,7 +71,7 @@ Result<std::unique_ptr<Listener>> SecureTransport::listen(const Address& address
 std::shared_ptr<void> SecureTransport::dial(const Address& address, Duration timeout, DialDone done) {
   const Credentials now = secrets_ ? secrets_->current() : Credentials();
   if (!now.required()) return transport_.dial(address, timeout, std::move(done));
-  const auto dial = std::make_shared<Dial>(loop_, now, address, timeout, std::move(done));
+  const auto dial = std::make_shared<SecureDial>(loop_, now, address, timeout, std::move(done));
   dial->start(transport_);
   return dial;
 }
