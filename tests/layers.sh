@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # Includes point downward only, and third-party headers stay where they belong.
 #
-#   lib, examples -> include/flotilla <- src/db -> src/member -> src/{services, convert} -> src/{log, state, net}
-#   -> src/{raft, files} -> src/base
+#   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/convert
+#   -> src/{log, state, net} -> src/{raft, files} -> src/base
 #
 # src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
@@ -24,12 +24,29 @@ allowed() {
     src/net) echo 'flotilla base raft net' ;;
     src/services) echo 'flotilla base raft state net services' ;;
     src/client) echo 'flotilla base files raft state net services client' ;;
-    src/member) echo 'flotilla base files raft log state convert net services member' ;;
-    src/db) echo 'flotilla base files raft log state net services client member db' ;;
-    src/cli) echo 'flotilla base files raft log state net client member db cli' ;;
-    src/testing) echo 'flotilla base files raft log state net services member db testing' ;;
+    src/datadir) echo 'flotilla base files raft log state convert net/wire datadir' ;;
+    src/repair) echo 'flotilla base files raft log state convert services datadir repair' ;;
+    src/member) echo 'flotilla base files raft log state net services datadir member' ;;
+    src/db) echo 'flotilla base files raft log state net services client datadir repair member db' ;;
+    src/cli) echo 'flotilla base files raft log state net client datadir repair db cli' ;;
+    src/testing) echo 'flotilla base files raft log state net services datadir member db testing' ;;
   esac
 }
+
+# The folders within a layer. Each may include only the ones that follow it here, and no file at the top of the layer.
+declare -A below=(
+  [src/member/driver]='' [src/member/feed]='' [src/member/apply]=driver [src/member/report]=driver [src/member/cluster]=driver
+  [src/member/storage]='driver apply report' [src/member/leader]='driver apply cluster storage'
+  [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
+  [src/state/values]='' [src/state/lmdb]='' [src/state/rows]='values lmdb' [src/state/copies]='values lmdb rows'
+  [src/state/txn]='values lmdb rows copies' [src/state/apply]='values lmdb rows copies txn'
+  [src/state/checkpoints]='values lmdb rows copies txn'
+  [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
+  [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
+  [lib/redis/resp]='' [lib/redis/keyspace]=resp [lib/redis/table]='resp keyspace' [lib/redis/types]='resp keyspace table'
+  [lib/redis/lua]='resp keyspace table types' [lib/redis/shared]='resp keyspace table types'
+  [lib/redis/server]='resp keyspace table shared'
+)
 
 # Third-party and system headers that only the named places may include (a path prefix each). The benchmark's clients of
 # others are others' clients.
@@ -57,8 +74,10 @@ breach() {
 check() {
   check_threads
   check_writes
+  check_inner_folders
+  check_messages
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/net src/services src/client src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "
@@ -72,7 +91,7 @@ check() {
             */*)
               local first=${target%%/*}
               if [ -d "$root/src/$first" ] || [ "$first" = flotilla ]; then
-                [[ $may == *" $first "* ]] || breach "$file:$number: $folder must not include $target"
+                [[ $may == *" $first "* || $may == *" ${target%/*} "* ]] || breach "$file:$number: $folder must not include $target"
               elif [[ $folder != examples && $folder != lib ]]; then
                 breach "$file:$number: $target is neither a layer's nor the public header"
               fi
@@ -99,6 +118,28 @@ check() {
   done
 }
 
+check_inner_folders() {
+  local folder layer file number target
+  for folder in "${!below[@]}"; do
+    [ -d "$root/$folder" ] || continue
+    layer=${folder#*/} && layer=${layer%/*}
+    while IFS=: read -r file number target; do
+      target=${target#*\""$layer"/}
+      [[ " ${below[$folder]} ${folder##*/} " == *" ${target%%/*} "* ]] ||
+        breach "${file#"$root"/}:$number: $folder must not include $layer/$target"
+    done < <(grep -rnoE "^#include \"$layer/[^\"]+" "$root/$folder")
+  done
+}
+
+# Messages may change at any time, except for the phrases that flotilla/cause.hpp lists.
+check_messages() {
+  local place
+  while IFS= read -r place; do
+    breach "${place#"$root"/}: only cause_of() may search a message"
+  done < <(grep -rnE --include='*.[ch]pp' --exclude=cause.hpp 'message\(\)\.(r?find|starts_with|contains)' "$root"/{include,lib,src} |
+    cut -d : -f 1,2)
+}
+
 # LMDB's own writes can fail on a sound database (src/state/lmdb/writes.hpp).
 check_writes() {
   local line
@@ -118,7 +159,7 @@ self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
   trap 'rm -rf "$scratch"' EXIT
-  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,files,raft,log,state,net,services,member}}
+  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,files,raft,log,state,net,services,datadir,repair,member/{driver,leader}}}
   local -a planted=(
     'src/base/a.hpp|#include "raft/core.hpp"'
     'src/raft/a.cpp|#include "log/log.hpp"'
@@ -133,6 +174,11 @@ self_test() {
     'src/member/a.cpp|#include "a.hpp"'
     'include/flotilla/a.hpp|#include "base/bytes.hpp"'
     'include/flotilla/b.hpp|#include <fmt/format.h>'
+    'src/member/b.cpp|#include "repair/doctor.hpp"'
+    'src/member/driver/a.cpp|#include "member/leader/timers.hpp"'
+    'src/member/leader/a.cpp|#include "member/assembly.hpp"'
+    'src/datadir/a.cpp|#include "net/links/link.hpp"'
+    'lib/c.cpp|return error.message().find("is full") != npos;'
     'lib/a.cpp|#include "state/store.hpp"'
     'lib/b.cpp|std::thread([] {}).detach();'
     'src/net/c.cpp|auto result = std::async(work);'

@@ -1,5 +1,3 @@
-#include "flotilla/survey.hpp"
-
 #include <algorithm>
 #include <chrono>
 #include <set>
@@ -7,6 +5,8 @@
 #include <utility>
 #include <vector>
 
+#include "flotilla/cause.hpp"
+#include "flotilla/survey.hpp"
 #include "flotilla/thread.hpp"
 #include "health/symptoms.hpp"
 
@@ -19,12 +19,7 @@ constexpr std::chrono::milliseconds answer_age_max{20};
 
 /// The message of a client names the address before the reason. Here, the address is already known.
 Error shortened(const Error& error, const Address& address) {
-  const std::string& message = error.message();
-  const std::size_t at = message.rfind(address + ": ");
-  if (at == std::string::npos) return error;
-  std::string reason = message.substr(at + address.size() + 2);
-  if (reason.ends_with(")")) reason.pop_back();
-  return Error(error.code(), reason);
+  return Error(error.code(), std::string(detail::cause_of(error).reason_at(address)));
 }
 
 }  // namespace

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
+
 namespace flotilla::http {
 
 Reply make_reply(beast::status status, std::string_view type, std::string body) {
@@ -138,8 +140,9 @@ asio::awaitable<void> Exchange::send(const Error& error) {
   if (error == Errc::unknown_command && !reads()) {
     if (target.first == "commands") {
       reply.result(beast::status::not_found);
-    } else if (error.message().find("is registered") != std::string::npos) {
-      reply = make_reply(Error(error.code(), error.message() + ". Writes to tables need standard_commands()"));
+    } else if (detail::cause_of(error).has(detail::Cause::unregistered)) {
+      reply = make_reply(Error(
+          error.code(), fmt::format("{}. {}", error.message(), detail::row_of(detail::Cause::unregistered).advice)));
       reply.result(beast::status::not_implemented);
     }
   }

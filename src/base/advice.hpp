@@ -2,20 +2,26 @@
 #pragma once
 
 #include <string_view>
+#include <system_error>
+
+#include <fmt/format.h>
+
+#include "flotilla/cause.hpp"
+#include "flotilla/options.hpp"
 
 namespace flotilla {
 
 /// What to do with a data directory from which a member must not start. Continues a sentence.
-/// It names only `flotilla recover`, because the right way depends on what the other members have.
-inline constexpr std::string_view replace_directory =
-    "move the data directory away. If a majority of the voters works or can be started, start this one again with an "
-    "empty directory. Otherwise, stop all members that are left, and run `flotilla recover` with their directories "
-    "and the moved one. It shows how to save the most data";
+inline constexpr std::string_view replace_directory = detail::row_of(detail::Cause::unusable_directory).phrase;
 
-/// Returns the sentences of a message before the one with replace_directory.
-inline std::string_view without_advice(std::string_view message) {
-  const std::size_t advice = message.find(replace_directory);
-  return advice == std::string_view::npos ? message : message.substr(0, message.rfind(". ", advice));
+/// The fault of a member that cannot go on writing. `facts` say what has failed. What that costs depends on `durability`,
+/// because a disk that fails takes with it what was not synced.
+inline Error disk_fault(std::error_code code, std::string_view facts, Durability durability,
+                        std::string_view culprit = "disk") {
+  return {code, fmt::format("{}. {}: fix the {}, then restart this member", facts,
+                            durability == Durability::every_commit ? "Nothing acknowledged is lost"
+                                                                   : "The commands since the last sync may be lost",
+                            culprit)};
 }
 
 /// Where to read about a database with a wrong checksum.

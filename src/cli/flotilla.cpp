@@ -13,6 +13,7 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "datadir/start.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/version.h"
 
@@ -214,7 +215,7 @@ void ReadProgress::operator()(std::uint64_t read) {
   print(stderr, percent < 100 ? fmt::format("\r{:3} % read", percent) : "\r100 % read, now checking every page\n");
 }
 
-member::Surroundings surroundings() {
+datadir::Surroundings surroundings() {
   std::random_device device;
   return {.files = files::posix_file_system(),
           .random = (std::uint64_t{device()} << 32) | device(),

@@ -1,7 +1,5 @@
 // The functions of flotilla/client.hpp. Calls that have no answer yet are kept, and are sent again to another member if
 // the connection is lost.
-#include "flotilla/client.hpp"
-
 #include <algorithm>
 #include <atomic>
 #include <map>
@@ -21,6 +19,8 @@
 #include "client/record.hpp"
 #include "client/retries.hpp"
 #include "files/file.hpp"
+#include "flotilla/cause.hpp"
+#include "flotilla/client.hpp"
 #include "net/port/port.hpp"
 #include "services/change.hpp"
 
@@ -276,15 +276,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const bool is_command = call.kind == Ask::command;
     if ((is_command || call.kind == Ask::change) && !result && others &&
         (!answered || !is_command || was_refused(result.error()))) {
-      std::string why = result.error().message();
-      constexpr std::string_view unsent = "the command was not sent";
-      if (const auto at = why.find(unsent); at != why.npos)
-        why.replace(at, unsent.size(), "that copy was not passed on");
-      result = fail(Errc::outcome_unknown,
-                    fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
-                                "Repeat the call {}",
-                                is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "",
-                                why, is_command ? "only if you had set CallOptions::request_id" : "to complete it"));
+      const std::string why =
+          detail::cause_of(result.error()).reworded(detail::Cause::unsent, "that copy was not passed on");
+      result =
+          fail(Errc::outcome_unknown,
+               fmt::format("the {} was sent, but its result did not arrive ({}{}). It may still take effect. "
+                           "{}",
+                           is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "", why,
+                           is_command ? detail::row_of(detail::Cause::needs_request_id).phrase
+                                      : "Repeat the call to complete it"));
     }
     // An exception would end the timer that watches the deadlines of all calls.
     if (const auto thrown = net::thrown_by([&] { call.done(std::move(result)); }))

@@ -1,9 +1,11 @@
 #include "datadir/conversion.hpp"
 
 #include "convert/convert.hpp"
+#include "datadir/layout.hpp"
+#include "datadir/plan.hpp"
 #include "datadir/start.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 Result<Identity> read_or_convert_identity(files::FileSystem& files, const Options& options, const Commands& commands) {
   auto identity = read_identity(files, identity_path(options.data_dir));
@@ -21,4 +23,4 @@ Result<Identity> read_or_convert_identity(files::FileSystem& files, const Option
   return write_identity(files, identity_path(options.data_dir), converted).map([&] { return converted; });
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

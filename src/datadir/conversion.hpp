@@ -7,10 +7,10 @@
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 /// Like read_identity(), but first converts a directory of version 0.1.0. Requires: this process has locked it.
 [[nodiscard]] Result<Identity> read_or_convert_identity(files::FileSystem& files, const Options& options,
                                                         const Commands& commands);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

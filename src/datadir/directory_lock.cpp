@@ -12,9 +12,10 @@
 #include <fmt/format.h>
 
 #include "datadir/identity.hpp"
+#include "datadir/layout.hpp"
 #include "state/checkpoints/directory.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 namespace {
 
 Error in_use(const std::filesystem::path& data_dir) {
@@ -36,22 +37,23 @@ std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directo
 /// A copy or a damaged directory may lack some of the signs.
 bool holds_member(const std::filesystem::path& directory) {
   std::error_code unknown;
-  const int signs = std::filesystem::is_regular_file(directory / "node", unknown) +
-                    std::filesystem::is_regular_file(directory / "LOCK", unknown) +
-                    state::Directory::is_database(std::filesystem::read_symlink(directory / "state", unknown).string());
-  return signs >= 2 || read_identity(files::posix_file_system(), directory / "node");
+  const int signs =
+      std::filesystem::is_regular_file(identity_path(directory), unknown) +
+      std::filesystem::is_regular_file(lock_path(directory), unknown) +
+      state::Directory::is_database(std::filesystem::read_symlink(state_path(directory), unknown).string());
+  return signs >= 2 || read_identity(files::posix_file_system(), identity_path(directory));
 }
 
 /// The lock does not cover what a link leads to, and `cp -a` makes a copy that shares it with the original.
 Result<void> check_not_linked(const std::filesystem::path& data_dir) {
   std::error_code unknown;
-  if (std::filesystem::is_symlink(data_dir / "LOCK", unknown)) {
+  if (std::filesystem::is_symlink(lock_path(data_dir), unknown)) {
     return fail(Errc::invalid_argument,
                 fmt::format("{}/LOCK is a link, and nothing was changed. Remove it", data_dir.string()));
   }
   for (const std::filesystem::path& part : paths_in(data_dir)) {
     const std::string name = part.filename();
-    if (name != "log" && !state::Directory::is_database(name)) continue;
+    if (name != log_name && !state::Directory::is_database(name)) continue;
     std::vector<std::filesystem::path> paths = paths_in(part);
     paths.insert(paths.begin(), part);
     for (const std::filesystem::path& path : paths) {
@@ -73,7 +75,7 @@ Result<void> check_not_nested(const std::filesystem::path& data_dir) {
   auto path = std::filesystem::weakly_canonical(std::filesystem::absolute(data_dir, unknown), unknown);
   for (; path.has_relative_path(); path = path.parent_path()) {
     const std::string name = path.filename();
-    if (name != "log" && name != "state" && !state::Directory::is_database(name)) continue;
+    if (name != log_name && name != state_name && !state::Directory::is_database(name)) continue;
     const std::filesystem::path outer = path.parent_path();
     if (!holds_member(outer)) continue;
     return fail(Errc::invalid_argument,
@@ -85,7 +87,7 @@ Result<void> check_not_nested(const std::filesystem::path& data_dir) {
 }
 
 pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
-  const auto text = files::read_file(files::posix_file_system(), data_dir / "LOCK");
+  const auto text = files::read_file(files::posix_file_system(), lock_path(data_dir));
   pid_t pid = 0;
   if (text) std::from_chars(text->data(), text->data() + text->size(), pid);
   return pid;
@@ -94,14 +96,14 @@ pid_t DirectoryLock::holder(const std::filesystem::path& data_dir) {
 Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir) {
   if (auto real = check_not_linked(data_dir); !real) return fail(real.error());
   files::FileSystem& files = files::posix_file_system();
-  auto lock = open(files, data_dir, files.open(data_dir / "LOCK", files::FileSystem::Mode::read));
+  auto lock = open(files, data_dir, files.open(lock_path(data_dir), files::FileSystem::Mode::read));
   if (lock && !lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
   return lock;
 }
 
 Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir, files::FileSystem& files) {
   if (auto real = check_not_linked(data_dir); !real) return fail(real.error());
-  auto lock = open(files, data_dir, files::open_or_create(files, data_dir / "LOCK"));
+  auto lock = open(files, data_dir, files::open_or_create(files, lock_path(data_dir)));
   if (!lock) return lock;
   if (!lock->try_lock(LOCK_EX)) {
     // A member takes an exclusive lock. Tools that only examine the directory share theirs.
@@ -167,4 +169,4 @@ bool DirectoryLock::try_lock(int how) const {
   return ::flock(directory_->descriptor(), how | LOCK_NB) == 0 || errno != EWOULDBLOCK;
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

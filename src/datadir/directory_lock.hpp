@@ -9,7 +9,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 /// Makes sure that only one DB in one process uses a data directory. It locks data/LOCK, and also the directory itself,
 /// because the file may be deleted. The lock ends with the process, even if a forked child continues to run.
@@ -42,4 +42,4 @@ class DirectoryLock {
 /// Returns invalid_argument if `data_dir` is within the log or a database of another member. No lock prevents that.
 [[nodiscard]] Result<void> check_not_nested(const std::filesystem::path& data_dir);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

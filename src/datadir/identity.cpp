@@ -7,7 +7,7 @@
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 namespace {
 
 // src/log/FORMAT.md#identity
@@ -78,4 +78,4 @@ Result<void> write_identity(files::FileSystem& files, const std::string& path, c
   return files::write_file_durably(files, path, bytes);
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

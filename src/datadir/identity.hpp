@@ -11,7 +11,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 struct Identity {
   ClusterId cluster_id;
@@ -36,4 +36,4 @@ void forget_run(Identity& identity);
 [[nodiscard]] Result<Identity> read_identity(files::FileSystem& files, const std::string& path);
 [[nodiscard]] Result<void> write_identity(files::FileSystem& files, const std::string& path, const Identity& identity);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

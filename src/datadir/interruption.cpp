@@ -6,9 +6,10 @@
 
 #include "base/log_sink.hpp"
 #include "base/printable.hpp"
+#include "datadir/layout.hpp"
 #include "datadir/skip.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 std::string Interruption::text() const {
   const std::string what =
@@ -31,10 +32,6 @@ std::string Interruption::text() const {
       "a run of this member has ended during {}. If the process was killed for another reason, this means nothing. "
       "Otherwise, the command may crash or hang again. {}",
       what, remedy);
-}
-
-std::string trace_path(const std::filesystem::path& data_dir) {
-  return data_dir / "running";
 }
 
 std::optional<Interruption> find_interruption(files::FileSystem& files, const std::filesystem::path& data_dir,
@@ -61,4 +58,4 @@ std::shared_ptr<state::CommandTrace> begin_trace(files::FileSystem& files, const
   return nullptr;
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

@@ -12,7 +12,7 @@
 #include "state/apply/command_trace.hpp"
 #include "state/values/skipped.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 struct Interruption {
   state::UnfinishedCommand command;
@@ -24,9 +24,6 @@ struct Interruption {
   std::string text() const;
 };
 
-/// The file of state::CommandTrace.
-std::string trace_path(const std::filesystem::path& data_dir);
-
 /// Returns nullopt unless the member would run that command again. `checkpoint` is the last entry that the checkpoint
 /// includes. Requires: the member does not run, and `log` has read its newest mark.
 std::optional<Interruption> find_interruption(files::FileSystem& files, const std::filesystem::path& data_dir,
@@ -37,4 +34,4 @@ std::optional<Interruption> find_interruption(files::FileSystem& files, const st
 std::shared_ptr<state::CommandTrace> begin_trace(files::FileSystem& files, const Options& options,
                                                  const std::optional<Interruption>& interruption);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

@@ -6,7 +6,7 @@
 #include "state/lmdb/checkpoint.hpp"
 #include "state/txn/environment.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 std::optional<std::string> name_to_keep(files::FileSystem& files, const std::filesystem::path& leftover,
                                         Index last_index) {
@@ -30,7 +30,7 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
   return warnings;
 }
 
-Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
+Result<void> remove_other_databases(files::FileSystem& files, const Options& options, const Opened& started) {
   const auto others = started.directory->unused();
   if (others.empty()) return {};
   const bool is_wrong = started.needs_copy || started.store->damage() ||
@@ -58,7 +58,7 @@ Error with_room_of_others(const Error& full, files::FileSystem& files, const std
   return state::Directory::with_unused(full, unused, data_dir, files);
 }
 
-void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started) {
+void warn_about_other_databases(files::FileSystem& files, const Options& options, const Opened& started) {
   for (const std::string& warning : warnings_about_kept(files, options.data_dir))
     log_line(options.log_sink, LogLevel::warning, "{}", warning);
   for (const std::filesystem::path& path : started.directory->unused()) {
@@ -69,4 +69,4 @@ void warn_about_other_databases(files::FileSystem& files, const Options& options
   }
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

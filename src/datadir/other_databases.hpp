@@ -7,12 +7,12 @@
 #include <string>
 #include <vector>
 
-#include "datadir/start.hpp"
+#include "datadir/data_dir.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 /// Returns the name under which a start keeps `leftover` for good, or nullopt if it may be removed. A database is kept if
 /// it has entries after `last_index` of the log that it did not receive as a snapshot, or if its checkpoint is unreadable.
@@ -24,12 +24,12 @@ std::vector<std::string> warnings_about_kept(files::FileSystem& files, const std
 
 /// Removes or renames them. While the linked database has wrong data, none is removed. Requires: the log continues it.
 [[nodiscard]] Result<void> remove_other_databases(files::FileSystem& files, const Options& options,
-                                                  const Started& started);
+                                                  const Opened& started);
 
 /// Names them in the error of a start that has failed on a full disk.
 Error with_room_of_others(const Error& full, files::FileSystem& files, const std::filesystem::path& data_dir);
 
 /// Logs a warning for each one that is still there.
-void warn_about_other_databases(files::FileSystem& files, const Options& options, const Started& started);
+void warn_about_other_databases(files::FileSystem& files, const Options& options, const Opened& started);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

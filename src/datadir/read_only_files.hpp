@@ -10,7 +10,7 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 class ReadOnlyFiles final : public files::FileSystem {
  public:
@@ -34,4 +34,4 @@ class ReadOnlyFiles final : public files::FileSystem {
   files::FileSystem& files_ = files::posix_file_system();
 };
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

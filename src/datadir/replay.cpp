@@ -10,12 +10,11 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/values/payload.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 namespace {
 
 constexpr std::size_t replay_bytes = 16u << 20;
@@ -65,22 +64,6 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
 
 }  // namespace
 
-Result<void> check_same_cluster(const state::Applied& applied, log::Log& log) {
-  const Index index = applied.configuration_index;
-  if (index < log.first_index() || index > log.recovered().known_committed()) return {};
-  const auto entries = log.read(index, 1);
-  if (!entries) return fail(entries.error());
-  if (const raft::Entry& entry = entries->front(); entry.type == raft::EntryType::configuration) {
-    const auto logged = raft::decode_configuration(entry.payload.view());
-    if (logged && logged->ids() == applied.configuration.ids()) return {};
-  }
-  return fail(Errc::damaged,
-              fmt::format("the database and the log belong to different clusters, because they name different members "
-                          "at entry {}. If files were copied into this directory, put its own files back, or at least "
-                          "move the copied ones out. If the member still does not start, {}",
-                          index.value, replace_directory));
-}
-
 Result<void> replay(const Options& options, state::Store& store, log::Log& log, Index last) {
   const Index first = store.applied().index.next();
   if (last < first) return {};
@@ -128,4 +111,4 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   return {};
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

@@ -8,16 +8,11 @@
 #include "log/log.hpp"
 #include "state/store.hpp"
 
-namespace flotilla::member {
-
-/// Returns `damaged` if the database and the log name different members at the same entry. Two young clusters often have
-/// the same indexes and terms, but their members have different ids. The check is skipped if the log lacks that entry, or
-/// does not know that it is committed.
-Result<void> check_same_cluster(const state::Applied& applied, log::Log& log);
+namespace flotilla::datadir {
 
 /// Applies the entries up to `last`, so that readers do not see an older state than before. Returns `diverged` if a
 /// command no longer has the same effect as when it first ran, and `unknown_command` if this program lacks a command.
 /// The checkpoint in force is then still from before that command.
 Result<void> replay(const Options& options, state::Store& store, log::Log& log, Index last);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

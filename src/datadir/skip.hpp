@@ -3,19 +3,16 @@
 
 #include <cstdint>
 #include <filesystem>
-#include <memory>
 #include <optional>
 #include <string>
-#include <utility>
 
-#include "datadir/directory_lock.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "log/log.hpp"
 #include "state/values/skipped.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 
 /// What a member knows of an entry.
 enum class Standing : std::uint8_t {
@@ -29,6 +26,11 @@ enum class Standing : std::uint8_t {
 /// `checkpoint` is the last entry that the checkpoint includes. Requires: `log` has read its newest mark.
 Result<Standing> standing_of(const state::EntryId& id, log::Log& log, Index checkpoint);
 
+/// Returns nullopt if the log lacks the entry.
+Result<std::optional<raft::Entry>> logged_entry(log::Log& log, Index index);
+/// Says why the member cannot skip an entry that is neither pending nor awaited.
+Error cannot_skip(const std::filesystem::path& data_dir, const state::EntryId& id, Standing standing);
+
 /// Says what the member will do about an id in data/skipped whose entry comes after its checkpoint: "skips the entry ...".
 std::string effect_of_skip(const state::EntryId& id, log::Log& log, Index checkpoint);
 
@@ -37,34 +39,4 @@ std::string effect_of_skip(const state::EntryId& id, log::Log& log, Index checkp
 Result<state::SkippedEntries> skip_at_start(files::FileSystem& files, const Options& options, log::Log& log,
                                             Index checkpoint);
 
-/// The directory of a member that does not run. No member can start there while this exists.
-class StoppedMember {
- public:
-  /// Errors: in_use, not_found, or what is wrong with the log, the checkpoint or data/skipped.
-  static Result<StoppedMember> open(const std::filesystem::path& data_dir);
-
-  struct Command {
-    state::EntryId entry;
-    std::string label;
-  };
-  /// Returns nullopt if the log has no command at this index.
-  std::optional<Command> command_at(Index index);
-  bool skips(const state::EntryId& id) const { return skipped_.contains(id); }
-  /// Returns invalid_argument unless the entry is skipped, pending or awaited. Changes nothing.
-  [[nodiscard]] Result<void> check(const state::EntryId& id);
-  /// Adds the entry to data/skipped. Requires: check() has accepted it.
-  [[nodiscard]] Result<void> skip(const state::EntryId& id);
-  const std::filesystem::path& directory() const { return directory_; }
-
- private:
-  StoppedMember(std::filesystem::path data_dir, DirectoryLock lock)
-      : directory_(std::move(data_dir)), lock_(std::move(lock)) {}
-
-  std::filesystem::path directory_;
-  DirectoryLock lock_;
-  std::unique_ptr<log::Log> log_;
-  Index checkpoint_;
-  state::SkippedEntries skipped_;
-};
-
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

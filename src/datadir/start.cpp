@@ -1,34 +1,28 @@
 #include "datadir/start.hpp"
 
-#include <unistd.h>
-
 #include <algorithm>
 #include <iterator>
 #include <utility>
 
 #include <fmt/format.h>
 
-#include "base/advice.hpp"
 #include "base/log_sink.hpp"
 #include "base/random.hpp"
 #include "datadir/conversion.hpp"
-#include "datadir/inherited_files.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/other_databases.hpp"
+#include "datadir/plan.hpp"
 #include "datadir/replay.hpp"
 #include "datadir/skip.hpp"
 #include "log/format.hpp"
-#include "log/recovery.hpp"
 #include "log/synced_position.hpp"
-#include "member/cluster/second_cluster.hpp"
-#include "member/storage/space.hpp"
 #include "net/wire/address.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/lmdb/space.hpp"
 #include "state/txn/environment.hpp"
 
-namespace flotilla::member {
+namespace flotilla::datadir {
 namespace {
 
 constexpr std::size_t restore_bytes = 16u << 20;
@@ -61,7 +55,8 @@ Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surrounding
                                    .feed_bytes_max = options.feed_bytes_max,
                                    .verify_bytes_max = verify_bytes_max,
                                    .log_sink = options.log_sink,
-                                   .files = &surroundings.files},
+                                   .files = &surroundings.files,
+                                   .durability = options.durability},
                                   commands);
   if (!store && store.error() == Errc::damaged && options.accept_changed_replay)  // the next start must verify it too
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));
@@ -87,13 +82,6 @@ Result<void> remove_files(files::FileSystem& files, const std::string& directory
     if (auto synced = files.sync_directory(directory); !synced) return synced;
   }
   return {};
-}
-
-tl::unexpected<Error> without_identity(const std::filesystem::path& data_dir, std::string_view part) {
-  return fail(Errc::damaged,
-              fmt::format("{} has {}, but the file `node` with the member's identity is missing. Nothing was changed. "
-                          "Put the file back if you can. Otherwise, {}",
-                          data_dir.string(), part, replace_directory));
 }
 
 /// Removes what an interrupted first start has left in a directory without data/node: at most the first configuration
@@ -124,8 +112,8 @@ Result<void> append_only_voter(log::Log& log, NodeId id, std::uint64_t time) {
   return log.append({&write, 1});
 }
 
-Result<Started> start_new(const Surroundings& surroundings, const Options& options, const Commands& commands,
-                          DirectoryLock lock) {
+Result<Opened> start_new(const Surroundings& surroundings, const Options& options, const Commands& commands,
+                         DirectoryLock lock) {
   files::FileSystem& files = surroundings.files;
   Random random(surroundings.random);
   const bool bootstraps =
@@ -137,9 +125,9 @@ Result<Started> start_new(const Surroundings& surroundings, const Options& optio
                             options.data_dir.string()));
   }
   if (auto cleared = clear_unfinished(surroundings, options); !cleared) return fail(cleared.error());
-  Started started{.lock = std::move(lock), .identity = {}, .log = {}, .directory = {}, .store = {}, .restored = {}};
+  Opened started{.lock = std::move(lock), .identity = {}, .log = {}, .directory = {}, .store = {}, .restored = {}};
   started.identity.node_id = NodeId{draw_id(random)};
-  member::begin_run(started.identity, surroundings.session);
+  datadir::begin_run(started.identity, surroundings.session);
   if (bootstraps) started.identity.cluster_id = draw_cluster_id(random);
   auto log = open_log(surroundings, options);
   if (!log) return fail(log.error());
@@ -158,25 +146,16 @@ Result<Started> start_new(const Surroundings& surroundings, const Options& optio
   if (!store) return fail(store.error());
   started.store = std::move(*store);
   if (auto synced = files.sync_directory(options.data_dir.string()); !synced) return fail(synced.error());
-  if (auto written = member::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
+  if (auto written = datadir::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
     return fail(written.error());
   }
   return started;
 }
 
-TermAt terms_of(log::Log& log) {
-  return [&log](Index index) { return log.term_at(index); };
-}
-
-/// Resets the log to continue after an installed snapshot, if a crash has prevented this before.
-Result<void> follow_snapshot(const Surroundings& surroundings, const Options& options,
-                             const state::Checkpoint& checkpoint, std::unique_ptr<log::Log>& log) {
-  if (!checkpoint.installed) return {};
+/// Resets the log to continue after an installed snapshot, which a crash has prevented before.
+Result<void> follow_snapshot(const Surroundings& surroundings, const Options& options, const state::Applied& applied,
+                             std::unique_ptr<log::Log>& log) {
   const auto& recovered = log->recovered();
-  const state::Applied applied{.index = checkpoint.index, .term = checkpoint.term};
-  const auto anew = must_reset_log(applied, recovered, terms_of(*log));
-  if (!anew) return fail(anew.error());
-  if (!*anew) return {};
   if (recovered.hard_state.term < applied.term) {
     // The snapshot ends with an entry of this term, so the term has begun. This member has not voted in it.
     const log::Log::Write write{raft::HardState{applied.term, NodeId{}}, {}, Index{}};
@@ -190,12 +169,12 @@ Result<void> follow_snapshot(const Surroundings& surroundings, const Options& op
   return {};
 }
 
-Result<Started> start_again(const Surroundings& surroundings, const Options& options, const Commands& commands,
-                            DirectoryLock lock, member::Identity identity) {
+Result<Opened> start_again(const Surroundings& surroundings, const Options& options, const Commands& commands,
+                           DirectoryLock lock, datadir::Identity identity) {
   files::FileSystem& files = surroundings.files;
   if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
   if (auto synced = sync_inherited_files(files, options.data_dir); !synced) return fail(synced.error());
-  Started started{
+  Opened started{
       .lock = std::move(lock), .identity = identity, .log = {}, .directory = {}, .store = {}, .restored = {}};
   // If this created a log in place of a lost one, the next start would accept it.
   auto log = open_log(surroundings, options, false);
@@ -214,20 +193,19 @@ Result<Started> start_again(const Surroundings& surroundings, const Options& opt
   if (!store) return fail(store.error());
   started.store = std::move(*store);
 
-  if (auto same = check_same_cluster(started.store->applied(), *started.log); !same) return fail(same.error());
-  if (auto followed = follow_snapshot(surroundings, options, started.store->last_checkpoint(), started.log);
-      !followed) {
-    return fail(followed.error());
+  const Fit fit = check_fit(started.store->applied(), started.store->last_checkpoint().installed, *started.log);
+  if (fit.finding) return fail(fit.finding->error);
+  if (fit.resets_log) {
+    if (auto followed = follow_snapshot(surroundings, options, started.store->applied(), started.log); !followed)
+      return fail(followed.error());
   }
-  const auto agree = check_against_log(started.store->applied(), started.log->recovered(), terms_of(*started.log));
-  if (!agree) return fail(agree.error());
   // An interrupted compaction may have filled the disk. Otherwise, this waits until the start has succeeded.
   if (!check_room_to_start(options.data_dir) ||
       !files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes)) {
     if (auto tidied = remove_other_databases(files, options, started); !tidied) return fail(tidied.error());
   }
-  member::begin_run(started.identity, surroundings.session);
-  if (auto written = member::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
+  datadir::begin_run(started.identity, surroundings.session);
+  if (auto written = datadir::write_identity(files, identity_path(options.data_dir), started.identity); !written) {
     return fail(written.error());
   }
   return started;
@@ -260,136 +238,6 @@ Result<raft::Restored> restore(const state::Applied& applied, log::Log& log) {
 
 }  // namespace
 
-/// Creates the directory and the missing ones above it, and syncs each one's parent, because a power loss must not take
-/// away a directory that held acknowledged commands. This includes the lowest existing one, because a killed start may
-/// have created it without making it durable. It cannot have done so if this user cannot write to the parent.
-Result<void> make_durably(files::FileSystem& files, const std::filesystem::path& data_dir) {
-  std::error_code code;
-  auto directory = std::filesystem::absolute(data_dir, code).lexically_normal();
-  if (!directory.has_filename()) directory = directory.parent_path();  // "data/" is the same directory as "data"
-  std::vector<std::filesystem::path> missing;
-  auto lowest = directory;
-  for (;; lowest = lowest.parent_path()) {
-    const auto exists = files.exists(lowest);
-    if (!exists) return fail(exists.error());
-    if (*exists) break;
-    missing.push_back(lowest);
-  }
-  if (const auto parent = lowest.parent_path(); parent != lowest && ::access(parent.c_str(), W_OK) == 0) {
-    if (auto synced = files.sync_directory(parent.string()); !synced) return synced;
-  }
-  for (auto path = missing.rbegin(); path != missing.rend(); ++path) {
-    if (auto made = files.make_directory(path->string()); !made) return made;
-    if (auto synced = files.sync_directory(path->parent_path().string()); !synced) return synced;
-  }
-  return {};
-}
-
-std::string identity_path(const std::filesystem::path& data_dir) {
-  return data_dir / "node";
-}
-
-std::string log_path(const std::filesystem::path& data_dir) {
-  return data_dir / "log";
-}
-
-std::string state_path(const std::filesystem::path& data_dir) {
-  return data_dir / "state";
-}
-
-Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir) {
-  if (auto removable = state::Directory::check_removable(data_dir, files); !removable) return removable;
-  const auto exists = files.exists(log_path(data_dir));
-  if (!exists) return fail(exists.error());
-  if (!*exists) return {};
-  const auto chain = log::walk(files, {.directory = log_path(data_dir)});
-  if (!chain) return fail(chain.error());
-  if (chain->map.last_index() > Index{1}) return without_identity(data_dir, "a log");
-  return {};
-}
-
-Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& data_dir) {
-  constexpr std::string_view relink =
-      ". But if the directory has exactly one state.N, only the link is lost, and `ln -s state.N state` repairs it";
-  for (const std::string& part : {log_path(data_dir), state_path(data_dir)}) {
-    const auto exists = files.exists(part);
-    if (!exists) return fail(exists.error());
-    if (*exists) continue;
-    return fail(Errc::damaged,
-                fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}",
-                            part, replace_directory, part == log_path(data_dir) ? std::string_view() : relink));
-  }
-  return {};
-}
-
-Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
-  if (recovered.blocks > 0) return {};
-  return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
-                                         "could vote twice. To continue, {}",
-                                         log_path(data_dir), replace_directory));
-}
-
-std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
-  if (!recovered.garbled_synced) return std::nullopt;
-  return fmt::format(
-      "{} has a wrong checksum, so it is unknown whether the log is complete. The log ends with entry {}{}. If this "
-      "member acknowledged later entries, it has lost them. Check the disk and the newest data",
-      log::synced_position_path(log_path(data_dir)), recovered.last_index.value,
-      recovered.torn_tail ? ", before an incomplete block" : "");
-}
-
-Result<bool> must_reset_log(const state::Applied& applied, const log::Log::Recovered& recovered,
-                            const TermAt& term_at) {
-  const bool begins_there = recovered.first_index == applied.index.next();
-  const bool held = applied.index >= recovered.first_index && applied.index <= recovered.last_index;
-  if (begins_there) return false;
-  if (held) {
-    const auto term = term_at(applied.index);
-    if (!term) return fail(term.error());
-    if (*term == applied.term) return false;
-  }
-  if (recovered.commit_index > applied.index) {
-    return fail(Errc::damaged, fmt::format("the log says that entry {} is committed, but the installed snapshot ends "
-                                           "at {} with another term than the log has there",
-                                           recovered.commit_index.value, applied.index.value));
-  }
-  return true;
-}
-
-Result<void> check_against_log(const state::Applied& applied, const log::Log::Recovered& recovered,
-                               const TermAt& term_at) {
-  const auto damaged = [&](const std::string& what) {
-    return fail(Errc::damaged, fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}",
-                                           applied.index.value, applied.term.value, what, replace_directory));
-  };
-  if (applied.term > recovered.hard_state.term) {
-    return damaged(fmt::format("knows only term {}", recovered.hard_state.term.value));
-  }
-  if (applied.index > recovered.last_index) return damaged(fmt::format("ends at {}", recovered.last_index.value));
-  if (applied.index.next() < recovered.first_index) {
-    return damaged(fmt::format("begins at {}", recovered.first_index.value));
-  }
-  if (applied.index >= recovered.first_index && applied.index) {
-    const auto term = term_at(applied.index);
-    if (!term) return fail(term.error());
-    if (*term != applied.term) return damaged(fmt::format("has term {} there", term->value));
-  }
-  return {};
-}
-
-Result<void> keep_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir, const std::string& why) {
-  return files::write_file_durably(files, data_dir / "rolled_back", why);
-}
-
-Result<void> check_rolled_back(files::FileSystem& files, const std::filesystem::path& data_dir) {
-  const auto why = files::read_file(files, data_dir / "rolled_back");
-  if (why)
-    return fail(Errc::rolled_back, fmt::format("{}: {}", data_dir.string(),
-                                               why->empty() ? "its file `rolled_back` forbids a start" : *why));
-  if (why.error() == Errc::not_found) return {};
-  return fail(why.error());
-}
-
 Result<void> make_only_voter(const Surroundings& surroundings, const std::filesystem::path& data_dir, Identity identity,
                              std::uint64_t time) {
   Options options;
@@ -398,8 +246,12 @@ Result<void> make_only_voter(const Surroundings& surroundings, const std::filesy
   if (!checkpoint) return fail(checkpoint.error());
   auto log = open_log(surroundings, options);
   if (!log) return fail(log.error());
-  if (*checkpoint) {
-    if (auto followed = follow_snapshot(surroundings, options, **checkpoint, *log); !followed) return followed;
+  if (*checkpoint && (*checkpoint)->installed) {
+    const state::Applied applied{.index = (*checkpoint)->index, .term = (*checkpoint)->term};
+    const auto anew = must_reset_log(applied, **log);
+    if (!anew) return fail(anew.error());
+    if (auto followed = *anew ? follow_snapshot(surroundings, options, applied, *log) : Result<void>(); !followed)
+      return followed;
   }
   Random random(surroundings.random);
   if (!identity.node_id) identity.node_id = NodeId{draw_id(random)};
@@ -408,55 +260,10 @@ Result<void> make_only_voter(const Surroundings& surroundings, const std::filesy
   return write_identity(surroundings.files, identity_path(data_dir), identity);
 }
 
-Error removed(const std::filesystem::path& data_dir) {
-  return {Errc::removed,
-          fmt::format("the member of {} was removed from its cluster. {}", data_dir.string(), after_removal)};
-}
-
-namespace {
-
-/// The newest configuration in the log, committed or not.
-raft::Configuration newest_configuration(const Started& started) {
-  raft::Configuration newest = started.restored.configuration;
-  for (const raft::Entry& entry : started.restored.entries) {
-    if (entry.type != raft::EntryType::configuration) continue;
-    if (auto decoded = raft::decode_configuration(entry.payload.view())) newest = std::move(*decoded);
-  }
-  return newest;
-}
-
-}  // namespace
-
-std::string damaged_database(const Error& damage) {
-  return fmt::format("the database of this member is damaged ({})", damage.message());
-}
-
-Error outvoted_alone(const std::filesystem::path& data_dir) {
-  return {Errc::diverged,
-          fmt::format(
-              "{0}, and no other voter can repair it. Nothing was changed. If other members, even removed "
-              "ones, still have their directories, run `flotilla recover` with all directories, including this one. "
-              "Otherwise, rebuild the data with the right program: "
-              "`flotilla replay {1} NEW --accept-changed-replay`, adding `--backup FILE` if the log was "
-              "trimmed. If that is impossible, `flotilla recover --salvage {1}` keeps the wrong data",
-              outvoted_before, data_dir.string())};
-}
-
-Error start_old_program(const Error& unknown) {
-  return {Errc::unknown_command,
-          fmt::format("{}. Nothing is lost: start the program that ran here before. When it has closed the "
-                      "database, this program can open it, too",
-                      unknown.message())};
-}
-
-bool alone(const Started& started) {
-  return newest_configuration(started).ids() == std::vector<NodeId>{started.identity.node_id};
-}
-
 namespace {
 
 /// Returns whether the member waits for a copy, because its data is damaged or was outvoted. No command may run on it.
-Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, Started& started) {
+Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, Opened& started) {
   const auto damage = started.store->damage();
   const auto outvoted = files.exists(state::divergence_marker(started.directory->path()));
   if (!outvoted) return fail(outvoted.error());
@@ -466,7 +273,7 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   started.restored = std::move(*restored);
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
   if (damage) started.store->record_damage(*damage);  // the next start may not verify a file of this size
-  if (!newest_configuration(started).has_other_voters(started.identity.node_id)) {
+  if (!started.newest_configuration().has_other_voters(started.identity.node_id)) {
     if (damage) return fail(state::with_advice(*damage, started.directory->path()));
     return fail(outvoted_alone(options.data_dir));
   }
@@ -476,9 +283,9 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
 }
 
 /// A member tells the others its new address. If that is only the default, they would lose the one that they can reach.
-Result<void> check_address(const Options& options, const Started& started) {
+Result<void> check_address(const Options& options, const Opened& started) {
   const Address& wanted = options.advertise.empty() ? options.listen : options.advertise;
-  const raft::Configuration members = newest_configuration(started);
+  const raft::Configuration members = started.newest_configuration();
   const MemberInfo* const own = members.find(started.identity.node_id);
   if (own == nullptr || own->address.empty() || !members.has_other_voters(own->id) || !net::is_loopback(wanted))
     return {};
@@ -494,7 +301,7 @@ Result<void> check_address(const Options& options, const Started& started) {
 }
 
 /// Must come before the first command runs, because that may end the process.
-Result<void> set_safeguards(const Surroundings& surroundings, const Options& options, Started& started) {
+Result<void> set_safeguards(const Surroundings& surroundings, const Options& options, Opened& started) {
   files::FileSystem& files = surroundings.files;
   const Index checkpoint = started.store->applied().index;
   auto skipped = skip_at_start(files, options, *started.log, checkpoint);
@@ -507,16 +314,14 @@ Result<void> set_safeguards(const Surroundings& surroundings, const Options& opt
   return {};
 }
 
-Result<Started> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
+Result<Opened> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
   if (auto apart = check_not_nested(options.data_dir); !apart) return fail(apart.error());
   if (auto made = make_durably(files, options.data_dir); !made) return fail(made.error());
   auto lock = DirectoryLock::take(options.data_dir, files);
   if (!lock) return fail(lock.error());
-  if (auto trusted = check_rolled_back(files, options.data_dir); !trusted) return fail(trusted.error());
-  for (const std::string_view verb : {"recover", "restore", "replay"}) {
-    if (auto finished = check_finished(files, options.data_dir, verb); !finished) return fail(finished.error());
-  }
+  if (const auto findings = check_markers(files, options.data_dir); !findings.empty())
+    return fail(findings.front().error);
   const auto identity = read_or_convert_identity(files, options, commands);
   if (!identity && !(identity.error() == Errc::not_found)) return fail(identity.error());
   if (identity && options.bootstrap) {
@@ -554,14 +359,14 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
     started->restored = std::move(*restored);
     if (needs_copy) {
       const bool diverged = done.error() == Errc::diverged;
-      if (!newest_configuration(*started).has_other_voters(started->identity.node_id)) {
+      if (!started->newest_configuration().has_other_voters(started->identity.node_id)) {
         return fail(diverged ? done.error() : start_old_program(done.error()));
       }
       started->store->fence(diverged ? Errc::diverged : Errc::unknown_command);
       started->needs_copy = done.error();
       return started;
     }
-    if (started->restored.entries.empty() || !alone(*started)) return started;
+    if (started->restored.entries.empty() || !started->is_alone()) return started;
     last = recovered.last_index;  // the whole log of an only voter is committed
   }
 }
@@ -569,7 +374,7 @@ Result<Started> start_member(const Surroundings& surroundings, const Options& op
 /// The commands in the log were accepted, so they get a larger map if they need one. A database that has used up most of
 /// its reserve gets a new one, because removing data needs room too. Options::map_size still decides which commands are
 /// accepted.
-Result<Started> start_with_room(const Surroundings& surroundings, const Options& options, const Commands& commands) {
+Result<Opened> start_with_room(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   Options roomy = options;
   if (auto started = start_member(surroundings, options, commands)) {
     roomy.map_size = started->store->contents_bytes();
@@ -588,14 +393,14 @@ Result<Started> start_with_room(const Surroundings& surroundings, const Options&
 
 }  // namespace
 
-Result<Started> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
+Result<DataDir> start(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   auto started = start_with_room(surroundings, options, commands);
   if (started) {
     if (auto reachable = check_address(options, *started); !reachable) return fail(reachable.error());
     if (auto tidied = remove_other_databases(surroundings.files, options, *started); !tidied)
       return fail(tidied.error());
     warn_about_other_databases(surroundings.files, options, *started);
-    return started;
+    return DataDir(surroundings.files, options, std::move(*started));
   }
   if (started.error() == Errc::map_full) {
     return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
@@ -606,9 +411,9 @@ Result<Started> start(const Surroundings& surroundings, const Options& options, 
     return fail(state::Directory::with_other_database(started.error(), options.data_dir, surroundings.files));
   // A lack of file descriptors or memory has the same code.
   const auto room = check_room_to_start(options.data_dir);
-  if (room) return started;
+  if (room) return fail(started.error());
   const Error full(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()));
   return fail(with_room_of_others(full, surroundings.files, options.data_dir));
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::datadir

@@ -57,7 +57,7 @@ CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t t
 }
 
 /// Runs the command of `entry` on the database as it was before.
-Result<CommandEffect> effect_of(member::History& history, const raft::Entry& entry,
+Result<CommandEffect> effect_of(repair::History& history, const raft::Entry& entry,
                                 const state::CommandPayload& payload, const Commands& commands) {
   const auto scratch = ScratchDirectory::make();
   if (!scratch) return fail(scratch.error());
@@ -77,7 +77,7 @@ Result<CommandEffect> effect_of(member::History& history, const raft::Entry& ent
   }
   const auto remembered = (*store)->remembered(payload.call.session);
   auto outcomes = (*store)->apply({&entry, 1});
-  if (!outcomes) return fail(member::with_command_advice(outcomes.error()));
+  if (!outcomes) return fail(repair::with_command_advice(outcomes.error()));
   CommandEffect effect{.result = std::move(outcomes->front().result), .writes = std::move(writes)};
   if (!ran) effect.run = why_not(payload, entry.time, remembered, effect.result);
   if (!effect.result && effect.result.error().message() == state::skipped_error(payload.name, entry.index).message()) {
@@ -87,7 +87,7 @@ Result<CommandEffect> effect_of(member::History& history, const raft::Entry& ent
   return effect;
 }
 
-Result<void> explain_command(member::History& history, const raft::Entry& entry, const Commands& commands,
+Result<void> explain_command(repair::History& history, const raft::Entry& entry, const Commands& commands,
                              Explanation& explained) {
   const auto payload = state::decode_command(entry.payload.view());
   if (!payload) return fail(Errc::damaged, fmt::format("command entry {} is malformed", entry.index.value));
@@ -105,7 +105,7 @@ Result<Explanation> explain_here(const ReplayOptions& options, Index index, cons
   ReplayOptions before = options;
   before.last_index = index.previous();
   before.last_time.reset();
-  auto history = member::History::open(before);
+  auto history = repair::History::open(before);
   if (!history) return fail(history.error());
   const auto entry = (*history)->entry(index);
   if (!entry) return fail(entry.error());

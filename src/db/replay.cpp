@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "datadir/start.hpp"
 #include "db/option_checks.hpp"
 #include "db/replay_thread.hpp"
 #include "repair/history.hpp"
@@ -18,7 +19,7 @@ LogTime log_time(std::uint64_t microseconds) {
 }
 
 /// Makes the database in `directory`, so that a new log can begin after it.
-Result<Replayed> make_database(member::History& history, const std::filesystem::path& directory,
+Result<Replayed> make_database(repair::History& history, const std::filesystem::path& directory,
                                const Commands& commands, std::size_t map_size) {
   auto store = history.replay(directory, commands, true);
   if (!store) return fail(store.error());
@@ -49,7 +50,7 @@ Result<Replayed> make_database(member::History& history, const std::filesystem::
 Result<Replayed> replay_here(const ReplayOptions& options, const Commands& commands) {
   if (auto valid = commands.check(); !valid) return fail(valid.error());
   if (options.new_dir.empty()) return fail(Errc::invalid_argument, "ReplayOptions::new_dir is not set");
-  auto history = member::History::open(options);
+  auto history = repair::History::open(options);
   if (!history) return fail(history.error());
   if (db::is_inside(options.new_dir, options.member_dir)) {
     return fail(Errc::invalid_argument,
@@ -57,9 +58,9 @@ Result<Replayed> replay_here(const ReplayOptions& options, const Commands& comma
                             options.new_dir.string(), options.member_dir.string()));
   }
   std::random_device device;
-  const member::Surroundings surroundings{.files = files::posix_file_system(),
-                                          .random = (std::uint64_t{device()} << 32) | device(),
-                                          .prepare_ahead = false};
+  const datadir::Surroundings surroundings{.files = files::posix_file_system(),
+                                           .random = (std::uint64_t{device()} << 32) | device(),
+                                           .prepare_ahead = false};
   Replayed replayed;
   const auto make = [&](const std::filesystem::path& directory) -> Result<std::uint64_t> {
     auto made = make_database(**history, directory, commands, options.map_size);
@@ -67,7 +68,7 @@ Result<Replayed> replay_here(const ReplayOptions& options, const Commands& comma
     replayed = *made;
     return static_cast<std::uint64_t>(replayed.time.time_since_epoch().count());
   };
-  if (auto made = member::make_cluster(surroundings, options.new_dir, "replay", make); !made) return fail(made.error());
+  if (auto made = repair::make_cluster(surroundings, options.new_dir, "replay", make); !made) return fail(made.error());
   return replayed;
 }
 

@@ -7,30 +7,30 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "datadir/lost_files.hpp"
+#include "datadir/data_dir.hpp"
 #include "net/wire/address.hpp"
 
 namespace flotilla::member {
 
-Result<std::unique_ptr<Member>> Member::open(const Surroundings& surroundings, Options options,
+Result<std::unique_ptr<Member>> Member::open(const datadir::Surroundings& surroundings, Options options,
                                              const Commands& commands) {
   std::sort(options.cluster.begin(), options.cluster.end());
-  auto started = member::start(surroundings, options, commands);
+  auto started = datadir::start(surroundings, options, commands);
   if (!started) return fail(started.error());
-  if (options.listen.empty() && !alone(*started)) {
+  if (options.listen.empty() && !started->is_alone()) {
     return fail(Errc::invalid_argument, "this member belongs to a cluster: set Options::listen to its address");
   }
-  return std::unique_ptr<Member>(new Member(surroundings, std::move(options), std::move(*started)));
+  return std::unique_ptr<Member>(new Member(std::move(options), std::move(*started)));
 }
 
-Member::Member(const Surroundings& surroundings, Options options, Started started)
+Member::Member(Options options, datadir::DataDir data_dir)
     : options_(std::move(options)),
-      surroundings_(surroundings),
-      started_(std::move(started)),
-      committed_at_start_(
-          started_.needs_copy ? Index{} : std::max(started_.restored.commit_index, started_.restored.applied_index)),
-      command_names_(started_.store->command_names()),
-      calls_(started_.identity.sessions.front(), options_) {}
+      data_dir_(std::move(data_dir)),
+      committed_at_start_(data_dir_.needs_copy()
+                              ? Index{}
+                              : std::max(data_dir_.restored().commit_index, data_dir_.restored().applied_index)),
+      command_names_(data_dir_.store().command_names()),
+      calls_(data_dir_.identity().sessions.front(), options_) {}
 
 Member::~Member() = default;
 
@@ -41,8 +41,7 @@ Result<void> Member::start(const Platform& platform) {
   if (!options_.listen.empty()) {
     if (auto listening = platform.mux.listen(options_.listen); !listening) {
       // No other member has seen this run, so the next start need not know of it.
-      forget_run(started_.identity);
-      const auto kept = write_identity(surroundings_.files, identity_path(options_.data_dir), started_.identity);
+      const auto kept = data_dir_.forget_run();
       return kept ? listening : kept;
     }
   }
@@ -52,11 +51,10 @@ Result<void> Member::start(const Platform& platform) {
   const bool is_chosen = wanted.ends_with(":0") && !bound.empty();
   Address address = is_chosen ? std::string(net::host_of(wanted)) + bound.substr(bound.rfind(':')) : wanted;
   subscriptions_ = std::make_unique<Subscriptions>(
-      platform.loop, platform.apply, platform.feed, *started_.store, [this] { return assembly_->cluster_id(); },
+      platform.loop, platform.apply, platform.feed, data_dir_.store(), [this] { return assembly_->cluster_id(); },
       [this](auto done) { barrier(std::move(done), {}); }, options_.durability != Durability::every_commit,
       options_.log_sink);
-  assembly_ = std::make_unique<Assembly>(options_, platform, Assembly::Storage{surroundings_.files, started_, calls_},
-                                         std::move(address));
+  assembly_ = std::make_unique<Assembly>(options_, platform, data_dir_, calls_, std::move(address));
   assembly_->start();
   return {};
 }
@@ -84,81 +82,10 @@ Member::Last Member::last() const {
 Result<void> Member::close() {
   if (assembly_) assembly_->loop_ended();
   calls_.refuse_new(Error(Errc::shutting_down, "the database was closed"));  // replaces an earlier reason
-  const std::optional<Error> fault = last().status.fault;
-  if (!fault) protect_log();
-  Result<void> synced = sync_acknowledged();
-  if (auto checked = fault ? Result<void>() : check_files(); !checked) synced = std::move(checked);
-  if (started_.lost_log) started_.log.reset();  // gives the space of removed segments back, which a full disk needs
-  if (!save_lost_files(surroundings_.files, started_, options_)) {
-    const Error lost(Errc::io_error,
-                     fmt::format("files of {0} were removed while this member was running. Before you start it again, "
-                                 "read its last messages, and run `flotilla doctor {0}`",
-                                 options_.data_dir.string()));
-    if (!fault && synced) synced = fail(lost);  // otherwise, the cause is already known
-  } else if (!started_.lost_log) {
-    take_last_checkpoint(fault);
-  }
-  started_.store->close();
+  Result<void> synced = data_dir_.close(last().status.fault);
   subscriptions_.reset();  // destroys the handlers
-  started_.log.reset();
-  started_.lock.reset();
+  data_dir_.release();
   return synced;
-}
-
-/// Notices what has happened to the files since the last regular check. A lost log only sets `lost_log`, because
-/// close() must still save the database before it reports that.
-Result<void> Member::check_files() {
-  const auto report = [this](const Error& error) {
-    log_line(options_.log_sink, LogLevel::error, "{}", error.message());
-    return fail(error);
-  };
-  if (const auto other = find_other_directory(surroundings_.files, options_.data_dir)) return report(*other);
-  if (const auto checked = started_.log->check_files(); !checked) {
-    started_.lost_log = checked.error() == Errc::not_found;
-    const Error why = Space::find_gone(surroundings_.files, options_.data_dir).value_or(log_fault(checked.error()));
-    if (started_.lost_log) report(why);
-  }
-  if (started_.store->file_state() != state::FileState::replaced) return {};
-  return report({Errc::io_error,
-                 fmt::format("the database in {} was replaced by a copy while this member was running. The copy may "
-                             "lack acknowledged commands, so put the original back before you start the member",
-                             options_.data_dir.string())});
-}
-
-Result<void> Member::sync_acknowledged() {
-  // If the log is lost, a checkpoint saves the commands instead.
-  if (options_.durability == Durability::every_commit || started_.lost_log) return {};
-  const auto synced = started_.log->sync();
-  if (synced) return {};
-  const Error error(synced.error().code(),
-                    fmt::format("the database is closed, but the commands since its last sync may be lost: {}",
-                                synced.error().message()));
-  log_line(options_.log_sink, LogLevel::error, "{}", error.message());
-  return fail(error);
-}
-
-/// Writes an empty block after the last group, as LogUpkeep does for an idle log. If that fails, the log ends as after
-/// a crash.
-void Member::protect_log() {
-  const state::Applied& applied = started_.store->applied();
-  started_.log->applied(applied.term, {applied.index, applied.digest});
-  const log::Log::Write nothing{std::nullopt, {}, started_.log->recovered().commit_index};
-  static_cast<void>(started_.log->append({&nothing, 1}));
-}
-
-void Member::take_last_checkpoint(const std::optional<Error>& fault) {
-  // A file that was written again is a copy, which no later commit reaches.
-  if (started_.store->file_state() != state::FileState::in_place) return;
-  if ((fault && *fault != Errc::removed) || started_.store->fenced()) return;
-  if (!started_.log->sync()) return;     // the checkpoint would be ahead of the log
-  if (started_.store->damage()) return;  // the last checkpoint may still be sound
-  const state::Checkpoint last = started_.store->last_checkpoint();
-  if (last.index == started_.store->applied_index() && last.copy == 0) return;
-  if (auto done = started_.store->checkpoint(); !done) {
-    log_line(options_.log_sink, LogLevel::warning,
-             "no checkpoint was taken when the database was closed, so the next start replays the log: {}",
-             done.error().message());
-  }
 }
 
 // ---- functions for all threads ----
@@ -251,11 +178,11 @@ void Member::compact(std::function<void(Result<void>)> done) {
 
 void Member::backup(std::filesystem::path path, std::function<void(Result<void>)> done, files::Cancelled cancelled) {
   ask(std::move(done), [this, path = std::move(path), cancelled = std::move(cancelled)](auto then) {
-    if (!started_.store->applied_index()) {
+    if (!data_dir_.store().applied_index()) {
       return then(fail(Errc::not_found, "this member has no data yet, so no backup was made. Back up another member"));
     }
-    bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = started_.identity.cluster_id] {
-      then(started_.store->backup(path, cluster_id, options_.disk_reserve_bytes, cancelled));
+    bulk_->post([this, path, cancelled, then = std::move(then), cluster_id = data_dir_.identity().cluster_id] {
+      then(data_dir_.store().backup(path, cluster_id, options_.disk_reserve_bytes, cancelled));
     });
   });
 }

@@ -20,6 +20,7 @@
 #include <string_view>
 #include <vector>
 
+#include "datadir/data_dir.hpp"
 #include "datadir/start.hpp"
 #include "flotilla/db.hpp"
 #include "member/apply/calls.hpp"
@@ -34,7 +35,7 @@ class Member {
  public:
   /// Opens or creates Options::data_dir, and applies the committed entries that follow the database's checkpoint.
   /// Blocks.
-  static Result<std::unique_ptr<Member>> open(const Surroundings& surroundings, Options options,
+  static Result<std::unique_ptr<Member>> open(const datadir::Surroundings& surroundings, Options options,
                                               const Commands& commands);
   ~Member();
   Member(const Member&) = delete;
@@ -78,8 +79,8 @@ class Member {
   Subscription subscribe(Subscribe wanted, FeedHandler handler) {
     return Subscription(subscriptions_->add(std::move(wanted), std::move(handler)));
   }
-  [[nodiscard]] Result<ReadTxn> read() { return started_.store->read(); }
-  std::uint64_t applied_time() const { return started_.store->applied_time(); }
+  [[nodiscard]] Result<ReadTxn> read() { return data_dir_.store().read(); }
+  std::uint64_t applied_time() const { return data_dir_.store().applied_time(); }
 
   /// See Applier::read_at().
   void read_at(Index index, std::function<void(Result<ReadTxn>)> done) { assembly_->read_at(index, std::move(done)); }
@@ -95,27 +96,22 @@ class Member {
   /// member first needs another database.
   Index committed_at_start() const { return committed_at_start_; }
   /// For tests that check a member from outside: its files, and its consensus core.
-  const Started& storage() const { return started_; }
+  const datadir::DataDir& storage() const { return data_dir_; }
   const raft::Core& core() const { return assembly_->core(); }
   std::uint64_t session() const { return calls_.session(); }
   std::size_t pending_calls() const { return calls_.size(); }
 
  private:
-  Member(const Surroundings& surroundings, Options options, Started started);
+  Member(Options options, datadir::DataDir data_dir);
 
   std::optional<Error> refuse(std::string_view name, std::span<const std::string_view> args,
                               const state::RequestName& request) const;
   Duration deadline(const CallOptions& call, Duration now) const;
   Address advertised() const;
   void ask(std::function<void(Result<void>)> done, std::function<void(std::function<void(Result<void>)>)> begin);
-  Result<void> check_files();
-  Result<void> sync_acknowledged();
-  void protect_log();
-  void take_last_checkpoint(const std::optional<Error>& fault);
 
   const Options options_;
-  const Surroundings surroundings_;
-  Started started_;
+  datadir::DataDir data_dir_;
   const Index committed_at_start_;
   const std::vector<std::string> command_names_;  ///< sorted
   Calls calls_;

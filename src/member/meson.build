@@ -1,4 +1,4 @@
-member_sources = files('assembly.cpp', 'member.cpp')
+member_sources = files('assembly.cpp', 'member.cpp', 'routes.cpp')
 foreach folder : ['driver', 'apply', 'feed', 'report', 'cluster', 'storage', 'leader', 'requests', 'faults']
   subdir(folder)
 endforeach

@@ -12,16 +12,12 @@
 #include "convert/convert.hpp"
 #include "convert/old_database.hpp"
 #include "convert/old_log.hpp"
+#include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/other_databases.hpp"
+#include "datadir/plan.hpp"
 #include "datadir/read_only_files.hpp"
-#include "datadir/replay.hpp"
 #include "datadir/skip.hpp"
-#include "datadir/skipped_file.hpp"
-#include "datadir/start.hpp"
-#include "member/cluster/runs.hpp"
-#include "member/cluster/second_cluster.hpp"
-#include "member/storage/space.hpp"
 #include "raft/configuration.hpp"
 #include "repair/salvage.hpp"
 #include "state/checkpoints/directory.hpp"
@@ -29,7 +25,7 @@
 #include "state/lmdb/lock_file.hpp"
 #include "state/store.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 constexpr std::size_t read_bytes = 16u << 20;
@@ -47,7 +43,7 @@ class Examiner {
 
  private:
   void look() {
-    if (auto apart = check_not_nested(dir()); !apart) return problem("directory", apart.error());
+    if (auto apart = datadir::check_not_nested(dir()); !apart) return problem("directory", apart.error());
     std::error_code code;
     if (std::filesystem::is_regular_file(dir(), code)) {
       return problem(
@@ -60,27 +56,26 @@ class Examiner {
           "directory",
           {Errc::not_found, fmt::format("{} does not exist or is not a directory; check the path", dir().string())});
     }
-    const auto lock = DirectoryLock::share(dir());
+    const auto lock = datadir::DirectoryLock::share(dir());
     found_.locked = lock.has_value();
     if (!lock && lock.error() == Errc::in_use) {
       found_.live = true;
-      found_.holder = DirectoryLock::holder(dir());
+      found_.holder = datadir::DirectoryLock::holder(dir());
     } else if (!lock && !(lock.error() == Errc::not_found)) {
       return problem("directory", lock.error());
     }
-    for (const std::string_view verb : {"restore", "replay"}) {
-      if (auto finished = check_finished(files_, dir(), verb); !finished) return problem("directory", finished.error());
-    }
-    auto identity = member::read_identity(files_, identity_path(dir()));
+    markers_ = datadir::check_markers(files_, dir());
+    if (report(datadir::Finding::Check::creation)) return;
+    auto identity = datadir::read_identity(files_, datadir::identity_path(dir()));
     if (!identity) old_ = convert::read_old_identity(files_, dir()).value_or(std::nullopt);
     if (old_ && (found_.live || options_.for_recovery)) return problem("identity", identity.error());
-    if (old_) identity = Identity{old_->cluster_id, old_->node_id, old_->incarnation, {}};
+    if (old_) identity = datadir::Identity{old_->cluster_id, old_->node_id, old_->incarnation, {}};
     if (identity) found_.identity = *identity;
     if (old_ && old_->is_decided) return then("finishes the conversion from version 0.1.0, which was interrupted");
     if (old_) then("converts the directory from version 0.1.0, which cannot open it afterwards");
     bool none = !identity && identity.error() == Errc::not_found;
     if (!identity && options_.for_recovery && !found_.live &&
-        (none ? !check_unfinished(files_, dir()) : identity.error() == Errc::damaged)) {
+        (none ? !datadir::check_unfinished(files_, dir()) : identity.error() == Errc::damaged)) {
       found_.identity.emplace();
       found_.lacks_identity = true;
       none = false;
@@ -104,17 +99,26 @@ class Examiner {
 
   const std::filesystem::path& dir() const { return found_.directory; }
   void problem(std::string_view part, Error error) { found_.problems.push_back({part, std::move(error)}); }
+  /// Adds what `check` has found among the markers. Returns whether there was anything.
+  bool report(datadir::Finding::Check check, std::string_view part = "directory") {
+    const std::size_t before = found_.problems.size();
+    for (const datadir::Finding& finding : markers_) {
+      if (finding.check == check) problem(part, finding.error);
+    }
+    return found_.problems.size() > before;
+  }
   template <class... Values>
   void then(fmt::format_string<Values...> text, Values&&... values) {
     found_.start.push_back(fmt::format(text, std::forward<Values>(values)...));
   }
 
   log::LogOptions log_options() const {
-    return old_ ? convert::old_log_options(log_path(dir())) : log::LogOptions{.directory = log_path(dir())};
+    return old_ ? convert::old_log_options(datadir::log_path(dir()))
+                : log::LogOptions{.directory = datadir::log_path(dir())};
   }
 
   void list_segments() {
-    auto segments = log::list_segments(files_, log_path(dir()), log_options().layout);
+    auto segments = log::list_segments(files_, datadir::log_path(dir()), log_options().layout);
     if (segments) {
       found_.segments = std::move(*segments);
     } else if (!(segments.error() == Errc::not_found)) {
@@ -124,7 +128,7 @@ class Examiner {
 
   /// Reads only what stays valid while the member runs, and takes no lock that the member needs.
   void look_at_live() {
-    found_.running = state::CommandTrace::read_running(files_, trace_path(dir()));
+    found_.running = state::CommandTrace::read_running(files_, datadir::trace_path(dir()));
     if (!look_at_directory() || !look_at_checkpoint()) return;
     auto content = state::read_live_content(database());
     if (!content) return problem("database", content.error());
@@ -132,19 +136,19 @@ class Examiner {
   }
 
   void look_at_unfinished() {
-    if (auto checked = check_unfinished(files_, dir()); !checked) return problem("directory", checked.error());
-    const bool left = !found_.segments.empty() || std::filesystem::exists(state_path(dir()));
+    if (auto checked = datadir::check_unfinished(files_, dir()); !checked) return problem("directory", checked.error());
+    if (!markers_.empty()) return problem("directory", markers_.front().error);
+    const bool left = !found_.segments.empty() || std::filesystem::exists(datadir::state_path(dir()));
     then("{}creates a new member, because the directory has none yet",
          left ? "removes what an interrupted first start left, and " : "");
   }
 
   void look_at_member() {
-    if (auto trusted = check_rolled_back(files_, dir()); !trusted) return problem("directory", trusted.error());
-    if (auto parts = check_parts(files_, dir()); !parts && !options_.for_recovery) {
+    if (report(datadir::Finding::Check::rolled_back)) return;
+    if (auto parts = datadir::check_parts(files_, dir()); !parts && !options_.for_recovery) {
       return problem("directory", parts.error());
     }
-    if (const auto read = read_expected(files_, dir()); !read) problem("directory", read.error());
-    if (const auto read = read_former_members(files_, dir()); !read) problem("directory", read.error());
+    report(datadir::Finding::Check::marker);
     look_at_log();
     if (!look_at_directory() || !look_at_checkpoint()) return;
     look_at_holder();
@@ -153,23 +157,23 @@ class Examiner {
     if (options_.for_recovery && only_log_is_damaged()) salvage();
     look_at_checksums();
     look_at_commands();
-    if (auto finished = check_finished(files_, dir(), "recover"); !finished) problem("recovery", finished.error());
+    report(datadir::Finding::Check::recovery,
+           "recovery");  // last, because a recovery that is repeated needs all the rest
     if (found_.sound() && files_.exists(state::damage_marker(database())).value_or(false))
       then("may need the option accept_changed_replay, if a command had read the damage that this member has reported");
-    if (auto room = check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
+    if (auto room = datadir::check_room_to_start(dir()); !room) then("may fail: {}", room.error().message());
     if (::access(dir().c_str(), W_OK) != 0 && errno == EROFS)
       then("fails while {} is on a read-only file system", dir().string());
   }
 
   void look_at_commands() {
-    const auto skipped = read_skipped(files_, dir());
-    if (!skipped) return problem("directory", skipped.error());
+    const auto skipped = datadir::read_skipped(files_, dir());
     const Index checkpoint = found_.checkpointed().index;
-    if (!log_ || !log_->read_newest_mark()) return;
+    if (!skipped || !log_ || !log_->read_newest_mark()) return;
     for (const state::EntryId& id : *skipped) {
-      if (id.index > checkpoint) then("{}", effect_of_skip(id, *log_, checkpoint));
+      if (id.index > checkpoint) then("{}", datadir::effect_of_skip(id, *log_, checkpoint));
     }
-    found_.interruption = find_interruption(files_, dir(), *log_, checkpoint, *skipped);
+    found_.interruption = datadir::find_interruption(files_, dir(), *log_, checkpoint, *skipped);
   }
 
   void look_at_log() {
@@ -180,8 +184,8 @@ class Examiner {
     log_ = log::Log::read_only(files_, options, *chain);
     found_.log = log_->recovered();
     found_.lacks_synced = chain->lacks_synced;
-    if (auto held = check_not_emptied(*found_.log, dir()); !held) problem("log", held.error());
-    if (const auto doubt = doubt_about(*found_.log, dir())) then("warns: {}", *doubt);
+    if (auto held = datadir::check_not_emptied(*found_.log, dir()); !held) problem("log", held.error());
+    if (const auto doubt = datadir::doubt_about(*found_.log, dir())) then("warns: {}", *doubt);
     if (!chain->torn) return;
     const bool some = !chain->segments.empty();
     const std::uint64_t segment = some ? chain->segments.back().id : chain->dead.front().id;
@@ -204,10 +208,11 @@ class Examiner {
       problem("directory", linked.error());
       return false;
     }
-    for (const std::string& warning : warnings_about_kept(files_, dir())) then("warns: {}", warning);
+    for (const std::string& warning : datadir::warnings_about_kept(files_, dir())) then("warns: {}", warning);
     found_.leftovers = std::move(state->leftovers);
     for (const std::string& name : found_.leftovers) {
-      if (const auto kept = found_.log ? name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {
+      if (const auto kept =
+              found_.log ? datadir::name_to_keep(files_, dir() / name, found_.log->last_index) : std::nullopt) {
         then("renames {} to {}, and runs without any of its entries after {}. Were old files copied back?", name, *kept,
              found_.log->last_index.value);
       } else {
@@ -262,8 +267,8 @@ class Examiner {
   void look_at_checksums() {
     if (!options_.for_recovery && found_.diverged && found_.sound() && !found_.has_damaged_tables()) {
       found_.repairs_itself = found_.configuration.has_other_voters(found_.identity->node_id);
-      const Error why =
-          found_.repairs_itself ? Error(Errc::diverged, std::string(outvoted_before)) : outvoted_alone(dir());
+      const Error why = found_.repairs_itself ? Error(Errc::diverged, std::string(datadir::outvoted_before))
+                                              : datadir::outvoted_alone(dir());
       found_.problems.push_back({"database", why, !found_.repairs_itself});
     }
     if (options_.for_recovery || !found_.has_damaged_tables()) return;
@@ -304,25 +309,21 @@ class Examiner {
   /// Checks that log and database belong together, as a start does, and lists the next steps of a start.
   void agree() {
     const state::Applied applied = applied_at_start();
-    const TermAt term_at = [this](Index index) { return log_->term_at(index); };
     if (found_.checkpoint) {
       then("returns the database to its checkpoint at entry {}", applied.index.value);
     } else {
       then("creates a new database, because there is none");
     }
-    if (auto same = check_same_cluster(applied, *log_); !same) return problem("mixed", same.error());
-    if (found_.checkpoint && found_.checkpoint->installed) {
-      const auto anew = must_reset_log(applied, *found_.log, term_at);
-      if (!anew) return problem("log", anew.error());
-      if (*anew) {
-        then("resets the log to continue after entry {}, where the installed snapshot ends", applied.index.value);
-        return finish_without_entries(applied);
-      }
+    const datadir::Fit fit = datadir::check_fit(applied, found_.checkpoint && found_.checkpoint->installed, *log_);
+    if (fit.resets_log) {
+      then("resets the log to continue after entry {}, where the installed snapshot ends", applied.index.value);
+      return finish_without_entries(applied);
     }
-    if (auto checked = check_against_log(applied, *found_.log, term_at); !checked) {
-      const bool has_gap = applied.index.next() < found_.log->first_index;
+    if (fit.finding) {
+      if (fit.finding->check == datadir::Finding::Check::mixed) return problem("mixed", fit.finding->error);
+      const bool has_gap = fit.finding->check == datadir::Finding::Check::gap;
       if (has_gap) found_.log_after_gap = found_.log;
-      return problem(has_gap && !applied.index ? "database" : "log", checked.error());
+      return problem(has_gap && !applied.index ? "database" : "log", fit.finding->error);
     }
     replay(applied);
   }
@@ -353,7 +354,7 @@ class Examiner {
         return problem("log", {Errc::damaged, fmt::format("entry {} is missing in the log", next.value)});
       next = entries->back().index.next();
       found_.last->time = std::max(found_.last->time, entries->back().time);
-      add_runs(found_.runs, *entries);
+      datadir::add_runs(found_.runs, *entries);
       for (const raft::Entry& entry : *entries) {
         if (entry.type == raft::EntryType::configuration) take_configuration(entry, last, newest);
       }
@@ -376,7 +377,7 @@ class Examiner {
     if (found_.content) found_.content->applied.configuration = newest;  // the log may have changed it since
     const NodeId id = found_.identity->node_id;
     if (removed_ || (found_.content && found_.content->removed.contains(id)))
-      return problem("directory", removed(dir()));
+      return problem("directory", datadir::removed(dir()));
     if (found_.has_old_identity()) {
       return then(
           "stops with rolled_back, because the file `node` is older than the data. If a majority of the voters works, "
@@ -386,7 +387,7 @@ class Examiner {
     if (!found_.content) return;  // only the content says which members the cluster has
     if (!found_.identity->cluster_id) {
       then("looks for a cluster to join, because this member belongs to none yet");
-      if (const Address caller = read_expected(files_, dir()).value_or(""); !caller.empty()) {
+      if (const Address caller = datadir::read_expected(files_, dir()).value_or(""); !caller.empty()) {
         then("forms no cluster alone, because the cluster of {0} expects it. Start it with --join {0}", caller);
       }
     } else if (newest.ids() == std::vector<NodeId>{id}) {
@@ -398,7 +399,8 @@ class Examiner {
 
   const ExamineOptions options_;
   Examination found_;
-  mutable ReadOnlyFiles files_;
+  mutable datadir::ReadOnlyFiles files_;
+  std::vector<datadir::Finding> markers_;
   std::unique_ptr<log::Log> log_;
   std::optional<convert::OldIdentity> old_;  ///< set if the directory is of version 0.1.0
   bool removed_ = false;
@@ -410,4 +412,4 @@ Examination examine(const std::filesystem::path& data_dir, const ExamineOptions&
   return Examiner(data_dir, options).run();
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

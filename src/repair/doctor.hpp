@@ -24,7 +24,7 @@
 #include "state/copies/content.hpp"
 #include "state/lmdb/checkpoint.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 struct Examination {
   /// Damage, or another reason why this member must not start.
@@ -47,7 +47,7 @@ struct Examination {
   /// locked, the file does not exist, and a member could have started.
   bool locked = false;
 
-  std::optional<member::Identity> identity;
+  std::optional<datadir::Identity> identity;
   std::vector<log::SegmentStart> segments;
   std::optional<log::Log::Recovered> log;  ///< set if the log is undamaged up to its last durable block
   /// Such a log, if it begins after the end of the database. A salvage cannot use it, but a replay with a backup can.
@@ -79,8 +79,8 @@ struct Examination {
   raft::Configuration configuration;  ///< the newest one that this member has
   std::map<NodeId, state::Run> runs;  ///< the newest run of each member that this one knows
 
-  std::optional<Interruption> interruption;         ///< only for a member that does not run
-  std::optional<state::UnfinishedCommand> running;  ///< only for a live member
+  std::optional<datadir::Interruption> interruption;  ///< only for a member that does not run
+  std::optional<state::UnfinishedCommand> running;    ///< only for a live member
 
   std::vector<std::string> start;  ///< steps of a start, in order; empty for a live member
   std::vector<Problem> problems;
@@ -123,4 +123,4 @@ struct ExamineOptions {
 /// examinations can run at the same time.
 [[nodiscard]] Examination examine(const std::filesystem::path& data_dir, const ExamineOptions& options);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -4,9 +4,10 @@
 
 #include <fmt/format.h>
 
+#include "datadir/identity.hpp"
 #include "services/consensus.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 /// Returns a member that the database of `other` has and that the later database of `newest` has never had.
@@ -32,7 +33,7 @@ Index known_committed(const Examination& found) {
 }
 
 bool lacks_start(const Examination& found, const Examination& other) {
-  const Identity& identity = *found.identity;
+  const datadir::Identity& identity = *found.identity;
   const auto known = other.runs.find(identity.node_id);
   if (&other == &found || identity.sessions.empty() || known == other.runs.end()) return false;
   return !services::follows({identity.incarnation, identity.sessions.front()}, identity.earlier_sessions(),
@@ -68,4 +69,4 @@ std::optional<std::string> find_missing(const Examination& newest, const Examina
   return std::nullopt;
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -7,7 +7,7 @@
 
 #include "repair/doctor.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 /// Returns the last entry that the directory knows to be committed.
 Index known_committed(const Examination& found);
@@ -23,4 +23,4 @@ std::optional<Index> find_fork(const Examination& left, const Examination& right
 /// least as new, so that within one history it would have everything.
 std::optional<std::string> find_missing(const Examination& newest, const Examination& other);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

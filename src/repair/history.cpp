@@ -8,10 +8,11 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/directory_lock.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/layout.hpp"
+#include "datadir/plan.hpp"
 #include "datadir/replay.hpp"
-#include "datadir/skipped_file.hpp"
 #include "log/recovery.hpp"
 #include "repair/restore.hpp"
 #include "state/checkpoints/directory.hpp"
@@ -19,7 +20,7 @@
 #include "state/copies/backup.hpp"
 #include "state/txn/environment.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 constexpr std::size_t history_bytes = 16u << 20;
@@ -72,7 +73,7 @@ Result<void> History::lock() {
     return fail(Errc::not_found,
                 fmt::format("{} does not exist or is not a directory; name the data directory of a member", directory));
   }
-  auto lock = DirectoryLock::share(options_.member_dir);
+  auto lock = datadir::DirectoryLock::share(options_.member_dir);
   if (lock) lock_ = std::move(*lock);
   if (lock || lock.error() == Errc::not_found) return {};  // a copy may lack data/LOCK
   if (lock.error() != Errc::in_use) return fail(lock.error());
@@ -83,12 +84,12 @@ Result<void> History::lock() {
 Result<void> History::read_identity() {
   const std::filesystem::path& directory = options_.member_dir;
   for (const std::string_view verb : {"recover", "restore", "replay"}) {
-    if (auto finished = check_finished(files_, directory, verb); !finished) return finished;
+    if (auto finished = datadir::check_finished(files_, directory, verb); !finished) return finished;
   }
-  auto identity = member::read_identity(files_, identity_path(directory));
+  auto identity = datadir::read_identity(files_, datadir::identity_path(directory));
   // A replay makes a new cluster, so the log is enough.
   const bool is_lost = !identity && (identity.error() == Errc::not_found || identity.error() == Errc::damaged);
-  if (is_lost && files_.exists(log_path(directory)).value_or(false)) return {};
+  if (is_lost && files_.exists(datadir::log_path(directory)).value_or(false)) return {};
   const bool none = identity ? !identity->cluster_id : identity.error() == Errc::not_found;
   if (none) {
     return fail(Errc::invalid_argument,
@@ -100,14 +101,14 @@ Result<void> History::read_identity() {
 }
 
 Result<void> History::read_log() {
-  const log::LogOptions options{.directory = log_path(options_.member_dir)};
+  const log::LogOptions options{.directory = datadir::log_path(options_.member_dir)};
   const auto chain =
       log::walk(files_, options, options_.include_uncertain ? log::SyncedFile::optional : log::SyncedFile::required);
   if (!chain) return fail(chain.error());
   log_ = log::Log::read_only(files_, options, *chain);
   if (auto read = log_->read_newest_mark(); !read && read.error() != Errc::not_found) return read;
   const log::Log::Recovered& recovered = log_->recovered();
-  if (auto held = check_not_emptied(recovered, options_.member_dir); !held) return held;
+  if (auto held = datadir::check_not_emptied(recovered, options_.member_dir); !held) return held;
   wanted_ = recovered.first_index.previous();
   std::uint64_t time = 0;  // as commands see it: it never decreases
   for (Index next = recovered.first_index; next <= recovered.last_index;) {
@@ -183,7 +184,7 @@ Result<void> History::check_continues(Index index, Term term, std::string_view b
 /// A replay of everything must not silently end before the database that the member still has.
 Result<void> History::check_log_is_complete() {
   if (options_.last_index || (options_.last_time && wanted_ < last_index())) return {};
-  const auto checkpoint = state::read_checkpoint(state_path(options_.member_dir), files_);
+  const auto checkpoint = state::read_checkpoint(datadir::state_path(options_.member_dir), files_);
   if (!checkpoint || checkpoint->index <= last_index()) return {};
   return fail(
       Errc::damaged,
@@ -241,9 +242,8 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   const std::string name = fmt::format("the database of {}", options_.member_dir.string());
   if (auto continues = check_continues(base.index, base.term, name); !continues) {
     // The database is then as it should be, but the log is still the one from before the snapshot.
-    const TermAt term_at = [this](Index index) { return log_->term_at(index); };
     const state::Applied applied{.index = base.index, .term = base.term};
-    if (!base.installed || !must_reset_log(applied, log_->recovered(), term_at).value_or(false)) return continues;
+    if (!base.installed || !datadir::must_reset_log(applied, *log_).value_or(false)) return continues;
     return fail(Errc::invalid_argument, fmt::format("the member of {} stopped while it installed a snapshot, so its "
                                                     "log is out of date. Use another member, or start this one first",
                                                     options_.member_dir.string()));
@@ -316,7 +316,7 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
   }
   if (!store) return store;
   if (options_.backup.empty()) {  // make_base() and apply() check a backup
-    if (auto same = check_same_cluster((*store)->applied(), *log_); !same) return fail(same.error());
+    if (auto same = datadir::check_same_cluster((*store)->applied(), *log_); !same) return fail(same.error());
   }
   const auto last = last_wanted((*store)->applied());
   if (!last) return fail(last.error());
@@ -327,9 +327,10 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
 
 /// Makes the same entries fail as on the member, and warns of one that may end this process too.
 Result<void> History::set_skipped(state::Store& store, Index last) {
-  auto skipped = read_skipped(files_, options_.member_dir);
+  auto skipped = datadir::read_skipped(files_, options_.member_dir);
   if (!skipped) return fail(skipped.error());
-  const auto interruption = find_interruption(files_, options_.member_dir, *log_, store.applied().index, *skipped);
+  const auto interruption =
+      datadir::find_interruption(files_, options_.member_dir, *log_, store.applied().index, *skipped);
   // explain() runs the entry after `last`.
   if (interruption && !interruption->was_applied && interruption->command.entry.index <= last.next()) {
     log_line(log_sink_or_default(options_.log_sink), LogLevel::warning, "{}", interruption->text());
@@ -339,7 +340,7 @@ Result<void> History::set_skipped(state::Store& store, Index last) {
 }
 
 Result<void> History::apply(state::Store& store, Index last) {
-  auto applied = member::replay(start_options(options_), store, *log_, last);
+  auto applied = datadir::replay(start_options(options_), store, *log_, last);
   if (!applied && applied.error() == Errc::diverged && !identity_.cluster_id && !options_.backup.empty()) {
     return fail(Errc::diverged, fmt::format("the log does not continue the backup {}. That probably belongs to another "
                                             "cluster. Otherwise, this program has changed a command",
@@ -378,4 +379,4 @@ Result<void> History::confirm(state::Store& store) {
   return {};
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

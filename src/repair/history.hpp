@@ -8,6 +8,7 @@
 #include <string_view>
 #include <vector>
 
+#include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/read_only_files.hpp"
 #include "datadir/start.hpp"
@@ -21,7 +22,7 @@
 #include "state/lmdb/checkpoint.hpp"
 #include "state/store.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 /// Adds to an unknown_command error what to do. Returns other errors as they are.
 Error with_command_advice(const Error& error);
@@ -63,9 +64,9 @@ class History {
   Result<void> apply(state::Store& store, Index last);
 
   const ReplayOptions options_;
-  ReadOnlyFiles files_;
-  std::optional<DirectoryLock> lock_;
-  Identity identity_;  ///< empty if its file is lost
+  datadir::ReadOnlyFiles files_;
+  std::optional<datadir::DirectoryLock> lock_;
+  datadir::Identity identity_;  ///< empty if its file is lost
   std::unique_ptr<log::Log> log_;
   std::optional<raft::Configuration> configuration_;  ///< the newest one in the log
   Index wanted_;                                      ///< the last entry that the options allow
@@ -73,4 +74,4 @@ class History {
   Index committed_;
 };
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -10,17 +10,18 @@
 #include <fmt/ranges.h>
 
 #include "base/advice.hpp"
-#include "datadir/inherited_files.hpp"
+#include "datadir/directory_lock.hpp"
+#include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
+#include "flotilla/cause.hpp"
 #include "log/synced_position.hpp"
-#include "member/cluster/second_cluster.hpp"
 #include "raft/quorum.hpp"
 #include "repair/fork.hpp"
 #include "repair/salvage.hpp"
 #include "state/store.hpp"
 #include "state/txn/environment.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 std::string hex(const ClusterId& id) {
@@ -112,7 +113,8 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
   if (!is_usable(found)) {
     const Error& error = found.problems.front().error;
     std::string text = fmt::format("{} cannot be used", directory);
-    for (const auto& one : found.problems) text += fmt::format(". {}", without_advice(one.error.message()));
+    for (const auto& one : found.problems)
+      text += fmt::format(". {}", detail::cause_of(one.error).before(detail::Cause::unusable_directory));
     if (lacks_database(found)) {
       text += ". " + advice_without_database(found, survivors);
     } else if (error == Errc::io_error) {
@@ -252,9 +254,9 @@ std::string how_to_continue(const std::vector<Examination>& survivors, const raf
 
 /// Makes sure that no member continues from an older log than the chosen one.
 Result<void> mark_superseded(files::FileSystem& files, const Examination& other, const Examination& chosen) {
-  const auto lock = DirectoryLock::take(other.directory, files);
+  const auto lock = datadir::DirectoryLock::take(other.directory, files);
   if (!lock) return fail(lock.error());
-  return keep_rolled_back(
+  return datadir::keep_rolled_back(
       files, other.directory,
       fmt::format("`flotilla recover` chose the member of {} to continue the cluster. Start this "
                   "member with an empty directory: it joins as a new one. Keep this directory until "
@@ -265,7 +267,7 @@ Result<void> mark_superseded(files::FileSystem& files, const Examination& other,
 
 /// Returns in_use if a member has run in the directory since it was examined.
 Result<void> check_unchanged(files::FileSystem& files, const Examination& found) {
-  const auto identity = read_identity(files, identity_path(found.directory));
+  const auto identity = datadir::read_identity(files, datadir::identity_path(found.directory));
   if (!identity) return found.lacks_identity ? Result<void>() : fail(identity.error());
   if (*identity == *found.identity) return {};
   return fail(Errc::in_use, fmt::format("a member has run in {} since it was examined; nothing was changed. Stop all "
@@ -337,10 +339,11 @@ bool may_have_more(const Examination& other, const Examination& chosen) {
   return other.last->term < chosen.last->term && other.last->index > known_committed(chosen);
 }
 
-Result<void> recover(const Surroundings& surroundings, const std::vector<Examination>& survivors, std::size_t chosen) {
+Result<void> recover(const datadir::Surroundings& surroundings, const std::vector<Examination>& survivors,
+                     std::size_t chosen) {
   files::FileSystem& files = surroundings.files;
   const Examination& found = survivors[chosen];
-  const auto lock = DirectoryLock::take(found.directory, files);
+  const auto lock = datadir::DirectoryLock::take(found.directory, files);
   if (!lock) return fail(lock.error());
   if (auto unchanged = check_unchanged(files, found); !unchanged) return unchanged;
   // Marks the others first. Even if this is interrupted, no second member can then be recovered beside the chosen one.
@@ -355,17 +358,18 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
   }
   constexpr std::string_view advice =
       "The interruption has lost nothing. Run `flotilla recover` again, with this directory alone";
-  if (auto begun = begin_change(files, found.directory, "recover", advice); !begun) {
+  if (auto begun = datadir::begin_change(files, found.directory, "recover", advice); !begun) {
     return fail(Error(begun.error().code(),
                       fmt::format("{}. Nothing is lost. Fix the cause, and run `flotilla recover` again, with {} alone",
                                   begun.error().message(), found.directory.string())));
   }
-  if (auto kept = write_former_members(files, found.directory, found.configuration, found.identity->node_id); !kept) {
+  if (auto kept = datadir::write_former_members(files, found.directory, found.configuration, found.identity->node_id);
+      !kept) {
     return kept;
   }
   // Only now, because with this file a log that may be incomplete could otherwise vote in the old cluster.
   if (found.lacks_synced) {
-    if (auto made = log::create_synced_position(files, log_path(found.directory), {}); !made) return made;
+    if (auto made = log::create_synced_position(files, datadir::log_path(found.directory), {}); !made) return made;
   }
   if (found.needs_salvage) {
     if (auto replaced = replace_log(files, found); !replaced) return replaced;
@@ -380,22 +384,24 @@ Result<void> recover(const Surroundings& surroundings, const std::vector<Examina
     if (auto removed = files.remove(state::divergence_marker(database)); !removed) return removed;
     if (auto synced = files.sync_directory(database); !synced) return synced;
   }
-  Identity identity = *found.identity;
+  datadir::Identity identity = *found.identity;
   // The recovery commits the whole log. If that removes this member, its id can never be used again.
   if (!found.lacks_identity && (found.has_old_identity() || !found.configuration.contains(identity.node_id))) {
     identity.node_id = NodeId{surroundings.random | 1};
-    if (auto renamed = write_identity(files, identity_path(found.directory), identity); !renamed) return renamed;
+    if (auto renamed = datadir::write_identity(files, datadir::identity_path(found.directory), identity); !renamed)
+      return renamed;
   }
-  if (auto made = make_only_voter(surroundings, found.directory, identity, found.last->time); !made) return made;
+  if (auto made = datadir::make_only_voter(surroundings, found.directory, identity, found.last->time); !made)
+    return made;
   const std::string decision = fmt::format(
       "`flotilla recover` made this member the only voter of a new cluster, after entry {} (term {}) of cluster {}\n",
       found.last->index.value, found.last->term.value, hex(found.identity->cluster_id));
-  if (auto kept = files::write_file_durably(files, found.directory / "recovered", decision); !kept) return kept;
+  if (auto kept = datadir::write_recovered(files, found.directory, decision); !kept) return kept;
   // The operator may have just moved the directory to this machine.
-  if (auto synced = sync_inherited_files(files, found.directory); !synced) return synced;
+  if (auto synced = datadir::sync_inherited_files(files, found.directory); !synced) return synced;
   if (auto synced = files.sync_directory(found.directory / found.database); !synced) return synced;
-  if (auto synced = make_durably(files, found.directory); !synced) return synced;
-  return end_change(files, found.directory, "recover");
+  if (auto synced = datadir::make_durably(files, found.directory); !synced) return synced;
+  return datadir::end_change(files, found.directory, "recover");
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -8,7 +8,7 @@
 #include "flotilla/error.hpp"
 #include "repair/doctor.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 /// Returns the position of the member whose log can replace those of the others: its last entry has the highest term
 /// and, among these, the highest index (thesis 3.6.1). Changes nothing. Requires: at least one survivor.
@@ -34,7 +34,7 @@ bool may_have_more(const Examination& other, const Examination& chosen);
 /// The file data/recovered then says what was done. First marks the directories of the other
 /// survivors, so that no member starts there. After an interruption, the chosen member is either unchanged, or refuses
 /// to start until recover() is repeated for it alone.
-[[nodiscard]] Result<void> recover(const Surroundings& surroundings, const std::vector<Examination>& survivors,
+[[nodiscard]] Result<void> recover(const datadir::Surroundings& surroundings, const std::vector<Examination>& survivors,
                                    std::size_t chosen);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -5,18 +5,20 @@
 
 #include <fmt/format.h>
 
+#include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 /// Whether make_member() may have created this name in the data directory.
 bool is_own(std::string_view name) {
   if (name.ends_with(".tmp")) name.remove_suffix(4);
   const bool is_database = name.starts_with("state.") && name.find_first_not_of("0123456789", 6) == name.npos;
-  return is_database || name == "state" || name == "state.link" || name == "log" || name == "node";
+  return is_database || name == datadir::state_name || name == "state.link" || name == datadir::log_name ||
+         name == datadir::identity_name;
 }
 
 /// Checks that the directory is missing or empty, or holds only what an interruption of the same verb has left.
@@ -24,10 +26,10 @@ Result<void> check_unused(files::FileSystem& files, const std::filesystem::path&
   auto names = files.list(data_dir);
   if (!names && names.error() == Errc::not_found) return {};
   if (!names) return fail(names.error());
-  const std::string unfinished = std::filesystem::path(unfinished_path(data_dir, verb)).filename();
+  const std::string unfinished = std::filesystem::path(datadir::unfinished_path(data_dir, verb)).filename();
   if (std::erase(*names, unfinished) > 0) std::erase_if(*names, is_own);
   std::erase(*names, unfinished + ".tmp");
-  std::erase(*names, "LOCK");
+  std::erase(*names, datadir::lock_name);
   std::erase(*names, "lost+found");  // a new file system has it
   if (names->empty()) return {};
   return fail(Errc::invalid_argument,
@@ -37,7 +39,7 @@ Result<void> check_unused(files::FileSystem& files, const std::filesystem::path&
 
 /// Removes what make_member() has created. A crash leaves a directory in which no member can start.
 Result<void> clear(files::FileSystem& files, const std::filesystem::path& data_dir, std::string_view verb) {
-  const std::filesystem::path unfinished = unfinished_path(data_dir, verb);
+  const std::filesystem::path unfinished = datadir::unfinished_path(data_dir, verb);
   const auto names = files.list(data_dir);
   if (!names) return fail(names.error());
   for (const std::string& name : *names) {
@@ -49,13 +51,13 @@ Result<void> clear(files::FileSystem& files, const std::filesystem::path& data_d
   return files.sync_directory(data_dir);
 }
 
-Result<void> make_member(const Surroundings& surroundings, const std::filesystem::path& data_dir,
+Result<void> make_member(const datadir::Surroundings& surroundings, const std::filesystem::path& data_dir,
                          const MakeDatabase& make_database) {
   const auto directory = state::Directory::create(data_dir, true, surroundings.files);
   if (!directory) return fail(directory.error());
   const auto time = make_database(directory->path());
   if (!time) return fail(time.error());
-  return make_only_voter(surroundings, data_dir, {}, *time);
+  return datadir::make_only_voter(surroundings, data_dir, {}, *time);
 }
 
 }  // namespace
@@ -75,26 +77,26 @@ Result<void> unpack(files::FileSystem& files, const std::filesystem::path& file,
                                                 : finished.error());
 }
 
-Result<void> make_cluster(const Surroundings& surroundings, const std::filesystem::path& data_dir,
+Result<void> make_cluster(const datadir::Surroundings& surroundings, const std::filesystem::path& data_dir,
                           std::string_view verb, const MakeDatabase& make_database) {
   files::FileSystem& files = surroundings.files;
   if (auto unused = check_unused(files, data_dir, verb); !unused) return unused;
-  if (auto apart = check_not_nested(data_dir); !apart) return apart;
-  if (auto made = make_durably(files, data_dir); !made) return made;
-  const auto lock = DirectoryLock::take(data_dir, files);
+  if (auto apart = datadir::check_not_nested(data_dir); !apart) return apart;
+  if (auto made = datadir::make_durably(files, data_dir); !made) return made;
+  const auto lock = datadir::DirectoryLock::take(data_dir, files);
   if (!lock) return fail(lock.error());
   // Another process may have used the directory before this one locked it.
   if (auto unused = check_unused(files, data_dir, verb); !unused) return unused;
   if (auto cleared = clear(files, data_dir, verb); !cleared) return cleared;
-  if (auto begun = begin_change(files, data_dir, verb, "Run it again"); !begun) return begun;
+  if (auto begun = datadir::begin_change(files, data_dir, verb, "Run it again"); !begun) return begun;
   if (auto made = make_member(surroundings, data_dir, make_database); !made) {
     static_cast<void>(clear(files, data_dir, verb));
     return made;
   }
-  return end_change(files, data_dir, verb);
+  return datadir::end_change(files, data_dir, verb);
 }
 
-Result<state::Backup> restore(const Surroundings& surroundings, const std::filesystem::path& file,
+Result<state::Backup> restore(const datadir::Surroundings& surroundings, const std::filesystem::path& file,
                               const std::filesystem::path& data_dir, const state::OnRead& progress) {
   auto backup = state::read_backup(surroundings.files, file);
   if (!backup) return backup;
@@ -105,4 +107,4 @@ Result<state::Backup> restore(const Surroundings& surroundings, const std::files
   return backup;
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

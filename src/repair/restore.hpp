@@ -10,7 +10,7 @@
 #include "flotilla/error.hpp"
 #include "state/copies/backup.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 /// Creates in `data_dir` the only member of a new cluster, with the data of the backup `file`. The directory must be
 /// empty or missing, or hold what an interrupted restore has left. The new cluster keeps the results of named
@@ -19,8 +19,9 @@ namespace flotilla::member {
 /// A crash leaves the complete member, an empty directory, or one that a start refuses until this is repeated. After an
 /// error, the directory is empty except for its lock. Errors: invalid_argument if `data_dir` is not empty; those of
 /// verify_backup(); disk_full, io_error, in_use.
-[[nodiscard]] Result<state::Backup> restore(const Surroundings& surroundings, const std::filesystem::path& file,
-                                            const std::filesystem::path& data_dir, const state::OnRead& progress);
+[[nodiscard]] Result<state::Backup> restore(const datadir::Surroundings& surroundings,
+                                            const std::filesystem::path& file, const std::filesystem::path& data_dir,
+                                            const state::OnRead& progress);
 
 /// Creates the database of the backup `file` in `directory`. Every page is verified before it is used.
 [[nodiscard]] Result<void> unpack(files::FileSystem& files, const std::filesystem::path& file,
@@ -31,7 +32,8 @@ namespace flotilla::member {
 using MakeDatabase = std::function<Result<std::uint64_t>(const std::filesystem::path& directory)>;
 
 /// Like restore(), but with any database. `verb` is the one of `flotilla` that repeats this after an interruption.
-[[nodiscard]] Result<void> make_cluster(const Surroundings& surroundings, const std::filesystem::path& data_dir,
-                                        std::string_view verb, const MakeDatabase& make_database);
+[[nodiscard]] Result<void> make_cluster(const datadir::Surroundings& surroundings,
+                                        const std::filesystem::path& data_dir, std::string_view verb,
+                                        const MakeDatabase& make_database);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "datadir/layout.hpp"
+#include "datadir/plan.hpp"
 #include "datadir/start.hpp"
 #include "log/recovery.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 namespace {
 
 constexpr std::size_t salvage_bytes = 16u << 20;
@@ -53,28 +55,28 @@ Result<void> write_salvaged_log(files::FileSystem& files, const Examination& fou
 }  // namespace
 
 std::string damaged_log_path(const Examination& found) {
-  return fmt::format("{}.damaged.{:016x}", log_path(found.directory),
+  return fmt::format("{}.damaged.{:016x}", datadir::log_path(found.directory),
                      found.lacks_identity ? found.checkpointed().index.value : found.identity->cluster_id.high);
 }
 
 Result<UsableLog> usable_log(files::FileSystem& files, const Examination& found) {
-  const auto in_place = files.exists(log_path(found.directory));  // an interrupted replace_log() may have moved it
+  const auto in_place =
+      files.exists(datadir::log_path(found.directory));  // an interrupted replace_log() may have moved it
   if (!in_place) return fail(in_place.error());
-  const log::LogOptions options{.directory = *in_place ? log_path(found.directory) : damaged_log_path(found)};
+  const log::LogOptions options{.directory = *in_place ? datadir::log_path(found.directory) : damaged_log_path(found)};
   const auto parts = log::readable_parts(files, options);
   if (!parts) return fail(parts.error());
   UsableLog usable;
   if (!parts->empty()) usable.end_of_last_part = {parts->back().map.last_term(), parts->back().map.last_index()};
   for (auto part = parts->rbegin(); part != parts->rend() && !usable.log; ++part) {
     auto log = log::Log::read_only(files, options, *part);
-    const TermAt term_at = [&](Index index) { return log->term_at(index); };
-    if (check_against_log(found.checkpointed(), log->recovered(), term_at)) usable.log = std::move(log);
+    if (datadir::check_against_log(found.checkpointed(), *log)) usable.log = std::move(log);
   }
   return usable;
 }
 
 Result<void> replace_log(files::FileSystem& files, const Examination& found) {
-  const std::string path = log_path(found.directory);
+  const std::string path = datadir::log_path(found.directory);
   const std::string made = path + ".salvaged";
   if (auto written = write_salvaged_log(files, found, made); !written) return written;
   if (auto kept = files.rename(path, damaged_log_path(found)); !kept && kept.error() != Errc::not_found) return kept;
@@ -83,4 +85,4 @@ Result<void> replace_log(files::FileSystem& files, const Examination& found) {
   return files.sync_directory(found.directory);
 }
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

@@ -11,7 +11,7 @@
 #include "log/log.hpp"
 #include "repair/doctor.hpp"
 
-namespace flotilla::member {
+namespace flotilla::repair {
 
 // All functions require an examination that has found the identity.
 
@@ -29,4 +29,4 @@ struct UsableLog {
 /// interruption. Requires: no member can start in the directory.
 [[nodiscard]] Result<void> replace_log(files::FileSystem& files, const Examination& found);
 
-}  // namespace flotilla::member
+}  // namespace flotilla::repair

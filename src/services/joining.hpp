@@ -43,6 +43,9 @@ class Joiner {
   Joiner(const Joiner&) = delete;
   Joiner& operator=(const Joiner&) = delete;
 
+  /// Whether the text for Events::refused has an answer from this address.
+  bool was_refused_by(const Address& address) const { return refusals_.contains(address); }
+
  private:
   void ask(const Address& address);
   void ask_next(Duration delay);

@@ -35,7 +35,9 @@ struct Store::Parts {
         commands(std::move(registered)),
         last_checkpoint(wanted.sync),
         feed(wanted.feed_bytes_max),
-        machine(commands, log_sink_or_default(wanted.log_sink), feed) {}
+        machine(commands, log_sink_or_default(wanted.log_sink), feed) {
+    machine.set_durability(wanted.durability);
+  }
 
   const StoreOptions options;
   Commands commands;  // changed by close() only

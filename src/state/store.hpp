@@ -60,6 +60,7 @@ struct StoreOptions {
   files::FileSystem* files = &files::posix_file_system();
   /// If the process lacks the address space for map_size, the store takes a part of what is left. See map_bytes().
   bool may_map_less = false;
+  Durability durability = Durability::every_commit;  ///< of the log; faults say what it may have lost
 };
 
 /// Thread: apply(), install(), adopt(), remembered(), release_pages() and begin_checkpoint() on the apply thread only; all other

@@ -161,13 +161,13 @@ ClientOptions Cluster::client_options(const Address& member) const {
 }
 
 ClusterId Cluster::id() const {
-  return member::read_identity(files::posix_file_system(), directory_ / "0/data/node").value().cluster_id;
+  return datadir::read_identity(files::posix_file_system(), directory_ / "0/data/node").value().cluster_id;
 }
 
 std::vector<NodeId> Cluster::members() const {
   std::vector<NodeId> ids;
   for (const char* const node : {"0/data/node", "1/data/node", "2/data/node"}) {
-    ids.push_back(member::read_identity(files::posix_file_system(), directory_ / node).value().node_id);
+    ids.push_back(datadir::read_identity(files::posix_file_system(), directory_ / node).value().node_id);
   }
   return ids;
 }

@@ -26,7 +26,7 @@ enum class InodeType : std::uint8_t { file, directory, link };
 
 /// Events that a workload records: what it has begun, and promises that every later start must keep.
 enum class MarkKind : std::uint8_t {
-  starting,      ///< member::start() is called
+  starting,      ///< datadir::start() is called
   started,       ///< it succeeded. value: incarnation; second: the newest block that it recovered
   promised,      ///< every block of the log so far is durable
   acknowledged,  ///< value: index of a command whose caller knows that it succeeded

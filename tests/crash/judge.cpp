@@ -98,7 +98,7 @@ class Judge {
     check_identity();
     check_state(data_dir);
     if (anew) return verdict(Ending::anew);
-    if (member_.started().log->recovered().torn_tail) return verdict(Ending::cut);
+    if (member_.started().log().recovered().torn_tail) return verdict(Ending::cut);
     return verdict(base_ < begun && base_ >= due ? Ending::older : Ending::whole);
   }
 
@@ -110,7 +110,7 @@ class Judge {
 
   /// Finds out which version of the log was recovered. The blocks that the start itself wrote follow this version.
   void find_base() {
-    base_ = member_.started().log->recovered().blocks;
+    base_ = member_.started().log().recovered().blocks;
     History after = expected_.history;
     bool wrote = false;
     std::uint64_t newest = base_;
@@ -148,7 +148,7 @@ class Judge {
   }
 
   void check_log() {
-    const History::Log& found = found_ = found_log(*member_.started().log);
+    const History::Log& found = found_ = found_log(member_.started().log());
     const History::Log now = expected_.history.at(expected_.history.versions());
     const auto same = [](const History::Log& left, const History::Log& right) {
       return same_entries(left, right) && left.hard_state == right.hard_state &&
@@ -176,7 +176,7 @@ class Judge {
   }
 
   void check_identity() {
-    const std::uint64_t incarnation = member_.started().identity.incarnation;
+    const std::uint64_t incarnation = member_.started().identity().incarnation;
     if (incarnation <= expected_.incarnation) {
       complain(
           fmt::format("incarnation {} was already used, but the new one is {}", expected_.incarnation, incarnation));

@@ -61,8 +61,8 @@ Result<void> CrashMember::start() {
       start_options(options_), commands());
   if (!opened) return fail(opened.error());
   member_ = std::move(*opened);
-  Recorder::mark(MarkKind::started, started().identity.incarnation, started().log->recovered().blocks);
-  const raft::Restored& restored = started().restored;
+  Recorder::mark(MarkKind::started, started().identity().incarnation, started().log().recovered().blocks);
+  const raft::Restored& restored = started().restored();
   base_ = restored.base_index.value;
   base_term_ = restored.base_term.value;
   entries_ = restored.entries;
@@ -74,12 +74,12 @@ Result<void> CrashMember::start() {
   sequence_ = durable_ = 0;
   calls_ = std::make_unique<member::Calls>(1, limits_);
   log_writer_ = std::make_unique<member::LogWriter>(
-      queue_, queue_, *started().log,
+      queue_, queue_, started().log(),
       member::LogWriter::Events{.durable = [this](std::uint64_t sequence) { durable_ = sequence; },
                                 .full = [this](const auto& why) { log_full_ = why; },
                                 .failed = [this](const flotilla::Error& error) { fault_ = error; }});
   applier_ = std::make_unique<member::Applier>(
-      queue_, queue_, *started().store, *calls_, limits_,
+      queue_, queue_, started().store(), *calls_, limits_,
       member::Applier::Events{.applied = [](const member::Applier::Report&) {},
                               .full = [this](const auto& why) { state_full_ = why; },
                               .failed = [this](const flotilla::Error& error) { fault_ = error; }});
@@ -90,8 +90,8 @@ Result<void> CrashMember::start() {
                                 .checkpoint = queue_,
                                 .log_writer = *log_writer_,
                                 .applier = *applier_,
-                                .store = *started().store,
-                                .directory = *started().directory},
+                                .store = started().store(),
+                                .directory = started().directory()},
       slices_,
       member::Compaction::Events{.sync_log = {}, .failed = [this](const flotilla::Error& error) { fault_ = error; }});
   return {};
@@ -151,7 +151,7 @@ Result<void> CrashMember::append(std::optional<raft::HardState> hard_state, std:
     entries_.insert(entries_.end(), entries.begin(), entries.end());
     if (options_.state_first && from == truth_.last() + 1) {
       if (auto done = commit(last()); !done) return done;
-      if (auto done = started().store->checkpoint(); !done) return done;
+      if (auto done = started().store().checkpoint(); !done) return done;
     }
   }
   log_writer_->submit({++sequence_, hard_state, std::nullopt, std::move(entries), Index{commit_index_}});
@@ -172,7 +172,7 @@ Result<void> CrashMember::commit(std::uint64_t index) {
       continue;
     }
     // A first start applied this entry itself.
-    const auto read = started().log->read(Index{i}, 1);
+    const auto read = started().log().read(Index{i}, 1);
     if (!read) return fail(read.error());
     truth_.add(read->front());
   }
@@ -209,7 +209,7 @@ Result<state::SnapshotCopy> CrashMember::copy_of_truth() const {
 
 Result<void> CrashMember::receive(const state::SnapshotCopy& copy) {
   auto writer = state::SnapshotWriter::create(
-      {.directory = started().directory->incoming(), .bytes = copy.bytes(), .hash = copy.hash(), .sync = true});
+      {.directory = started().directory().incoming(), .bytes = copy.bytes(), .hash = copy.hash(), .sync = true});
   if (!writer) return fail(writer.error());
   while (writer->written() < copy.bytes()) {
     const auto bytes = copy.read(writer->written(), chunk_bytes);
@@ -232,7 +232,7 @@ Result<void> CrashMember::install() {
   const state::Applied& applied = copy->applied();
   Recorder::mark(MarkKind::installing, index, applied.term.value);
   std::optional<Result<member::Applier::Report>> installed;
-  applier_->install(*started().directory, applied,
+  applier_->install(started().directory(), applied,
                     [&](Result<member::Applier::Report> progress) { installed = std::move(progress); });
   if (auto done = outcome(); !done) return done;
   if (!*installed) return fail(installed->error());
@@ -265,7 +265,7 @@ Result<void> CrashMember::checkpoint() {
   if (checkpoint_) {
     const auto begun = std::exchange(checkpoint_, nullptr);
     // Each kind must follow each kind.
-    const bool copies = flotilla::Random(started().store->applied_index().value).next() % 2 == 0;
+    const bool copies = flotilla::Random(started().store().applied_index().value).next() % 2 == 0;
     const auto kind = copies ? flotilla::state::CheckpointKind::copy : flotilla::state::CheckpointKind::in_place;
     return started()
         .store
@@ -273,7 +273,7 @@ Result<void> CrashMember::checkpoint() {
             *begun, [] { return true; }, kind)
         .map([](Index) {});
   }
-  auto begun = started().store->begin_checkpoint();
+  auto begun = started().store().begin_checkpoint();
   if (!begun) return fail(begun.error());
   checkpoint_ = std::move(*begun);
   return {};
@@ -288,7 +288,7 @@ Result<void> CrashMember::close() {
 }
 
 Result<void> CrashMember::copy() {
-  auto copy = started().store->copy(started().directory->outgoing(++copies_));
+  auto copy = started().store().copy(started().directory().outgoing(++copies_));
   if (!copy) return fail(copy.error());
   return {};
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/executor.hpp"
+#include "datadir/data_dir.hpp"
 #include "member/apply/applier.hpp"
 #include "member/apply/calls.hpp"
 #include "member/driver/log_writer.hpp"
@@ -54,9 +55,9 @@ class CrashMember {
   void stop();
   bool running() const { return log_writer_ != nullptr; }
 
-  const flotilla::member::Started& started() const { return member_->storage(); }
+  const flotilla::datadir::DataDir& started() const { return member_->storage(); }
   /// The applied index; after stop(), its last value.
-  std::uint64_t applied() const { return member_ ? started().store->applied().index.value : applied_; }
+  std::uint64_t applied() const { return member_ ? started().store().applied().index.value : applied_; }
   std::uint64_t last() const { return base_ + entries_.size(); }
   std::uint64_t last_term() const { return term_at(last()); }
   std::uint64_t term_at(std::uint64_t index) const;
@@ -79,7 +80,7 @@ class CrashMember {
   /// Begins a checkpoint, or finishes the one that was begun.
   flotilla::Result<void> checkpoint();
   /// The index of the last checkpoint. A restart applies only entries after it.
-  std::uint64_t checkpoint_index() const { return started().store->last_checkpoint().index.value; }
+  std::uint64_t checkpoint_index() const { return started().store().last_checkpoint().index.value; }
   /// Closes the member, which takes a last checkpoint.
   flotilla::Result<void> close();
   /// Copies the database, as for a snapshot to another member.

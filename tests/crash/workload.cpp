@@ -79,7 +79,7 @@ std::string Driver::configuration(std::uint64_t moves) const {
     configuration.members.push_back({NodeId{3}, "third:1", true});
     configuration.members.push_back({NodeId{5}, fmt::format("learner:{}", moves), false});
   }
-  configuration.members.push_back({member_.started().identity.node_id, "", true});
+  configuration.members.push_back({member_.started().identity().node_id, "", true});
   return raft::encode(configuration);
 }
 
@@ -119,7 +119,7 @@ Result<void> Driver::commit_some() {
 
 Result<void> Driver::new_term() {
   const raft::HardState& now = member_.hard_state();
-  const NodeId self = member_.started().identity.node_id;
+  const NodeId self = member_.started().identity().node_id;
   if (!now.voted_for && random_.one_in(2)) return member_.append(raft::HardState{now.term, NodeId{2}}, {});
   return member_.append(later(now, random_, self), {});
 }

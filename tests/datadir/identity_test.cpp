@@ -6,7 +6,7 @@
 #include "testing/files/memory_file.hpp"
 
 using namespace flotilla;
-using namespace flotilla::member;
+using namespace flotilla::datadir;
 using files::MemoryFileSystem;
 
 TEST_SUITE_BEGIN("member.identity");

@@ -1,7 +1,9 @@
 // Starts in a directory that another program or an interrupted start has written.
 #include <doctest/doctest.h>
 
+#include "datadir/layout.hpp"
 #include "datadir/start.hpp"
+#include "repair/doctor.hpp"
 #include "repair/recover.hpp"
 #include "support/copy_killed.hpp"
 #include "support/db_fixture.hpp"
@@ -32,9 +34,9 @@ void copy_without_sync(files::MemoryFileSystem& disk, const std::filesystem::pat
 
 std::uint64_t hash_after_start(files::FileSystem& files, const std::filesystem::path& directory) {
   const auto started =
-      member::start({.files = files, .random = 7, .prepare_ahead = false}, test_options(directory), test_commands());
+      datadir::start({.files = files, .random = 7, .prepare_ahead = false}, test_options(directory), test_commands());
   if (!started) FAIL(started.error().message());
-  return state::Store::content_hash(started->store->read().value()).value();
+  return state::Store::content_hash(started->store().read().value()).value();
 }
 
 /// Opens a member whose log has several segments.
@@ -81,9 +83,9 @@ TEST_CASE("a directory that was copied without a sync survives a power loss once
   const TempDir place;
   files::MemoryFileSystem disk(place.path());
   copy_without_sync(disk, dir / "member", place / "moved");
-  member::Examination found = member::examine(dir / "member", {});
+  repair::Examination found = repair::examine(dir / "member", {});
   found.directory = place / "moved";
-  REQUIRE(member::recover({.files = disk, .random = 7, .prepare_ahead = false}, {found}, 0));
+  REQUIRE(repair::recover({.files = disk, .random = 7, .prepare_ahead = false}, {found}, 0));
   disk.crash([] { return false; });
   CHECK(hash_after_start(disk, place / "moved") == expected);
 }
@@ -96,14 +98,14 @@ TEST_CASE("a first start succeeds after a kill and a power loss that both interr
     Options options = test_options(directory / "data");
     options.bootstrap = true;
     const auto start = [&](files::FileSystem& files) {
-      return member::start({.files = files, .random = 1, .prepare_ahead = false}, options, test_commands())
+      return datadir::start({.files = files, .random = 1, .prepare_ahead = false}, options, test_commands())
           .map([](auto&&) {});
     };
     REQUIRE(start(disk));
     // A start applies nothing before it has written its identity, so this returns to the first checkpoint.
     REQUIRE(state::Store::open({.directory = options.data_dir / "state.1", .map_size = 64u << 20, .files = &disk}, {}));
-    disk.erase(member::identity_path(options.data_dir));
-    const std::string log = member::log_path(options.data_dir);
+    disk.erase(datadir::identity_path(options.data_dir));
+    const std::string log = datadir::log_path(options.data_dir);
     REQUIRE(disk.remove(log + "/0000000000000001.seg"));  // the kill came before the sync
     files::FaultyFileSystem faulty(disk);
     faulty.set_fault({.at = interrupted_at, .from_then_on = true});

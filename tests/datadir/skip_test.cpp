@@ -1,7 +1,5 @@
 // Commands that end their process, and entries that are skipped. A copy of the directory that is made while a command
 // runs is what a crash in that command leaves. tests/cli/skip_test.py has real crashes.
-#include "datadir/skip.hpp"
-
 #include <fstream>
 #include <future>
 #include <memory>
@@ -11,14 +9,14 @@
 
 #include <doctest/doctest.h>
 
+#include "datadir/interruption.hpp"
+#include "datadir/skip.hpp"
 #include "db/options_1_0_0.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/doctor.hpp"
+#include "repair/stopped_member.hpp"
 #include "support/copy_killed.hpp"
 #include "support/store_fixture.hpp"
-
-using namespace flotilla;
-using namespace flotilla::test;
 
 namespace {
 
@@ -105,8 +103,8 @@ class Scene {
   std::string lines_;
 };
 
-std::optional<member::Interruption> interruption_of(const Path& directory) {
-  return member::examine(directory, {}).interruption;
+std::optional<datadir::Interruption> interruption_of(const Path& directory) {
+  return repair::examine(directory, {}).interruption;
 }
 
 state::EntryId fatal_entry(const Path& directory) {
@@ -180,11 +178,11 @@ TEST_CASE("only a command that has ended two runs counts as fatal, and one that 
   Scene scene;
   const Path once = scene.crash();
   CHECK(interruption_of(once).value().command.label == "fatal");
-  CHECK_FALSE(member::examine(once, {}).has_fatal_entry());
+  CHECK_FALSE(repair::examine(once, {}).has_fatal_entry());
   const Path twice = scene.crash_again(scene.killed(once));
   CHECK(fatal_entry(twice) == fatal_entry(once));
-  CHECK(member::examine(twice, {}).has_fatal_entry());
-  CHECK(member::examine(twice, {}).sound());  // so that `flotilla recover` accepts it
+  CHECK(repair::examine(twice, {}).has_fatal_entry());
+  CHECK(repair::examine(twice, {}).sound());  // so that `flotilla recover` accepts it
 
   DB db = scene.open(twice).value();
   REQUIRE(db.command("put", {"k", "v"}).get());
@@ -275,7 +273,7 @@ TEST_CASE("the id of another cluster's entry makes no command fail, before or af
   for (DB third = scene.open(passed).value(); third.status().last_index <= entry.index;) {
     REQUIRE(third.command("fatal", {"k"}).get());
   }
-  CHECK(has(member::StoppedMember::open(passed).value().check(entry).error().message(), "another cluster"));
+  CHECK(has(repair::StoppedMember::open(passed).value().check(entry).error().message(), "another cluster"));
   REQUIRE(scene.open(passed, {state::to_text(entry)}));
   CHECK(has(scene.lines(), "is ignored"));
 }
@@ -289,7 +287,7 @@ TEST_CASE("a member that has applied an entry refuses to skip it, whether it was
   const Path killed = scene.killed(closed);
   REQUIRE(db.close());
   for (const Path& directory : {killed, closed}) {
-    CHECK_FALSE(member::StoppedMember::open(directory).value().check(entry));
+    CHECK_FALSE(repair::StoppedMember::open(directory).value().check(entry));
     CHECK(has(why_not(scene.open(directory, {state::to_text(entry)})), "has already applied"));
     CHECK_FALSE(std::filesystem::exists(directory / "skipped"));
   }
@@ -311,7 +309,7 @@ TEST_CASE("the verb also knows that a member has applied the last entry of its l
   const Path directory = scene.fresh();
   DB db = scene.open(directory).value();
   REQUIRE(db.command("fatal", {"a"}).get());
-  auto killed = member::StoppedMember::open(scene.killed(directory)).value();
+  auto killed = repair::StoppedMember::open(scene.killed(directory)).value();
   CHECK_FALSE(killed.check(killed.command_at(db.status().applied_index).value().entry));
 }
 
@@ -321,7 +319,7 @@ TEST_CASE("the list of skipped entries may come from any editor, but a wrong lin
   const std::string id = state::to_text(fatal_entry(directory));
   std::ofstream(directory / "skipped") << "1" << id << "\n";
   CHECK(scene.open(directory).error() == Errc::damaged);
-  CHECK(member::examine(directory, {}).refused());
+  CHECK(repair::examine(directory, {}).refused());
   std::ofstream(directory / "skipped") << "\xEF\xBB\xBF" << id << " \r\n\r\n4711-9f3a01c26b7c";
   CHECK_FALSE(interruption_of(directory));
   DB db = scene.open(directory).value();

@@ -4,6 +4,8 @@
 
 #include <doctest/doctest.h>
 
+#include "datadir/data_dir.hpp"
+#include "datadir/directory_lock.hpp"
 #include "datadir/start.hpp"
 #include "support/db_fixture.hpp"
 
@@ -38,9 +40,9 @@ TEST_SUITE_BEGIN("member.start");
 
 TEST_CASE("a data directory cannot be locked twice at the same time") {
   const TempDir directory;
-  const auto held = member::DirectoryLock::take(directory.path());
+  const auto held = datadir::DirectoryLock::take(directory.path());
   REQUIRE(held);
-  const auto second = member::DirectoryLock::take(directory.path());
+  const auto second = datadir::DirectoryLock::take(directory.path());
   REQUIRE_FALSE(second);
   CHECK(second.error() == Errc::in_use);
 }
@@ -123,12 +125,12 @@ TEST_CASE("a start syncs the directories that an interrupted first start has cre
   SUBCASE("the interrupted start created only the parent directory") {}
   SUBCASE("the interrupted start also created the data directory") {
     std::filesystem::create_directory(options.data_dir);
-    REQUIRE(member::start({.files = files, .random = 1}, options, test_commands()));
+    REQUIRE(datadir::start({.files = files, .random = 1}, options, test_commands()));
     REQUIRE_FALSE(files.synced.empty());
     CHECK(files.synced.front() == options.data_dir.parent_path());
     return;
   }
-  REQUIRE(member::start({.files = files, .random = 1}, options, test_commands()));
+  REQUIRE(datadir::start({.files = files, .random = 1}, options, test_commands()));
   REQUIRE(files.synced.size() > 2);
   CHECK(files.synced[0] == directory.path());
   CHECK(files.synced[1] == options.data_dir.parent_path());
@@ -139,25 +141,25 @@ TEST_CASE("an only voter applies its whole log at its start, even entries above 
   Options options = test_options(directory / "member");
   options.bootstrap = true;
   const auto start = [&] {
-    return member::start({.files = files::posix_file_system(), .random = 1}, options, test_commands()).value();
+    return datadir::start({.files = files::posix_file_system(), .random = 1}, options, test_commands()).value();
   };
   Index last;
   {
-    const member::Started first = start();
+    const datadir::DataDir first = start();
     const std::string_view args[] = {"key", "value"};
-    raft::Entry entry{.term = first.log->recovered().last_term,
-                      .index = first.log->last_index().next(),
+    raft::Entry entry{.term = first.log().recovered().last_term,
+                      .index = first.log().last_index().next(),
                       .type = raft::EntryType::command,
                       .payload = state::encode_command({}, 0, "put", args)};
     raft::seal(entry);
     last = entry.index;
     const log::Log::Write write{std::nullopt, {&entry, 1}, {}};
-    REQUIRE(first.log->append({&write, 1}));
+    REQUIRE(first.log().append({&write, 1}));
   }
-  const member::Started again = start();
-  CHECK(again.log->recovered().commit_index < last);
-  CHECK(again.store->applied_index() == last);
-  CHECK(again.store->read()->table("t").get("key") == "value");
+  const datadir::DataDir again = start();
+  CHECK(again.log().recovered().commit_index < last);
+  CHECK(again.store().applied_index() == last);
+  CHECK(again.store().read()->table("t").get("key") == "value");
 }
 
 TEST_CASE("a database is refused if the log has another term at the applied index") {
@@ -197,30 +199,30 @@ TEST_CASE("a start applies no uncommitted entries if the log adds a second voter
   Options options = test_options(directory / "member");
   options.bootstrap = true;
   const auto start = [&] {
-    return member::start({.files = files::posix_file_system(), .random = 1}, options, test_commands()).value();
+    return datadir::start({.files = files::posix_file_system(), .random = 1}, options, test_commands()).value();
   };
   Index changed;
   {
-    const member::Started first = start();
+    const datadir::DataDir first = start();
     raft::Configuration two;
-    two.members.push_back({first.identity.node_id, "127.0.0.1:1", true});
-    two.members.push_back({NodeId{first.identity.node_id.value + 1}, "127.0.0.1:2", true});
+    two.members.push_back({first.identity().node_id, "127.0.0.1:1", true});
+    two.members.push_back({NodeId{first.identity().node_id.value + 1}, "127.0.0.1:2", true});
     const std::string_view args[] = {"key", "value"};
-    changed = first.log->last_index().next();
-    std::vector<raft::Entry> entries{{.term = first.log->recovered().last_term,
+    changed = first.log().last_index().next();
+    std::vector<raft::Entry> entries{{.term = first.log().recovered().last_term,
                                       .index = changed,
                                       .type = raft::EntryType::configuration,
                                       .payload = SharedBytes(raft::encode(two))},
-                                     {.term = first.log->recovered().last_term,
+                                     {.term = first.log().recovered().last_term,
                                       .index = changed.next(),
                                       .type = raft::EntryType::command,
                                       .payload = state::encode_command({}, 0, "put", args)}};
     for (raft::Entry& entry : entries) raft::seal(entry);
     const log::Log::Write write{std::nullopt, entries, {}};
-    REQUIRE(first.log->append({&write, 1}));
+    REQUIRE(first.log().append({&write, 1}));
   }
-  const member::Started again = start();
-  CHECK(again.store->applied_index() < changed);
+  const datadir::DataDir again = start();
+  CHECK(again.store().applied_index() < changed);
 }
 
 TEST_CASE("a start removes an unused database only if it can tell where that ends") {

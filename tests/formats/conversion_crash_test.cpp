@@ -49,7 +49,7 @@ class Image {
   std::optional<std::string_view> convert(MemoryFileSystem& files, const FaultyFileSystem::Fault& fault = {}) const {
     FaultyFileSystem faulty(files);
     faulty.set_fault(fault);
-    const auto identity = member::read_or_convert_identity(faulty, options_for(data), commands_);
+    const auto identity = datadir::read_or_convert_identity(faulty, options_for(data), commands_);
     REQUIRE_MESSAGE((identity || faulty.struck()), (identity ? "" : identity.error().message()));
     return faulty.struck() ? std::optional(faulty.struck_call()) : std::nullopt;
   }
@@ -208,7 +208,7 @@ TEST_CASE("a conversion on a full disk leaves no files behind, and succeeds once
   std::uint64_t used = image.disk.contents(image.data / "state/data.mdb").size();
   for (const std::string& name : names) used += image.disk.contents(image.data / "log" / name).size();
   image.disk.set_capacity(used + (100u << 10));
-  const auto refused = member::read_or_convert_identity(image.disk, options_for(image.data), todays_commands());
+  const auto refused = datadir::read_or_convert_identity(image.disk, options_for(image.data), todays_commands());
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::disk_full);
   CHECK(image.disk.list(image.data / "log").value() == names);

@@ -124,10 +124,10 @@ TEST_CASE("a closed and a killed directory of 0.1.0 open whole, and go on by tod
     const test::TempDir dir;
     const Options options = copy_of(name, dir);
     const auto untouched = files_in(dir.path());
-    const member::Examination before = member::examine(options.data_dir, {});
+    const repair::Examination before = repair::examine(options.data_dir, {});
     REQUIRE(before.sound());
     CHECK(before.start.front().starts_with("converts"));
-    const auto unusable = member::examine(options.data_dir, {.for_recovery = true}).problems;
+    const auto unusable = repair::examine(options.data_dir, {.for_recovery = true}).problems;
     REQUIRE(unusable.size() == 1);  // it must not call the log damaged
     CHECK(unusable.front().error == Errc::version_unsupported);
     CHECK((files_in(dir.path()) == untouched));
@@ -144,7 +144,7 @@ TEST_CASE("a closed and a killed directory of 0.1.0 open whole, and go on by tod
     const std::string later = contents_of(db);
     REQUIRE(db.close());
 
-    CHECK(member::examine(options.data_dir, {}).sound());  // this verifies the new checksums
+    CHECK(repair::examine(options.data_dir, {}).sound());  // this verifies the new checksums
     db = DB::open(options, todays_commands()).value();
     CHECK((contents_of(db) == later));
   }
@@ -171,11 +171,11 @@ TEST_CASE("members that are converted at different entries agree on their data a
 TEST_CASE("a converted member keeps its vote, and knows which of its entries are not committed") {
   const test::TempDir dir;
   const Options options = copy_of("leader", dir);
-  const log::Log::Recovered before = member::examine(options.data_dir, {}).log.value();
+  const log::Log::Recovered before = repair::examine(options.data_dir, {}).log.value();
   REQUIRE(before.hard_state.voted_for);
   REQUIRE(before.commit_index < before.last_index);
-  REQUIRE(member::read_or_convert_identity(files::posix_file_system(), options, todays_commands()));
-  const log::Log::Recovered after = member::examine(options.data_dir, {}).log.value();
+  REQUIRE(datadir::read_or_convert_identity(files::posix_file_system(), options, todays_commands()));
+  const log::Log::Recovered after = repair::examine(options.data_dir, {}).log.value();
   CHECK(after.hard_state == before.hard_state);
   CHECK(after.commit_index == before.commit_index);
   CHECK(after.last_index == before.last_index);
@@ -195,9 +195,9 @@ TEST_CASE("a directory of 0.1.0 that holds no member yet becomes a new one") {
 TEST_CASE("a torn write at the end of a log of 0.1.0 is left out") {
   const test::TempDir dir;
   const Options options = copy_of("closed", dir);
-  const log::SegmentFile last = member::examine(options.data_dir, {}).segments.back().segment;
+  const log::SegmentFile last = repair::examine(options.data_dir, {}).segments.back().segment;
   overwrite(options.data_dir / "log" / log::segment_name(last.id), last.bytes - 512, std::string(512, 'x'));
-  CHECK(member::examine(options.data_dir, {}).torn_tail);
+  CHECK(repair::examine(options.data_dir, {}).torn_tail);
   DB db = DB::open(options, todays_commands()).value();
   CHECK((contents_of(db) == text_of(recorded("closed.txt"))));
 }
@@ -205,7 +205,7 @@ TEST_CASE("a torn write at the end of a log of 0.1.0 is left out") {
 TEST_CASE("a directory that cannot be converted is refused, and stays as 0.1.0 left it") {
   const test::TempDir dir;
   const Options options = copy_of("killed", dir);
-  const member::Examination found = member::examine(options.data_dir, {});
+  const repair::Examination found = repair::examine(options.data_dir, {});
   const fs::path log = options.data_dir / "log";
   const fs::path data = options.data_dir / "state/data.mdb";
   Commands commands = todays_commands();

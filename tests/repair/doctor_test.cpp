@@ -9,6 +9,7 @@
 
 #include "base/codec.hpp"
 #include "cli/offline/doctor_report.hpp"
+#include "datadir/directory_lock.hpp"
 #include "datadir/start.hpp"
 #include "log/format.hpp"
 #include "state/lmdb/checkpoint.hpp"
@@ -20,8 +21,8 @@
 
 using namespace flotilla;
 using namespace flotilla::test;
-using flotilla::member::Examination;
-using flotilla::member::examine;
+using flotilla::repair::Examination;
+using flotilla::repair::examine;
 
 namespace {
 
@@ -270,9 +271,9 @@ TEST_CASE("after an interrupted snapshot installation, doctor says that the next
   CHECK(found.leftovers == std::vector<std::string>{"state.7.tmp"});
   CHECK(says(found, "removes state.7.tmp"));
   CHECK(says(found, "resets the log to continue after entry " + std::to_string(checkpoint.index.value)));
-  const auto started = member::start({.files = files::posix_file_system(), .random = 1}, options, test_commands());
+  const auto started = datadir::start({.files = files::posix_file_system(), .random = 1}, options, test_commands());
   REQUIRE(started);
-  CHECK(started->restored.first_index == checkpoint.index.next());
+  CHECK(started->restored().first_index == checkpoint.index.next());
 }
 
 TEST_CASE("a link to an old database does not cost the current one") {
@@ -351,11 +352,11 @@ TEST_CASE("a member that waits for the data of others keeps its other database")
   std::filesystem::copy(directory / "state", directory / "state.2");
   std::ofstream(state::divergence_marker(directory / "state")).flush();
   const auto started =
-      member::start({.files = files::posix_file_system(), .random = 1}, cluster.options(0), test_commands());
+      datadir::start({.files = files::posix_file_system(), .random = 1}, cluster.options(0), test_commands());
   REQUIRE(started);
-  CHECK(started->needs_copy);
-  std::filesystem::create_directory(started->directory->incoming());
-  CHECK(started->directory->stage(started->directory->incoming()).value().number == 3);
+  CHECK(started->needs_copy());
+  std::filesystem::create_directory(started->directory().incoming());
+  CHECK(started->directory().stage(started->directory().incoming()).value().number == 3);
   CHECK(std::filesystem::exists(directory / "state.2" / "data.mdb"));
 }
 
@@ -487,7 +488,7 @@ TEST_CASE("doctor reports a missing directory") {
 
 TEST_CASE("no member starts in a directory that doctor examines, but a second doctor may examine it too") {
   const Closed closed;
-  const auto held = member::DirectoryLock::share(closed.directory);
+  const auto held = datadir::DirectoryLock::share(closed.directory);
   REQUIRE(held);
   CHECK(examined(closed.directory).sound());
   const auto db = DB::open(closed.options, test_commands());

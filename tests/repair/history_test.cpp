@@ -409,17 +409,17 @@ TEST_CASE("after an interrupted replay, no member starts until it is repeated") 
   const Past past;
   const ReplayOptions options = past.to(past.backup);
   std::filesystem::create_directory(options.new_dir);
-  REQUIRE(member::begin_change(files::posix_file_system(), options.new_dir, "replay", "Run it again"));
+  REQUIRE(datadir::begin_change(files::posix_file_system(), options.new_dir, "replay", "Run it again"));
   const auto refused = DB::open(test_options(options.new_dir), test_commands());
   REQUIRE_FALSE(refused);
   CHECK(mentions(refused.error(), "`flotilla replay` was interrupted"));
-  CHECK_FALSE(member::examine(options.new_dir, {}).sound());
+  CHECK_FALSE(repair::examine(options.new_dir, {}).sound());
   CHECK(past.hash_at(options) == past.hashes.at(past.backup));
 }
 
 TEST_CASE("a replay does not read a directory whose recovery was interrupted") {
   const Past past;
-  REQUIRE(member::begin_change(files::posix_file_system(), past.options.data_dir, "recover", "Run it again"));
+  REQUIRE(datadir::begin_change(files::posix_file_system(), past.options.data_dir, "recover", "Run it again"));
   const auto refused = replay(past.to(std::nullopt), test_commands());
   REQUIRE_FALSE(refused);
   CHECK(mentions(refused.error(), "`flotilla recover` was interrupted"));

@@ -10,8 +10,11 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
+#include "datadir/start.hpp"
 #include "log/format.hpp"
+#include "repair/doctor.hpp"
 #include "repair/restore.hpp"
 #include "support/db_fixture.hpp"
 #include "support/store_fixture.hpp"
@@ -21,14 +24,14 @@
 using namespace flotilla;
 using namespace flotilla::test;
 using namespace std::chrono_literals;
-using flotilla::member::Examination;
+using flotilla::repair::Examination;
 
 namespace {
 
 using Path = std::filesystem::path;
 using Contents = std::map<std::string, std::string>;
 
-member::Surroundings surroundings_of(files::FileSystem& files, std::uint64_t random = 1) {
+datadir::Surroundings surroundings_of(files::FileSystem& files, std::uint64_t random = 1) {
   return {.files = files, .random = random, .prepare_ahead = false};
 }
 
@@ -42,7 +45,7 @@ Result<state::Content> verified(const Path& file, files::FileSystem& files = fil
 }
 
 Result<state::Backup> restored(const Path& file, const Path& directory) {
-  return member::restore(surroundings_of(files::posix_file_system()), file, directory, no_progress);
+  return repair::restore(surroundings_of(files::posix_file_system()), file, directory, no_progress);
 }
 
 DB opened(const Options& options) {
@@ -80,7 +83,7 @@ void check_accepts_two_members(DB& first, const Path& directory) {
 
 std::vector<Examination> examined(const std::vector<Path>& directories) {
   std::vector<Examination> all;
-  for (const Path& directory : directories) all.push_back(member::examine(directory, {.for_recovery = true}));
+  for (const Path& directory : directories) all.push_back(repair::examine(directory, {.for_recovery = true}));
   return all;
 }
 
@@ -123,11 +126,11 @@ void cut_power_at_every_call(files::MemoryFileSystem& disk, Change change, Check
 }
 
 /// Starts the member and returns its identity and the hash of its data. Checks that it is the only voter.
-std::pair<member::Identity, std::uint64_t> started_alone(files::FileSystem& files, const Path& directory) {
-  const auto started = member::start(surroundings_of(files, 7), test_options(directory), test_commands());
+std::pair<datadir::Identity, std::uint64_t> started_alone(files::FileSystem& files, const Path& directory) {
+  const auto started = datadir::start(surroundings_of(files, 7), test_options(directory), test_commands());
   if (!started) FAIL(started.error().message());
   CHECK(member::alone(*started));
-  return {started->identity, state::Store::content_hash(started->store->read().value()).value()};
+  return {started->identity(), state::Store::content_hash(started->store().read().value()).value()};
 }
 
 }  // namespace
@@ -256,9 +259,9 @@ void list_all_members(Cluster& cluster) {
 
 Result<void> recover(const std::vector<Path>& directories) {
   const auto survivors = examined(directories);
-  const auto chosen = member::choose_survivor(survivors);
+  const auto chosen = repair::choose_survivor(survivors);
   if (!chosen) return fail(chosen.error());
-  return member::recover(surroundings_of(files::posix_file_system()), survivors, *chosen);
+  return repair::recover(surroundings_of(files::posix_file_system()), survivors, *chosen);
 }
 
 TEST_CASE("after a majority was lost, one member continues with everything that it had, and empty ones join it") {
@@ -277,7 +280,7 @@ TEST_CASE("after a majority was lost, one member continues with everything that 
   const auto outdated = examined({directory});
   cluster.start(left);
   cluster.stop(left);
-  CHECK(member::recover(surroundings_of(files::posix_file_system()), outdated, 0).error() == Errc::in_use);
+  CHECK(repair::recover(surroundings_of(files::posix_file_system()), outdated, 0).error() == Errc::in_use);
 
   REQUIRE(recover({directory}));
   CHECK(recover({directory}).error() == Errc::invalid_argument);
@@ -313,7 +316,7 @@ TEST_CASE("a survivor can continue although its log ends with its own removal, w
                       .time = last.time,
                       .payload = SharedBytes(raft::encode(without))};
     raft::seal(entry);
-    const auto log = log::Log::open(files::posix_file_system(), {.directory = member::log_path(directory)}).value();
+    const auto log = log::Log::open(files::posix_file_system(), {.directory = datadir::log_path(directory)}).value();
     const log::Log::Write write{std::nullopt, {&entry, 1}, last.index};
     REQUIRE(log->append({&write, 1}));
   }
@@ -368,7 +371,7 @@ TEST_CASE("a restore accepts a new file system, and removes no file of the user"
     CHECK(std::filesystem::exists(data / "lost+found"));
   }
   SUBCASE("the backup was moved into the directory of an interrupted restore") {
-    REQUIRE(member::begin_change(files::posix_file_system(), data, "restore", ""));
+    REQUIRE(datadir::begin_change(files::posix_file_system(), data, "restore", ""));
     std::filesystem::rename(directory / "backup", data / "backup");
     CHECK_FALSE(restored(data / "backup", data));
     CHECK(std::filesystem::exists(data / "backup"));
@@ -383,7 +386,7 @@ TEST_CASE("a recovery does not salvage a log that has a newer format") {
   put_fixed(bytes.data() + 8, log::format_version + 1);
   put_fixed(bytes.data() + log::block_header_bytes - 4, crc32c({bytes.data(), log::block_header_bytes - 4}));
   std::ofstream(segment, std::ios::binary) << bytes;
-  const Examination found = member::examine(dir / "data", {.for_recovery = true});
+  const Examination found = repair::examine(dir / "data", {.for_recovery = true});
   CHECK_FALSE(found.needs_salvage);
   REQUIRE(found.problems.size() == 1);
   CHECK(found.problems.front().error == Errc::version_unsupported);
@@ -462,11 +465,11 @@ TEST_CASE("a power loss during a backup leaves a complete file or none") {
 
 /// Checks that no member starts in the directory, and that the message names the command to repeat.
 void check_refused(files::FileSystem& files, const Path& directory, const std::string& command) {
-  const auto started = member::start(surroundings_of(files), test_options(directory), test_commands());
+  const auto started = datadir::start(surroundings_of(files), test_options(directory), test_commands());
   REQUIRE_FALSE(started);
   CHECK(started.error() == Errc::damaged);
   CHECK(started.error().message().find(command) != std::string::npos);
-  CHECK_FALSE(member::examine(directory, {}).sound());
+  CHECK_FALSE(repair::examine(directory, {}).sound());
 }
 
 TEST_CASE("a power loss during a restore leaves the complete member, none, or a directory that is refused") {
@@ -483,11 +486,11 @@ TEST_CASE("a power loss during a restore leaves the complete member, none, or a 
   const Path directory = place / "restored";
   disk.set_contents(place / "backup", files::read_file(files::posix_file_system(), dir / "backup").value());
   const auto restore = [&](files::FileSystem& files) {
-    return member::restore(surroundings_of(files), place / "backup", directory, no_progress).has_value();
+    return repair::restore(surroundings_of(files), place / "backup", directory, no_progress).has_value();
   };
   cut_power_at_every_call(disk, restore, [&](bool done) {
-    const bool is_interrupted = disk.exists(member::unfinished_path(directory, "restore")).value();
-    const bool has_member = disk.exists(member::identity_path(directory)).value();
+    const bool is_interrupted = disk.exists(datadir::unfinished_path(directory, "restore")).value();
+    const bool has_member = disk.exists(datadir::identity_path(directory)).value();
     if (is_interrupted) check_refused(disk, directory, "flotilla restore");
     if (is_interrupted || !has_member) {
       CHECK_FALSE(done);
@@ -513,12 +516,12 @@ TEST_CASE("a power loss during a recovery leaves the old member, the new one, or
   }
   const auto recover = [&](files::FileSystem& files) {
     const auto survivors = examined({directory});
-    REQUIRE(member::choose_survivor(survivors));
-    return member::recover(surroundings_of(files), survivors, 0).has_value();
+    REQUIRE(repair::choose_survivor(survivors));
+    return repair::recover(surroundings_of(files), survivors, 0).has_value();
   };
   cut_power_at_every_call(disk, recover, [&](bool done) {
-    const bool is_interrupted = disk.exists(member::unfinished_path(directory, "recover")).value();
-    const bool is_old = member::read_identity(disk, member::identity_path(directory)).value().cluster_id == old;
+    const bool is_interrupted = disk.exists(datadir::unfinished_path(directory, "recover")).value();
+    const bool is_old = datadir::read_identity(disk, datadir::identity_path(directory)).value().cluster_id == old;
     if (is_interrupted) check_refused(disk, directory, "flotilla recover");
     if (is_interrupted || is_old) {
       CHECK_FALSE(done);
@@ -551,10 +554,10 @@ TEST_CASE("a power loss during a salvage loses none of the entries that can be s
   disk.set_contents(directory / "log" / log::segment_name(9), "the segments before this one are missing");
   REQUIRE(examined({directory}).front().needs_salvage);
   const auto recover = [&](files::FileSystem& files) {
-    return member::recover(surroundings_of(files), examined({directory}), 0).has_value();
+    return repair::recover(surroundings_of(files), examined({directory}), 0).has_value();
   };
   cut_power_at_every_call(disk, recover, [&](bool done) {
-    if (member::choose_survivor(examined({directory}))) {
+    if (repair::choose_survivor(examined({directory}))) {
       CHECK_FALSE(done);
       check_refused(disk, directory, "flotilla recover");
       REQUIRE(recover(disk));
@@ -573,7 +576,7 @@ TEST_CASE("a changed command is still refused after a salvage") {
   for (const char* const name : {"log", "node"})  // the log is then ahead of the checkpoint
     std::filesystem::copy(options.data_dir / name, dir / "copy" / name, recursive | overwrite_existing);
   std::ofstream(dir / "copy" / "log" / log::segment_name(9)) << "the segments before this one are missing";
-  REQUIRE(member::recover(surroundings_of(files::posix_file_system()), examined({dir / "copy"}), 0));
+  REQUIRE(repair::recover(surroundings_of(files::posix_file_system()), examined({dir / "copy"}), 0));
   Commands changed = test_commands();
   changed.add("put", [](WriteTxn&, const Args&) -> Result<Bytes> { return Bytes(); });
   const auto refused = DB::open(test_options(dir / "copy"), changed);

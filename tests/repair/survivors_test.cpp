@@ -1,10 +1,11 @@
 // Which member a recovery continues with.
 #include <doctest/doctest.h>
 
+#include "repair/doctor.hpp"
 #include "repair/recover.hpp"
 
 using namespace flotilla;
-using flotilla::member::Examination;
+using flotilla::repair::Examination;
 
 namespace {
 
@@ -25,7 +26,7 @@ Examination survivor(std::uint64_t id, std::uint64_t term, std::uint64_t index) 
 TEST_SUITE_BEGIN("member.recovery");
 
 TEST_CASE("a recovery takes the log whose last entry has the highest term, and then the longest (A5)") {
-  const auto chosen = [](std::vector<Examination> survivors) { return member::choose_survivor(survivors); };
+  const auto chosen = [](std::vector<Examination> survivors) { return repair::choose_survivor(survivors); };
   CHECK(chosen({survivor(1, 3, 50), survivor(2, 4, 10)}) == std::size_t{1});
   CHECK(chosen({survivor(1, 4, 11), survivor(2, 4, 10)}) == std::size_t{0});
   // Three of five voters can continue without it.
@@ -42,9 +43,9 @@ TEST_CASE("a recovery takes the log whose last entry has the highest term, and t
 TEST_CASE("a recovery names a survivor whose entries of an earlier term the lost members may have committed") {
   Examination chosen = survivor(1, 3, 11);
   chosen.log = log::Log::Recovered{.commit_index = Index{9}, .last_index = Index{11}};
-  CHECK(member::may_have_more(survivor(2, 2, 10), chosen));
-  CHECK_FALSE(member::may_have_more(survivor(2, 2, 9), chosen));
-  CHECK_FALSE(member::may_have_more(survivor(2, 3, 10), chosen));
+  CHECK(repair::may_have_more(survivor(2, 2, 10), chosen));
+  CHECK_FALSE(repair::may_have_more(survivor(2, 2, 9), chosen));
+  CHECK_FALSE(repair::may_have_more(survivor(2, 3, 10), chosen));
 }
 
 TEST_CASE("a recovery does not choose a directory that lacks what another one knows to have happened") {
@@ -59,7 +60,7 @@ TEST_CASE("a recovery does not choose a directory that lacks what another one kn
   newest.identity->incarnation = 3;
   newest.identity->sessions = {33, 22, 11};
   other.runs[NodeId{1}] = {2, 22};
-  REQUIRE(member::choose_survivor({newest, other}) == std::size_t{0});
+  REQUIRE(repair::choose_survivor({newest, other}) == std::size_t{0});
   SUBCASE("a start") {
     other.runs[NodeId{1}] = {2, 77};
   }
@@ -73,9 +74,9 @@ TEST_CASE("a recovery does not choose a directory that lacks what another one kn
     other.checkpointed_configuration.members.push_back({NodeId{6}, "", true});
     Examination after_removal = newest;
     after_removal.content->removed.insert(NodeId{6});
-    CHECK(member::choose_survivor({after_removal, other}) == std::size_t{0});
+    CHECK(repair::choose_survivor({after_removal, other}) == std::size_t{0});
   }
-  const auto chosen = member::choose_survivor({newest, other});
+  const auto chosen = repair::choose_survivor({newest, other});
   REQUIRE_FALSE(chosen);
   CHECK(chosen.error().message().find("have different histories") != std::string::npos);
 }
@@ -86,20 +87,20 @@ TEST_CASE("an old file `node` is not a different history") {
   old.identity->incarnation = 1;
   old.identity->sessions = {11};
   old.runs[NodeId{1}] = other.runs[NodeId{1}] = {2, 22};
-  CHECK(member::choose_survivor({old, other}) == std::size_t{1});
+  CHECK(repair::choose_survivor({old, other}) == std::size_t{1});
   old.last->index = Index{11};
-  CHECK(member::choose_survivor({old, other}) == std::size_t{0});
+  CHECK(repair::choose_survivor({old, other}) == std::size_t{0});
   other.runs[NodeId{1}] = {2, 77};
-  CHECK_FALSE(member::choose_survivor({old, other}));
+  CHECK_FALSE(repair::choose_survivor({old, other}));
   old.runs[NodeId{1}] = {3, 33};
-  CHECK_FALSE(member::choose_survivor({old, other}));
+  CHECK_FALSE(repair::choose_survivor({old, other}));
 }
 
 TEST_CASE("a recovery prefers a member whose data has not diverged") {
   Examination diverged = survivor(1, 4, 10);
   diverged.diverged = true;
   CHECK(diverged.is_damaged());
-  CHECK(member::choose_survivor({diverged, survivor(2, 4, 10)}) == std::size_t{1});
+  CHECK(repair::choose_survivor({diverged, survivor(2, 4, 10)}) == std::size_t{1});
 }
 
 TEST_CASE("a log that begins after its database still counts as the newest one") {
@@ -111,15 +112,15 @@ TEST_CASE("a log that begins after its database still counts as the newest one")
     return found;
   };
   std::vector survivors{with_gap(1, 145), with_gap(2, 235)};
-  CHECK(member::better_for_replay(survivors, survivors[0]) == &survivors[1]);
+  CHECK(repair::better_for_replay(survivors, survivors[0]) == &survivors[1]);
   survivors[0].log = std::exchange(survivors[0].log_after_gap, std::nullopt);
   survivors[0].problems.push_back({"database", Error(Errc::damaged, "it is truncated")});
-  CHECK(member::choose_survivor(survivors).error().message().ends_with("leave this directory out"));
+  CHECK(repair::choose_survivor(survivors).error().message().ends_with("leave this directory out"));
 }
 
 TEST_CASE("a refused recovery gives advice that can be followed") {
   const auto says = [](const std::vector<Examination>& survivors, std::string_view text) {
-    return member::choose_survivor(survivors).error().message().find(text) != std::string::npos;
+    return repair::choose_survivor(survivors).error().message().find(text) != std::string::npos;
   };
   Examination odd = survivor(4, 4, 1);
   odd.lacks_synced = true;
@@ -143,6 +144,6 @@ TEST_CASE("a refused recovery gives advice that can be followed") {
 TEST_CASE("a recovery takes a damaged log only if more of it is left than the others have") {
   Examination damaged = survivor(1, 4, 10);
   damaged.needs_salvage = true;
-  CHECK(member::choose_survivor({damaged, survivor(2, 4, 10)}) == std::size_t{1});
-  CHECK(member::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
+  CHECK(repair::choose_survivor({damaged, survivor(2, 4, 10)}) == std::size_t{1});
+  CHECK(repair::choose_survivor({damaged, survivor(2, 4, 9), survivor(3, 4, 9)}) == std::size_t{0});
 }

@@ -186,7 +186,7 @@ TEST_CASE("doctor reports a problem exactly if DB::open() fails, and gives the s
     for (std::uint64_t i = 0; i <= seed % 3 / 2; ++i) happened += misfortune.strike() + "; ";
     CAPTURE(happened);
 
-    const member::Examination found = member::examine(directory, {});
+    const repair::Examination found = repair::examine(directory, {});
     // These options suit the member of every directory.
     Options options = member_options(directory);
     options.listen = "127.0.0.1:0";
@@ -224,7 +224,7 @@ TEST_CASE("a log that lost its newest entries is refused and not mistaken for th
   SUBCASE("the entries were overwritten with zeros") {
     std::filesystem::resize_file(segment, bytes);
   }
-  const member::Examination found = member::examine(dir / "killed", {});
+  const repair::Examination found = repair::examine(dir / "killed", {});
   REQUIRE_FALSE(found.sound());
   const auto db = DB::open(member_options(dir / "killed"), test_commands());
   REQUIRE_FALSE(db);
@@ -247,11 +247,11 @@ TEST_CASE("the database of another cluster is refused, whether it fits the log o
   const auto db = DB::open(member_options(dir / "own"), test_commands());
   REQUIRE_FALSE(db);
   CHECK(db.error().message().find("belong to different clusters") != std::string::npos);
-  const member::Examination found = member::examine(dir / "own", {});
+  const repair::Examination found = repair::examine(dir / "own", {});
   REQUIRE_FALSE(found.sound());
   CHECK(found.problems.front().error.message() == db.error().message());
-  CHECK_FALSE(member::examine(dir / "own", {.for_recovery = true}).needs_salvage);  // the log is sound
-  CHECK_FALSE(member::lacks_database(found));                                       // the log may be the foreign part
+  CHECK_FALSE(repair::examine(dir / "own", {.for_recovery = true}).needs_salvage);  // the log is sound
+  CHECK_FALSE(repair::lacks_database(found));                                       // the log may be the foreign part
   const auto replayed =
       replay({.member_dir = dir / "own", .new_dir = dir / "new", .map_size = 64u << 20}, test_commands());
   REQUIRE_FALSE(replayed);

@@ -100,6 +100,6 @@ class ReadProgress {
 };
 
 /// What a change of a data directory needs.
-member::Surroundings surroundings();
+datadir::Surroundings surroundings();
 
 }  // namespace flotilla::cli

@@ -391,9 +391,9 @@ Result<void> check_no_field_expires(RedisClient& source) {
 
 /// Checks that the target is a cluster of ours, so that exchanged addresses do no harm.
 Result<void> check_target(RedisClient& target, const std::string& address) {
-  const auto state = target.ask(Words{"RAFTSTATE"});
-  if (state) return {};
-  if (state.error().message().find("NOAUTH") != std::string::npos)
+  const auto state = target.ask(std::vector{Words{"RAFTSTATE"}});
+  if (state && state->front().kind != RedisReply::error) return {};
+  if (state && state->front().bytes.starts_with("NOAUTH"))  // the first word of a Redis error is its code
     return fail(Errc::invalid_argument, fmt::format("the member at {} needs --redis-password", address));
   return fail(Errc::invalid_argument,
               fmt::format("{} is no member of a Flotilla cluster that serves Redis clients. Nothing was written. The "

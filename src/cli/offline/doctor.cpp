@@ -31,7 +31,7 @@ struct DoctorWords {
 };
 
 int run_doctor(const DoctorWords& words) {
-  const member::Examination found = member::examine(words.directory, {.content = !words.no_content});
+  const repair::Examination found = repair::examine(words.directory, {.content = !words.no_content});
   print(stdout, words.json ? doctor_json(found) : doctor_text(found));
   return found.is_fit() && !found.has_fatal_entry() ? Exit::done : Exit::refused;
 }

@@ -6,6 +6,7 @@
 
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
+#include "datadir/identity.hpp"
 #include "log/format.hpp"
 
 namespace flotilla::cli {
@@ -15,7 +16,7 @@ namespace {
 
 using cli::json;  // the functions below would hide it
 
-std::string json(const member::Identity& identity) {
+std::string json(const datadir::Identity& identity) {
   return object({{"cluster_id", identity.cluster_id ? json_text(hex(identity.cluster_id)) : "null"},
                  {"node_id", json_text(hex(identity.node_id))},
                  {"incarnation", json(identity.incarnation)}});
@@ -27,7 +28,7 @@ std::string json(const log::SegmentStart& start) {
                  {"first_block", or_null(start.first, [](const auto& block) { return json(block.number); })}});
 }
 
-std::string json(const log::Log::Recovered& log, const std::optional<member::Examination::TornTail>& torn_tail) {
+std::string json(const log::Log::Recovered& log, const std::optional<repair::Examination::TornTail>& torn_tail) {
   const NodeId vote = log.hard_state.voted_for;
   return object({{"first_index", json(log.first_index.value)},
                  {"last_index", json(log.last_index.value)},
@@ -48,7 +49,7 @@ std::string json(const state::Checkpoint& checkpoint) {
                  {"installed", json(checkpoint.installed)}});
 }
 
-std::string json(const member::Examination::Problem& problem) {
+std::string json(const repair::Examination::Problem& problem) {
   return object({{"part", json_text(problem.part)},
                  {"code", fmt::to_string(problem.error.code().value())},
                  {"message", json_text(problem.error.message())}});
@@ -61,14 +62,14 @@ std::string json(const state::UnfinishedCommand& command, std::uint64_t ended_ru
                  {"ended_runs", json(ended_runs)}});
 }
 
-std::string unfinished_json(const member::Examination& found) {
+std::string unfinished_json(const repair::Examination& found) {
   if (found.interruption) return json(found.interruption->command, found.interruption->command.runs);
   return found.running ? json(*found.running, 0) : "null";
 }
 
 // --- Text
 
-void add_log_lines(Lines& lines, const member::Examination& found) {
+void add_log_lines(Lines& lines, const repair::Examination& found) {
   std::uint64_t bytes = 0;
   for (const auto& start : found.segments) bytes += start.segment.bytes;
   if (!found.segments.empty()) {
@@ -88,7 +89,7 @@ void add_log_lines(Lines& lines, const member::Examination& found) {
     lines.add("", "torn tail in {} from byte {} on", found.torn_tail->segment, found.torn_tail->offset);
 }
 
-void add_versions(Lines& lines, const member::Examination& found) {
+void add_versions(Lines& lines, const repair::Examination& found) {
   if (!found.content || !found.content->applied.versions || !found.log) return;
   const bool has_more = found.log->last_index > found.content->applied.index;
   for (const auto& [name, in_use] : *found.content->applied.versions) {
@@ -100,7 +101,7 @@ void add_versions(Lines& lines, const member::Examination& found) {
   }
 }
 
-std::string_view verdict(const member::Examination& found) {
+std::string_view verdict(const repair::Examination& found) {
   if (found.sound() && found.live) return "nothing wrong was seen, but only a stopped member can be verified";
   if (found.sound() && found.has_old_identity())
     return "the member would stop right after its start; nothing was changed";
@@ -119,7 +120,7 @@ std::string_view verdict(const member::Examination& found) {
 
 }  // namespace
 
-std::string doctor_text(const member::Examination& found) {
+std::string doctor_text(const repair::Examination& found) {
   Lines lines;
   lines.add("directory", "{}", found.directory.string());
   if (found.live) {
@@ -151,7 +152,7 @@ std::string doctor_text(const member::Examination& found) {
   return lines.take();
 }
 
-std::string doctor_json(const member::Examination& found) {
+std::string doctor_json(const repair::Examination& found) {
   const auto print = [](const auto& value) { return json(value); };
   const std::string live = object({{"process", fmt::to_string(found.holder)}});
   return object({{"directory", json_text(found.directory.string())},

@@ -36,7 +36,7 @@
 
 namespace flotilla::cli {
 
-std::string doctor_text(const member::Examination& examination);
-std::string doctor_json(const member::Examination& examination);
+std::string doctor_text(const repair::Examination& examination);
+std::string doctor_json(const repair::Examination& examination);
 
 }  // namespace flotilla::cli

@@ -73,7 +73,7 @@ int run_log(const LogWords& words, const Commands& commands) {
   const std::uint64_t count = words.last.value_or(100);
   ReplayOptions options;
   options.member_dir = words.directory;
-  const auto history = member::History::open(options);
+  const auto history = repair::History::open(options);
   if (!history) return refuse(history.error());
   std::deque<std::string> lines;
   std::uint64_t matches = 0;

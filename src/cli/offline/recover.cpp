@@ -12,7 +12,9 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "datadir/plan.hpp"
 #include "flotilla/stream.hpp"
+#include "repair/doctor.hpp"
 #include "repair/salvage.hpp"
 
 namespace flotilla::cli {
@@ -49,9 +51,9 @@ struct RecoverWords {
   bool ignore_answers = false;
 };
 
-void show_survivors(const std::vector<member::Examination>& survivors) {
+void show_survivors(const std::vector<repair::Examination>& survivors) {
   Lines lines;
-  for (const member::Examination& found : survivors) {
+  for (const repair::Examination& found : survivors) {
     lines.add("directory", "{}", found.directory.string());
     if (const auto& log = found.log_after_gap; log && found.last) {
       lines.add("", "last entry {} (term {})", log->last_index.value, log->last_term.value);
@@ -59,7 +61,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
       lines.add("", "last entry {} (term {}) of {}", found.last->index.value, found.last->term.value,
                 time_text(found.last->time));
     }
-    if (!found.last && member::lacks_database(found))
+    if (!found.last && repair::lacks_database(found))
       lines.add("", "last entry {} (term {})", found.log->last_index.value, found.log->last_term.value);
     if (found.log && found.checkpoint && (found.log->commit_index || found.checkpoint->index)) {
       lines.add("", "at least the entries up to {} are committed",
@@ -72,7 +74,7 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
       lines.add("WARNING", "the log is damaged or missing, so later entries may be lost. `flotilla doctor` says more");
       if (const auto [term, last] = found.damaged_log_end; found.last && last > found.last->index)
         lines.add("", "it had reached at least entry {} (term {})", last.value, term.value);
-    } else if (const auto doubt = found.log ? member::doubt_about(*found.log, found.directory) : std::nullopt) {
+    } else if (const auto doubt = found.log ? datadir::doubt_about(*found.log, found.directory) : std::nullopt) {
       lines.add("WARNING", "{}", *doubt);
     }
     if (found.has_damaged_tables())
@@ -92,10 +94,10 @@ void show_survivors(const std::vector<member::Examination>& survivors) {
 }
 
 /// Returns the addresses of the members that are not among the survivors.
-std::vector<Address> unnamed(const std::vector<member::Examination>& survivors, const raft::Configuration& members) {
+std::vector<Address> unnamed(const std::vector<repair::Examination>& survivors, const raft::Configuration& members) {
   std::vector<Address> addresses;
   for (const MemberInfo& one : members.members) {
-    const bool survives = std::any_of(survivors.begin(), survivors.end(), [&](const member::Examination& found) {
+    const bool survives = std::any_of(survivors.begin(), survivors.end(), [&](const repair::Examination& found) {
       return found.identity && found.identity->node_id == one.id;
     });
     if (!survives && std::ranges::find(addresses, one.address) == addresses.end()) addresses.push_back(one.address);
@@ -116,7 +118,7 @@ Result<std::optional<Address>> answering(const std::vector<Address>& addresses) 
   return std::nullopt;
 }
 
-Error offer_replay(const member::Examination& found, const member::Examination& chosen) {
+Error offer_replay(const repair::Examination& found, const repair::Examination& chosen) {
   return {
       Errc::damaged,
       fmt::format("the database of {0} ends before its log begins. Nothing was changed. With a backup that reaches "
@@ -126,7 +128,7 @@ Error offer_replay(const member::Examination& found, const member::Examination& 
                   found.log_after_gap->last_index.value, chosen.last->index.value)};
 }
 
-Error offer_salvage(const member::Examination& found) {
+Error offer_salvage(const repair::Examination& found) {
   if (found.diverged && !found.needs_salvage) {
     const bool is_complete = found.log && found.log->first_index == Index{1};
     return {Errc::diverged,
@@ -158,7 +160,7 @@ Error offer_salvage(const member::Examination& found) {
 }
 
 /// The end of a damaged log is unknown, so it may have been the newest one.
-Error offer_other_log(const member::Examination& damaged, const member::Examination& chosen) {
+Error offer_other_log(const repair::Examination& damaged, const repair::Examination& chosen) {
   return {Errc::damaged,
           fmt::format("the log of {} is damaged or missing, and may have had acknowledged commands that {} lacks. "
                       "Nothing was changed. If no other member, copy or backup has newer data, repeat this with "
@@ -166,14 +168,14 @@ Error offer_other_log(const member::Examination& damaged, const member::Examinat
                       damaged.directory.string(), chosen.directory.string(), chosen.last->index.value)};
 }
 
-std::string consequences(const member::Examination& found) {
+std::string consequences(const repair::Examination& found) {
   if (found.needs_salvage) {
     return fmt::format(
         "\nThe member of {} becomes the only voter of a new cluster, with the data up to entry {}.\n"
         "Any later commands are lost, even if they were reported successful.\n"
         "Members that joined later are unknown here, so check yourself that none of them still runs.\n"
         "If anything is left of the old log, it moves to {}.\n",
-        found.directory.string(), found.last->index.value, member::damaged_log_path(found));
+        found.directory.string(), found.last->index.value, repair::damaged_log_path(found));
   }
   // The later entries of this log may be those of a leader that the others had replaced.
   const Index certain =
@@ -187,14 +189,14 @@ std::string consequences(const member::Examination& found) {
 }
 
 int run_recover(const RecoverWords& words) {
-  std::vector<member::Examination> survivors;
+  std::vector<repair::Examination> survivors;
   for (const std::string& directory : words.directories) {
-    survivors.push_back(member::examine(directory, {.for_recovery = true}));
+    survivors.push_back(repair::examine(directory, {.for_recovery = true}));
   }
   show_survivors(survivors);
-  const auto chosen = member::choose_survivor(survivors);
+  const auto chosen = repair::choose_survivor(survivors);
   if (!chosen) return refuse(chosen.error());
-  const member::Examination& found = survivors[*chosen];
+  const repair::Examination& found = survivors[*chosen];
   const std::string directory = found.directory.string();
   const std::vector<Address> lost = unnamed(survivors, found.configuration);
   const auto answers = words.ignore_answers ? std::nullopt : answering(lost);
@@ -210,32 +212,32 @@ int run_recover(const RecoverWords& words) {
             "uses that address, repeat this with --ignore-answers",
             **answers)));
   }
-  const member::Examination* const better = member::better_for_replay(survivors, found);
+  const repair::Examination* const better = repair::better_for_replay(survivors, found);
   if (better != nullptr && !words.salvage) return refuse(offer_replay(*better, found));
   if (found.is_damaged() && !words.salvage) return refuse(offer_salvage(found));
-  for (const member::Examination& other : survivors) {
+  for (const repair::Examination& other : survivors) {
     if (other.needs_salvage && !other.log_after_gap && !words.salvage) return refuse(offer_other_log(other, found));
   }
   print(stdout, consequences(found));
   // A directory without its file `node` may be that of any member.
-  const bool nameless = std::ranges::any_of(survivors, &member::Examination::lacks_identity);
+  const bool nameless = std::ranges::any_of(survivors, &repair::Examination::lacks_identity);
   if (!lost.empty() && !(nameless && found.configuration.members.size() == 1)) {
     print(stdout, fmt::format("You named no directory for {}{}.\n"
                               "If one of these members still has data, answer no, and name its directory too,\n"
                               "unless this verb has told you to leave it out.\n",
                               fmt::join(lost, ", "), nameless ? ", unless it is one without the file `node`" : ""));
-    const auto is_new = [&](const member::Examination& one) {
+    const auto is_new = [&](const repair::Examination& one) {
       return !found.configuration.is_voter(one.identity->node_id);
     };
     if (!nameless && std::ranges::any_of(survivors, is_new))
       print(stdout, "If one of them was started again with an empty directory, this means its earlier directory.\n");
   }
-  for (const member::Examination& other : survivors) {
+  for (const repair::Examination& other : survivors) {
     if (&other != &found && other.needs_salvage) {
       print(stdout, fmt::format("Commands that only the log of {} has, but that a recovery cannot use, are lost too.\n",
                                 other.directory.string()));
     }
-    if (!member::may_have_more(other, found)) continue;
+    if (!repair::may_have_more(other, found)) continue;
     print(stdout,
           fmt::format("The log of {0} ends in an earlier term, and may have entries that the chosen one lacks.\n"
                       "In rare cases, these were reported successful. Keep that directory, and compare\n"
@@ -262,7 +264,7 @@ int run_recover(const RecoverWords& words) {
   if (!confirmed("Continue?", words.yes)) {
     return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
   }
-  if (auto done = member::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
+  if (auto done = repair::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
   print(stdout, fmt::format("Done. Start the member of {} first.\n{}", directory, others_join));
   if (struct stat info{}; ::stat(directory.c_str(), &info) == 0 && info.st_uid != ::geteuid()) {
     print(stdout, fmt::format("Before that, give the new files to the owner of the directory: chown -R {}:{} {}/.\n",

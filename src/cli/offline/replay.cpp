@@ -1,9 +1,10 @@
-#include "flotilla/replay.hpp"
-
 #include <ctime>
 
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "datadir/layout.hpp"
+#include "flotilla/replay.hpp"
+#include "log/synced_position.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -72,7 +73,8 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
                       "cluster, repeat this with --include-uncertain, on the member with the newest log.\n",
                       replayed->uncertain_entries));
   }
-  if (std::error_code code; !std::filesystem::exists(options.member_dir / "log" / "synced", code))
+  if (std::error_code code;
+      !std::filesystem::exists(log::synced_position_path(datadir::log_path(options.member_dir)), code))
     print(stdout, "WARNING: log/synced is missing, so this may be an incomplete copy that lacks later entries.\n");
   if (!words.index && !replayed->next_time) {
     if (options.last_time > replayed->time && replayed->uncertain_entries == 0)

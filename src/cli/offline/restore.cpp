@@ -27,7 +27,7 @@ int run_restore(const RestoreWords& words) {
   const std::filesystem::path directory = words.directory;
   const auto found = state::read_backup(files::posix_file_system(), file);
   if (!found) return refuse(found.error());
-  const auto backup = member::restore(surroundings(), file, directory, ReadProgress(found->bytes));
+  const auto backup = repair::restore(surroundings(), file, directory, ReadProgress(found->bytes));
   if (!backup) return refuse(backup.error());
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
                             "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",

@@ -1,5 +1,3 @@
-#include "datadir/skip.hpp"
-
 #include <algorithm>
 #include <charconv>
 #include <filesystem>
@@ -10,6 +8,8 @@
 
 #include "base/printable.hpp"
 #include "cli/common/verb.hpp"
+#include "datadir/skip.hpp"
+#include "repair/stopped_member.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -36,11 +36,11 @@ struct SkipWords {
 };
 
 /// An index alone is not accepted, because a typo in it would name an innocent entry.
-Result<state::EntryId> entry_to_skip(const std::string& text, std::vector<member::StoppedMember>& members) {
+Result<state::EntryId> entry_to_skip(const std::string& text, std::vector<repair::StoppedMember>& members) {
   Index index;
   const char* const end = text.data() + text.size();
   if (std::from_chars(text.data(), end, index.value).ptr != end) return state::parse_entry_id(text);
-  for (member::StoppedMember& one : members) {
+  for (repair::StoppedMember& one : members) {
     if (const auto command = one.command_at(index)) {
       return fail(Errc::invalid_argument,
                   fmt::format("Entry {} of {} runs the command {}. Nothing was changed. To skip it, repeat this with "
@@ -55,7 +55,7 @@ Result<state::EntryId> entry_to_skip(const std::string& text, std::vector<member
                   text));
 }
 
-std::string what_is_skipped(member::StoppedMember& member, const state::EntryId& id) {
+std::string what_is_skipped(repair::StoppedMember& member, const state::EntryId& id) {
   const auto command = member.command_at(id.index);
   if (!command || command->entry != id) {
     return member.skips(id) ? "already skips this entry"
@@ -66,29 +66,29 @@ std::string what_is_skipped(member::StoppedMember& member, const state::EntryId&
 }
 
 int run_skip(const SkipWords& words) {
-  std::vector<member::StoppedMember> members;
+  std::vector<repair::StoppedMember> members;
   for (const std::string& directory : words.directories) {
-    const auto is_same = [&](const member::StoppedMember& one) {
+    const auto is_same = [&](const repair::StoppedMember& one) {
       std::error_code unknown;
       return std::filesystem::equivalent(one.directory(), directory, unknown);
     };
     if (std::ranges::any_of(members, is_same)) continue;
-    auto opened = member::StoppedMember::open(directory);
+    auto opened = repair::StoppedMember::open(directory);
     if (!opened) return refuse(opened.error());
     members.push_back(std::move(*opened));
   }
   const auto id = entry_to_skip(words.entry, members);
   if (!id) return refuse(id.error());
-  for (member::StoppedMember& one : members) {
+  for (repair::StoppedMember& one : members) {
     if (const auto allowed = one.check(*id); !allowed) {
       return refuse(Error(Errc::invalid_argument, allowed.error().message() + ". Nothing was changed."));
     }
   }
-  for (member::StoppedMember& one : members) {
+  for (repair::StoppedMember& one : members) {
     print(stdout, fmt::format("{} {}.\n", one.directory().string(), what_is_skipped(one, *id)));
   }
   if (!confirmed("Continue?", words.yes)) return refuse(Error(Errc::invalid_argument, "Nothing was changed."));
-  for (member::StoppedMember& one : members) {
+  for (repair::StoppedMember& one : members) {
     if (const auto done = one.skip(*id); !done) {
       return refuse(
           Error(Errc::io_error, done.error().message() + ". Fix that, and repeat this before you start any member."));

@@ -13,6 +13,7 @@
 #include "cli/common/key_type.hpp"
 #include "cli/common/report.hpp"
 #include "flotilla/call_json.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -54,14 +55,14 @@ struct DataWords {
 Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
                           const std::vector<std::string>& arguments) {
   auto result = client.command(name, arguments, {.request_id = words.request_id}).get();
-  constexpr std::string_view advice = "Repeat the call only if you had set CallOptions::request_id";
-  if (result || result.error().message().find(advice) == std::string::npos) return result;
-  const std::string& message = result.error().message();
-  return fail(Errc::outcome_unknown,
-              message.substr(0, message.find(advice)) +
-                  (words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
-                                              "the first attempt on, which makes a repetition safe."
-                                            : "Repeat it with the same --request-id to learn its outcome."));
+  if (result || !detail::cause_of(result.error()).has(detail::Cause::needs_request_id)) return result;
+  return fail(
+      Errc::outcome_unknown,
+      detail::cause_of(result.error())
+          .reworded(detail::Cause::needs_request_id,
+                    words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
+                                               "the first attempt on, which makes a repetition safe."
+                                             : "Repeat it with the same --request-id to learn its outcome."));
 }
 
 std::string json_of(const DataWords& words, std::string_view value) {
@@ -91,9 +92,9 @@ int run_call(const DataWords& words) {
   if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
   const auto result = run_command(*client, words, words.key, arguments);
   if (!result) {
-    const bool needs_quotes = typed && result.error().message().find("must be text") != std::string::npos;
+    const bool needs_quotes = typed && detail::cause_of(result.error()).has(detail::Cause::not_text);
     const int exit = refuse(result.error());
-    if (needs_quotes) print(stderr, "Arguments are read as JSON. To pass 123 as text, write '\"123\"'.\n");
+    if (needs_quotes) print(stderr, fmt::format("{}\n", detail::row_of(detail::Cause::not_text).advice));
     return exit;
   }
   if (typed && !words.raw && !result->empty()) {

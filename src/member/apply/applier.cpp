@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "base/assert.hpp"
 
 namespace flotilla::member {
@@ -134,10 +135,7 @@ Result<std::vector<state::Outcome>> Applier::apply_to_store() {
     if (outcomes && events_.note) {
       if (auto noted = events_.note(newest.term, {newest.index, newest.digest}); !noted) {
         return fail(
-            Errc::io_error,
-            fmt::format(
-                "the log cannot be written: {}. Nothing acknowledged is lost: fix the disk, then restart this member",
-                noted.error().message()));
+            disk_fault(Errc::io_error, "the log cannot be written: " + noted.error().message(), options_.durability));
       }
     }
     return outcomes;

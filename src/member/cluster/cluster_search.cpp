@@ -29,12 +29,9 @@ void ClusterSearch::start() {
   if (!belongs(driver_.core(), context_.address)) search();
 }
 
-void ClusterSearch::tick(Address caller) {
+void ClusterSearch::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = driver_.core();
-  caller_ = std::move(caller);
-  formation_guard_.tick(caller_, core.holds_entries());
-  if (caller_.empty()) caller_ = formation_guard_.expected_by();
   // Searches again, because this member may have been removed, or all others may have moved.
   ticks_without_leader_ = core.leader_id() ? 0 : ticks_without_leader_ + 1;
   if (ticks_without_leader_ >= 2 * election_ticks(context_.options)) {
@@ -110,7 +107,7 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
     return other.second.presence && !other.second.presence->holds_entries;
   };
   if (std::ranges::all_of(others, is_empty)) {  // only then can a cluster form
-    if (std::string why = formation_guard_.objection(); !why.empty()) return explain(std::move(why));
+    if (std::string why = second_cluster_.objection(); !why.empty()) return explain(std::move(why));
   }
   switch (step.kind) {
     case FormationStep::Kind::wait: return explain(std::move(step.reason));
@@ -120,7 +117,8 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
       return;
     case FormationStep::Kind::bootstrap:
       // Once all are connected, the first election takes one round trip.
-      if (!events_.connect(step.configuration.members)) return explain("the members are connecting to each other");
+      context_.peers.consensus->set_members(step.configuration.members);
+      if (!context_.peers.consensus->all_connected()) return explain("the members are connecting to each other");
       log_line(context_.options.log_sink, LogLevel::info, "forming the new cluster {:016x}{:016x}: {}",
                context_.identity.cluster_id.high, context_.identity.cluster_id.low,
                others.empty() ? "this member holds no data, and its options name no other member"
@@ -137,7 +135,7 @@ Presence ClusterSearch::presence() const {
   const raft::Core& core = driver_.core();
   const MemberInfo* leader = find_leader(core);
   std::string commands;
-  for (const std::string& label : store_.command_labels()) commands.append(label).push_back('\0');
+  for (const std::string& label : context_.data_dir.store().command_labels()) commands.append(label).push_back('\0');
   return {.id = core.id(),
           .cluster_id = context_.identity.cluster_id,
           .holds_entries = core.holds_entries(),
@@ -157,17 +155,24 @@ void ClusterSearch::ask_for_admission(std::vector<Address> addresses) {
   joiner_ = std::make_unique<services::Joiner>(
       context_.services(std::move(introduction)),
       services::Joiner::Options{.as_learner = context_.options.join_as_learner, .addresses = std::move(addresses)},
-      services::Joiner::Events{.admitted = [this](const ClusterId& cluster_id) { admitted(cluster_id); },
-                               .refused = [this](std::string why) { explain(std::move(why)); },
-                               .removed = events_.removed});
+      services::Joiner::Events{
+          .admitted = [this](const ClusterId& cluster_id) { admitted(cluster_id); },
+          .refused = [this](std::string why) { explain(std::move(why)); },
+          // Stopping the member destroys the joiner, so this waits for the next turn.
+          .removed = [this](const Error& why) { context_.platform.loop.post([this, why] { events_.removed(why); }); }});
 }
 
 void ClusterSearch::admitted(const ClusterId& cluster_id) {
   if (driver_.core().holds_entries() || context_.identity.cluster_id == cluster_id) return;
-  if (const auto kept = events_.admitted(cluster_id); !kept) {
+  if (const auto kept = context_.data_dir.enter(cluster_id)) {
+    context_.peers.services.set_local(context_.hello());
+    events_.admitted(cluster_id);
+    log_line(context_.options.log_sink, LogLevel::info, "ready for cluster {:016x}{:016x}", cluster_id.high,
+             cluster_id.low);
+  } else {
     // This waits for the next turn, because the joiner that it destroys may be the caller.
     context_.platform.loop.post([this, error = kept.error()] {
-      if (error != Errc::disk_full) return events_.failed(error);
+      if (error != Errc::disk_full) return context_.fail_stop(error);
       failures_.write(context_.platform.loop.now(), context_.options.log_sink, LogLevel::error,
                       "this member cannot join yet, and will try again: {}", error.message());
       joiner_.reset();
@@ -180,9 +185,9 @@ void ClusterSearch::explain(std::string reason) {
   if (driver_.core().leader_id()) return;
   why_no_leader_ = std::move(reason);
   // All addresses that the options name may have been replaced since.
-  if (driver_.core().holds_entries() || caller_.empty() || !joiner_) return;
-  if (why_no_leader_.find(caller_) != std::string::npos) return;
-  why_no_leader_ += fmt::format(". The cluster of {} expects a member at this address", caller_);
+  if (driver_.core().holds_entries() || second_cluster_.caller().empty() || !joiner_) return;
+  if (joiner_->was_refused_by(second_cluster_.caller())) return;
+  why_no_leader_ += fmt::format(". The cluster of {} expects a member at this address", second_cluster_.caller());
 }
 
 /// Logs each reason once, and rarely if they alternate. At a first start it is normal that other members start a little later.

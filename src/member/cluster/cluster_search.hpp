@@ -15,7 +15,6 @@
 #include "member/driver/driver.hpp"
 #include "services/joining.hpp"
 #include "services/presence.hpp"
-#include "state/store.hpp"
 
 namespace flotilla::member {
 
@@ -27,27 +26,15 @@ bool belongs(const raft::Core& core, const Address& address);
 class ClusterSearch {
  public:
   struct Events {
-    /// A cluster admits this member, which holds no entries. Stores the cluster's id durably. After `disk_full`, this
-    /// member asks again later.
-    std::function<Result<void>(const ClusterId&)> admitted;
-    /// Connects to the members of a new cluster. True once all of them are connected.
-    std::function<bool(const std::vector<MemberInfo>&)> connect;
-    /// The cluster has removed this member.
-    std::function<void(const Error&)> removed;
-    std::function<void(const Error&)> failed;  ///< a local fault
+    std::function<void(const ClusterId&)> admitted;  ///< this member has stored the id of its cluster
+    std::function<void(const Error&)> removed;       ///< the cluster has removed this member
   };
-  /// `expected_by`: see FormationGuard.
-  ClusterSearch(const Context& context, Driver& driver, const state::Store& store, Address expected_by, Events events)
-      : context_(context),
-        driver_(driver),
-        store_(store),
-        events_(std::move(events)),
-        formation_guard_(context, std::move(expected_by)) {}
+  ClusterSearch(const Context& context, Driver& driver, SecondCluster& second_cluster, Events events)
+      : context_(context), driver_(driver), second_cluster_(second_cluster), events_(std::move(events)) {}
 
   /// Begins to search, unless this member already belongs to a cluster.
   void start();
-  /// `caller`: a member of another cluster that has called this address lately, or empty.
-  void tick(Address caller);
+  void tick();
   /// Ends the search if the last step of the core has made it unnecessary.
   void advance();
   void stop();
@@ -58,8 +45,6 @@ class ClusterSearch {
   void heard_from(const Address& address);
   /// Why this member knows no leader. Empty if it knows one, or if the reason is not known yet.
   const std::string& why_no_leader() const { return why_no_leader_; }
-  /// See Status::foreign_caller.
-  const Address& foreign_caller() const { return caller_; }
 
  private:
   void check_cluster_option() const;
@@ -72,10 +57,8 @@ class ClusterSearch {
 
   const Context& context_;
   Driver& driver_;
-  const state::Store& store_;
+  SecondCluster& second_cluster_;
   const Events events_;
-  FormationGuard formation_guard_;
-  Address caller_;
   std::unique_ptr<services::Joiner> joiner_;
   bool joins_empty_ = false;             ///< joiner_ states no cluster id, so it cannot change a recorded address
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries

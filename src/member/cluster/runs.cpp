@@ -4,6 +4,7 @@
 
 #include <fmt/format.h>
 
+#include "datadir/plan.hpp"
 #include "services/consensus.hpp"
 
 namespace flotilla::member {
@@ -11,21 +12,11 @@ namespace {
 
 std::map<NodeId, state::Run> runs_in(const std::vector<raft::Entry>& entries) {
   std::map<NodeId, state::Run> runs;
-  add_runs(runs, entries);
+  datadir::add_runs(runs, entries);
   return runs;
 }
 
 }  // namespace
-
-void add_runs(std::map<NodeId, state::Run>& runs, const std::vector<raft::Entry>& entries) {
-  for (const raft::Entry& entry : entries) {
-    if (entry.type != raft::EntryType::session) continue;
-    const auto session = state::decode_session(entry.payload.view());
-    if (!session) continue;
-    state::Run& newest = runs[session->node_id];
-    if (session->incarnation > newest.incarnation) newest = {session->incarnation, session->session};
-  }
-}
 
 Runs::Runs(const state::Store& store, const std::vector<raft::Entry>& entries)
     : store_(store), logged_(runs_in(entries)) {}

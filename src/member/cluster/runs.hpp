@@ -15,9 +15,6 @@
 
 namespace flotilla::member {
 
-/// Updates the newest run of each member with those that `entries` name.
-void add_runs(std::map<NodeId, state::Run>& runs, const std::vector<raft::Entry>& entries);
-
 /// Thread: loop.
 class Runs {
  public:

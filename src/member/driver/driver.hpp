@@ -60,6 +60,7 @@ class Driver {
   void turn();
   /// Sends no more messages and gives the core no more input. Writes that were submitted to the log may still happen.
   void stop() { stopped_ = true; }
+  bool has_stopped() const { return stopped_; }
   /// Sequence of the newest durable write. Sequences increase with each write.
   std::uint64_t durable_sequence() const { return durable_sequence_; }
   /// The entries on the disk are committed up to here. Later ones may be stale, even below the core's commit index.

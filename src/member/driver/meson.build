@@ -1,1 +1,1 @@
-member_sources += files('context.cpp', 'driver.cpp', 'log_upkeep.cpp', 'log_writer.cpp')
+member_sources += files('context.cpp', 'driver.cpp', 'log_upkeep.cpp', 'log_writer.cpp', 'replication.cpp')

@@ -7,7 +7,7 @@
 
 #include "base/advice.hpp"
 #include "base/log_sink.hpp"
-#include "datadir/start.hpp"
+#include "datadir/plan.hpp"
 #include "state/txn/verification.hpp"
 
 namespace flotilla::member {
@@ -49,7 +49,7 @@ void Healing::replace_damaged(const Error& damage) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   if (reason_) return;
   const raft::Core& core = parts_.driver.core();
-  const std::string what = damaged_database(damage);
+  const std::string what = datadir::damaged_database(damage);
   if (core.configuration().has_other_voters(core.id())) return begin(Error(Errc::diverged, what), core.commit_index());
   if (damage_) return;
   damage_ = Error(Errc::damaged, fmt::format("{}, and no other voter can repair it. It still serves its data, but no "
@@ -86,7 +86,8 @@ void Healing::tick() {
   const Duration now = parts_.loop.now();
   if (parts_.snapshots.heal_this() || !core.leader_id() || now < ask_at_) return;
   ask_at_ = now + ask_interval;
-  ask_(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
+  if (parts_.peers.consensus)
+    parts_.peers.consensus->ask_for_copy(core.leader_id(), std::max(at_least_, parts_.store.applied_index()));
 }
 
 std::optional<Error> Healing::trouble() const {

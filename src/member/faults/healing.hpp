@@ -2,7 +2,6 @@
 // Replaces the database with a copy from the leader (docs/design.md, "Agreement"). The log and the core go on.
 #pragma once
 
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,10 +31,9 @@ class Healing {
     Leadership& leadership;
     Snapshots& snapshots;
     state::Store& store;
+    Peers& peers;
   };
-  /// `ask` sends a request for a copy to the leader. The copy has to include the entry `at_least`.
-  Healing(Parts parts, const Options& options, std::function<void(NodeId leader, Index at_least)> ask)
-      : parts_(parts), options_(options), ask_(std::move(ask)) {}
+  Healing(Parts parts, const Options& options) : parts_(parts), options_(options) {}
 
   /// Fences this member because of `why`: diverged or unknown_command. The copy has to include `at_least`.
   /// If a majority has `outvoted` its data, a restart does not end the fence.
@@ -63,7 +61,6 @@ class Healing {
 
   const Parts parts_;
   const Options& options_;
-  const std::function<void(NodeId leader, Index at_least)> ask_;
   std::optional<Error> reason_;
   Index at_least_;
   Duration ask_at_{};

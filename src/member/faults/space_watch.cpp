@@ -68,19 +68,13 @@ void SpaceWatch::report_refusal(Duration now) {
   }
 }
 
-void SpaceWatch::heard(NodeId member, std::optional<Errc> why) {
-  const raft::Configuration& members = parts_.driver.core().configuration();
-  std::erase_if(others_, [&](const auto& other) { return !members.contains(other.first); });  // removed or invented
-  others_[member] = why;
-}
-
 /// A follower reports disk_full while it can still store entries in its reserve. So commits must also have stopped.
 std::optional<Error> SpaceWatch::blocked_by_others(Duration now) {
   const raft::Core& core = parts_.driver.core();
   const bool waits = core.role() == Role::leader && core.commit_index() < core.last_index();
   if (!waits || progress_.first != core.commit_index()) progress_ = {core.commit_index(), now};
   if (now - progress_.second < options_.election_timeout) return std::nullopt;
-  const auto has_space = [this](NodeId id) { return shortage(id) != Errc::disk_full; };
+  const auto has_space = [this](NodeId id) { return parts_.space.shortage_of(id) != Errc::disk_full; };
   const auto can_store = [&](NodeId id) {
     const raft::Progress* const member = core.progress(id);
     return has_space(id) && (member == nullptr || member->silent_ticks < election_ticks(options_));
@@ -118,7 +112,7 @@ void SpaceWatch::tick() {
   transferred_at_ = now;
   transfer_pause_ = std::min(2 * transfer_pause_, transfer_pause_max);
   parts_.leadership.transfer_to_next([this](NodeId voter) {
-    const std::optional<Errc> lacks = shortage(voter);
+    const std::optional<Errc> lacks = parts_.space.shortage_of(voter);
     // With a full map, a leader can still remove data. With a full disk, it cannot.
     return !lacks || (lacks == Errc::map_full && *parts_.space.refusal() == Errc::disk_full);
   });

@@ -3,7 +3,6 @@
 // it from committing.
 #pragma once
 
-#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -37,13 +36,6 @@ class SpaceWatch {
   void full(Space::Writer writer, const std::optional<Error>& why);
   void tick();
   bool is_disk_full() const { return reported_ == Errc::disk_full; }
-  /// Another member would refuse new commands if it led, because of `why`; nullopt: it would accept them.
-  void heard(NodeId member, std::optional<Errc> why);
-  /// Returns what was heard last; nullopt if nothing was.
-  std::optional<Errc> shortage(NodeId member) const {
-    const auto at = others_.find(member);
-    return at == others_.end() ? std::nullopt : at->second;
-  }
 
  private:
   const Parts parts_;
@@ -52,7 +44,6 @@ class SpaceWatch {
   std::optional<Error> blocked_by_others(Duration now);
   void refuses(const Error& why, std::string text);
   void tell(MemberEvent event, bool logs);
-  std::map<NodeId, std::optional<Errc>> others_;
   std::optional<Errc> reported_;     ///< the refusal that the application knows
   bool reported_as_leader_ = false;  ///< whether commands were refused then
   RareLine lines_;                   ///< a disk that is just about full may cause refusals forever

@@ -111,7 +111,7 @@ ChangeAnswer Leadership::carry_out(const Change& change) {
                                                          .asked_ticks = asked_ticks_.value_or(0),
                                                          .asked_index = asked_index_,
                                                          .transfers = &transfers_,
-                                                         .lacks_space = parts_.lacks_space});
+                                                         .space = &parts_.space});
   const bool asks_again = answer.verdict == ChangeAnswer::Verdict::later;
   if (may_remove && asks_again && !asked_ticks_) asked_index_ = probe_voters();
   if (may_remove) asked_ticks_ = asks_again ? std::optional(asked_ticks_.value_or(0)) : std::nullopt;

@@ -31,7 +31,6 @@ class Leadership {
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
-    std::function<bool(NodeId)> lacks_space;  ///< see LeaderView
   };
   /// `advertised`: this member's address, once it is known.
   Leadership(Parts parts, const Options& options, const Address& advertised)

@@ -8,6 +8,7 @@
 
 #include "member/apply/agreement.hpp"
 #include "member/leader/command_sets.hpp"
+#include "member/storage/space.hpp"
 #include "net/wire/address.hpp"
 #include "raft/quorum.hpp"
 
@@ -268,7 +269,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
   if (change.to ? core.id() == change.to : core.id() != change.id) return {Verdict::done, {}, Error(Errc::overloaded)};
   const auto rank = [&](NodeId id) {
     const bool is_fenced = view.agreement != nullptr && view.agreement->needs_repair(id);
-    return std::tuple(!is_fenced, !view.lacks_space(id), core.match_index(id));
+    return std::tuple(!is_fenced, view.space == nullptr || !view.space->shortage_of(id), core.match_index(id));
   };
   NodeId best;
   bool others = false;

@@ -6,7 +6,6 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <optional>
 #include <vector>
@@ -20,6 +19,7 @@ namespace flotilla::member {
 using services::Change;
 using services::ChangeAnswer;
 class Agreement;
+class Space;
 
 /// Whether `members` already is the result of the change. Not for Kind::transfer.
 bool is_done(const Change& change, const std::vector<MemberInfo>& members);
@@ -40,8 +40,7 @@ struct LeaderView {
   unsigned asked_ticks = ~0u;
   Index asked_index = {};  ///< the last entry at the beginning of that time
   Transfers* transfers = nullptr;
-  /// Whether a voter would refuse commands for lack of space. It gets the leadership only if no other voter can.
-  std::function<bool(NodeId)> lacks_space = [](NodeId) { return false; };
+  const Space* space = nullptr;  ///< a voter that lacks it gets the leadership only if no other voter can
 };
 
 /// Takes the next step of `change`. On a member that does not lead, the verdict is `later`.

@@ -17,7 +17,7 @@ std::optional<MemberInfo> StatusBoard::leader() const {
   return status_.leader;
 }
 
-void StatusBoard::begin(const Identity& identity, Address listen, std::vector<MemberInfo> members) {
+void StatusBoard::begin(const datadir::Identity& identity, Address listen, std::vector<MemberInfo> members) {
   const std::lock_guard lock(mutex_);
   status_.cluster_id = identity.cluster_id;
   status_.node_id = identity.node_id;

@@ -25,7 +25,7 @@ class StatusBoard {
   ClusterId cluster_id() const;
   bool is_leader() const { return is_leader_.load(std::memory_order_acquire); }
 
-  void begin(const Identity& identity, Address listen, std::vector<MemberInfo> members);
+  void begin(const datadir::Identity& identity, Address listen, std::vector<MemberInfo> members);
   /// Called after each step of the core. Returns whether the cluster has other members now.
   bool publish(const raft::Core& core, const std::string& why_no_leader);
   /// Publishes the progress of the members, and what `add` writes. Called only once per tick, so that commands do not

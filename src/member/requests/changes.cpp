@@ -4,6 +4,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
+
 namespace flotilla::member {
 namespace {
 
@@ -13,9 +15,7 @@ constexpr std::size_t pending_max = 64;
 
 Error not_done(bool may_take_effect, Errc otherwise, const Error& reason) {
   // The leader speaks of its last attempt alone. Only this member knows whether an earlier one has changed something.
-  constexpr std::string_view unchanged = ". Nothing was changed";
-  std::string why = reason.message();
-  if (const auto at = why.find(unchanged); at != std::string::npos) why.erase(at, unchanged.size());
+  const std::string why = detail::cause_of(reason).reworded(detail::Cause::unchanged, "");
   if (may_take_effect) {
     return Error(Errc::outcome_unknown,
                  "the change was started, but may not be complete; repeat the call to complete it: " + why);

@@ -56,7 +56,7 @@ void Requests::take() {
   });
 }
 
-void Requests::advance(services::Forwarding* forwarding) {
+void Requests::advance() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   take();
   if (ended_) return end_all(why_ended_);
@@ -67,15 +67,17 @@ void Requests::advance(services::Forwarding* forwarding) {
       proposals_.propose(
           core, parts_.leadership.begin_appending(),
           [this](raft::EntryType type, std::string_view payload) { return parts_.leadership.admit(type, payload); });
-    } else if (forwarding != nullptr) {
-      proposals_.forward(*forwarding, now());
+    } else if (context_.peers.forwarding) {
+      proposals_.forward(*context_.peers.forwarding, now());
     }
   }
   reads_.request(core);
 }
 
-void Requests::tick(const std::string& obstacle) {
+void Requests::tick(const std::string& why_no_leader) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
+  const std::optional<Error> cannot_forward = trouble();
+  const std::string& obstacle = cannot_forward ? cannot_forward->message() : why_no_leader;
   const Duration now = this->now();
   const bool leader_known = static_cast<bool>(parts_.driver.core().leader_id());
   proposals_.tick(now, leader_known, obstacle);
@@ -100,6 +102,7 @@ void Requests::refused(const std::vector<services::Refusal>& refusals) {
 void Requests::leader_changed() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = parts_.driver.core();
+  if (context_.peers.forwarding) context_.peers.forwarding->set_leader(find_leader(core));
   changes_.set_leader(find_leader(core));
   const Leader now{core.leader_id(), core.term()};
   if (std::exchange(dispatched_to_, now) != now) proposals_.dispatch_again();
@@ -109,6 +112,17 @@ void Requests::applied(const std::vector<std::uint64_t>& ended) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   proposals_.forget(ended);
   reads_.applied(parts_.store.applied_index());
+}
+
+void Requests::stop(const Error& why) {
+  parts_.calls.refuse_new(why);
+  end_all(why);
+}
+
+void Requests::report(Metrics& metrics) const {
+  metrics.queue = queue_.distribution();
+  metrics.linearizable_reads = linearizable_reads();
+  metrics.failed_calls = parts_.calls.failures().report();
 }
 
 void Requests::end_all(const Error& why) {

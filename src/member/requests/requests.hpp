@@ -39,9 +39,15 @@ class Requests {
 
   /// Ends requests that arrived too late for the loop. Requires: the loop runs no more tasks.
   void loop_ended() { inbox_.loop_ended(); }
-  /// Passes the waiting requests on: to the core, or over `forwarding` if another member leads.
-  void advance(services::Forwarding* forwarding);
-  void tick(const std::string& obstacle);
+  /// Passes the waiting requests on: to the core, or to the member that leads.
+  void advance();
+  void tick(const std::string& why_no_leader);
+  /// Refuses new requests with `why`, and ends all others.
+  void stop(const Error& why);
+  bool is_idle() const { return !is_waiting() && !has_changes(); }
+  void report(Status& status) const { status.cannot_forward = trouble(); }
+  /// Thread: any.
+  void report(Metrics& metrics) const;
 
   /// The first entry of a member's run registers its client session. Commands wait for that.
   void register_session();
@@ -60,10 +66,7 @@ class Requests {
 
   /// The cluster has removed this member. Requests for this removal end with success.
   void end_removed() { changes_.end_removed(); }
-  /// Ends all requests with `why`, and from now on every new one.
-  void end_all(const Error& why);
-  // Thread of both: any.
-  Distribution queue_times() const { return queue_.distribution(); }
+  /// Thread: any.
   std::uint64_t linearizable_reads() const { return reads_.confirmed(); }
 
  private:
@@ -73,7 +76,11 @@ class Requests {
     friend bool operator==(const Leader&, const Leader&) = default;
   };
   Duration now() const { return context_.platform.loop.now(); }
+  std::optional<Error> trouble() const {
+    return context_.peers.forwarding ? context_.peers.forwarding->trouble() : std::nullopt;
+  }
   void take();
+  void end_all(const Error& why);
   void add(Reads::Barrier barrier) { reads_.add(std::move(barrier), parts_.store.applied_index()); }
   Changes make_changes();
   void end_late(Inbox::Contents contents);

@@ -15,8 +15,8 @@ constexpr Duration healing_patience = services::snapshot_patience;
 
 }  // namespace
 
-Snapshots::Snapshots(const Context& context, Parts parts, Events events)
-    : context_(context), parts_(parts), events_(std::move(events)) {
+Snapshots::Snapshots(const Context& context, Parts parts, Installed installed)
+    : context_(context), parts_(parts), on_installed_(std::move(installed)) {
   if (context.address.empty()) return;
   const auto with_core = [this](auto step) {
     return [this, step](auto&&... arguments) {
@@ -24,32 +24,33 @@ Snapshots::Snapshots(const Context& context, Parts parts, Events events)
       parts_.driver.schedule();
     };
   };
-  parts_.services.open(sender_, context.services(), context.platform.snapshot, parts_.store, parts_.directory,
-                       services::SnapshotSender::Options{.reserve_bytes = context.options.disk_reserve_bytes},
-                       services::SnapshotSender::Events{
-                           .sent = with_core([this](raft::Core& core, NodeId id, const auto& meta) {
-                             sent(id, meta);
-                             core.snapshot_sent(id, meta);
-                           }),
-                           .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
-                           .damaged = events_.damaged});
+  context.peers.services.open(sender_, context.services(), context.platform.snapshot, parts_.store, parts_.directory,
+                              services::SnapshotSender::Options{.reserve_bytes = context.options.disk_reserve_bytes},
+                              services::SnapshotSender::Events{
+                                  .sent = with_core([this](raft::Core& core, NodeId id, const auto& meta) {
+                                    sent(id, meta);
+                                    core.snapshot_sent(id, meta);
+                                  }),
+                                  .failed = with_core([](raft::Core& core, NodeId id) { core.snapshot_failed(id); }),
+                                  .damaged = [this](const Error& error) { parts_.store.record_damage(error); }});
   const auto may_be_leader = [this](NodeId id) {
     const raft::Core& core = parts_.driver.core();
     if (core.leader_id()) return core.leader_id() == id;
     // A member that is joining has no list of members yet.
     return core.configuration().members.empty() || core.configuration().contains(id);
   };
-  parts_.services.open(receiver_, context.services(), context.platform.snapshot, parts_.directory,
-                       services::SnapshotReceiver::Options{
-                           .bytes_max = context.options.map_size + state::map_reserve(context.options.map_size),
-                           .reserve_bytes = context.options.disk_reserve_bytes},
-                       services::SnapshotReceiver::Callbacks{.term = [this] { return parts_.driver.core().term(); },
-                                                             .may_be_leader = may_be_leader});
+  context.peers.services.open(
+      receiver_, context.services(), context.platform.snapshot, parts_.directory,
+      services::SnapshotReceiver::Options{
+          .bytes_max = context.options.map_size + state::map_reserve(context.options.map_size),
+          .reserve_bytes = context.options.disk_reserve_bytes},
+      services::SnapshotReceiver::Callbacks{.term = [this] { return parts_.driver.core().term(); },
+                                            .may_be_leader = may_be_leader});
 }
 
 /// A commit may need a voter that is being replaced, or one whose new address is not in the configuration yet.
 std::optional<MemberInfo> Snapshots::find(NodeId receiver) const {
-  const Address address = events_.address_of(receiver);
+  const Address address = context_.peers.consensus ? context_.peers.consensus->address_of(receiver) : Address();
   if (address.empty() || !parts_.driver.core().configuration().contains(receiver)) return std::nullopt;
   return MemberInfo{.id = receiver, .address = address};
 }
@@ -144,10 +145,10 @@ void Snapshots::installed(const state::Applied& received, Result<Applier::Report
   // A member that was healed may have been elected since. Then its log has all entries of the snapshot.
   if (core.role() != Role::leader) core.snapshot_installed(services::meta_of(received));
   if (core.commit_index() < received.index) {
-    return events_.failed(Error(Errc::stopped, "the log cannot follow the snapshot that was installed"));
+    return context_.fail_stop(Error(Errc::stopped, "the log cannot follow the snapshot that was installed"));
   }
   core.applied(std::min(received.index, core.facts().delivered_index));
-  events_.installed(*progress);
+  on_installed_(*progress);
 }
 
 std::optional<services::SnapshotSender::Receiver> Snapshots::receiver_of(NodeId id) const {

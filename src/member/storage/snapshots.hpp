@@ -26,7 +26,6 @@ namespace flotilla::member {
 class Snapshots {
  public:
   struct Parts {
-    services::Services& services;
     Driver& driver;
     Applier& applier;
     ApplyQueue& apply_queue;
@@ -35,14 +34,9 @@ class Snapshots {
     state::Directory& directory;
     Announcer& announcer;
   };
-  struct Events {
-    std::function<void(const Applier::Report&)> installed;
-    std::function<void(const Error&)> failed;   ///< a local fault
-    std::function<void(const Error&)> damaged;  ///< see services::SnapshotSender::Events
-    std::function<Address(NodeId)> address_of;  ///< see services::Consensus::address_of()
-  };
+  using Installed = std::function<void(const Applier::Report&)>;
   /// A member without a port neither sends nor receives snapshots.
-  Snapshots(const Context& context, Parts parts, Events events);
+  Snapshots(const Context& context, Parts parts, Installed installed);
 
   void send(NodeId receiver);
   void install(const raft::SnapshotOffer& offer);
@@ -76,7 +70,7 @@ class Snapshots {
 
   const Context& context_;
   const Parts parts_;
-  const Events events_;
+  const Installed on_installed_;
   // Both are nullptr without a port, and once this member has stopped.
   services::SnapshotSender* sender_ = nullptr;
   services::SnapshotReceiver* receiver_ = nullptr;

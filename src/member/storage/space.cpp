@@ -1,7 +1,5 @@
 #include "member/storage/space.hpp"
 
-#include <sys/statvfs.h>
-
 #include <algorithm>
 #include <chrono>
 #include <utility>
@@ -9,8 +7,6 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
-#include "datadir/lost_files.hpp"
-#include "datadir/start.hpp"
 #include "files/file.hpp"
 #include "state/checkpoints/directory.hpp"
 
@@ -33,64 +29,22 @@ Error no_room(std::uint64_t contents, std::uint64_t contents_max) {
               contents, contents_max)};
 }
 
-/// Returns nullopt for a shortage, which passes.
-std::optional<Error> cannot_examine(const Error& error) {
-  if (error == Errc::disk_full) return std::nullopt;
-  return Error(error.code(),
-               fmt::format("the data directory cannot be examined: {}. Nothing acknowledged is lost: fix the "
-                           "disk, then restart this member",
-                           error.message()));
-}
-
 }  // namespace
 
-Result<void> check_room_to_start(const std::filesystem::path& data_dir) {
-  // Enough for a log segment, which is needed if the member ended while it wrote the last one, and some small files.
-  constexpr std::uint64_t needed = 8u << 20;
-  constexpr std::uint64_t files_needed = 4;
-  struct statvfs disk {};
-  if (::statvfs(data_dir.c_str(), &disk) != 0) return {};
-  const std::uint64_t free = std::uint64_t{disk.f_bavail} * disk.f_frsize;
-  const bool lacks_inodes = disk.f_files > 0 && disk.f_favail < files_needed;
-  if (free >= needed && !lacks_inodes) return {};
-  return fail(Errc::disk_full,
-              fmt::format("the disk of {} is full: {}. Nothing is lost: {}, then start the member", data_dir.string(),
-                          lacks_inodes ? fmt::format("it has inodes for only {} more files", disk.f_favail)
-                                       : fmt::format("{} KiB are free, and a start needs up to {} KiB", free >> 10,
-                                                     needed >> 10),
-                          lacks_inodes ? "remove some other files" : "free some space"));
-}
-
-Space::Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store,
-             const Options& options, const std::atomic<bool>& apply_waits)
+Space::Space(Loop& loop, Executor& executor, const datadir::DataDir& data_dir, const Options& options,
+             const std::atomic<bool>& apply_waits)
     : loop_(loop),
       executor_(executor),
-      files_(files),
-      store_(store),
+      data_dir_(data_dir),
       options_(options),
       apply_waits_(apply_waits),
-      found_(look(files, store, options)) {}
+      found_(look(data_dir, options)) {}
 
-Space::Findings Space::look(files::FileSystem& files, const state::Store& store, const Options& options) {
+Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& options) {
+  files::FileSystem& files = data_dir.files();
+  const state::Store& store = data_dir.store();
   Findings found{.as_of = store.applied_index()};  // read first, so that every later entry counts; some may count twice
-  found.gone = find_gone(files, options.data_dir, true);
-  if (!found.gone) {
-    const auto lost = find_lost_database(files, store, options);
-    found.gone = lost ? *lost : cannot_examine(lost.error());
-  }
-  if (!found.gone && store.file_state() == state::FileState::replaced) {
-    found.gone =
-        Error(Errc::io_error,
-              fmt::format("the database in {} was replaced by a copy while this member was running. The copy may lack "
-                          "the commands since "
-                          "it was made. If the original still exists, move it back before you start the member again",
-                          options.data_dir.string()));
-  }
-  // An idle member would otherwise look healthy until its next checkpoint.
-  if (const auto sound = store.known_loss(); !sound && !found.gone) {
-    found.gone = Error(Errc::io_error, sound.error().message() +
-                                           ". Nothing acknowledged is lost: fix the disk, then restart this member");
-  }
+  found.gone = data_dir.check().fault;
   found.free_bytes = files.free_bytes(options.data_dir).value_or(0);
   if (options.disk_reserve_bytes > 0) {
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);
@@ -116,24 +70,6 @@ Space::Findings Space::look(files::FileSystem& files, const state::Store& store,
   return found;
 }
 
-std::optional<Error> Space::find_gone(files::FileSystem& files, const std::filesystem::path& data_dir, bool failures) {
-  const auto exists = files.exists(identity_path(data_dir));
-  if (!exists && exists.error() == Errc::in_use)
-    return Error(Errc::io_error, exists.error().message());  // see find_other_directory()
-  if (!exists && failures) return cannot_examine(exists.error());
-  if (exists.value_or(true)) return std::nullopt;
-  return Error(
-      Errc::io_error,
-      fmt::format(
-          "{} was removed, renamed or emptied while this member was running, or it has lost its file `node`. If only "
-          "that file is gone, the member writes it again. If the directory was renamed, rename it back and start the "
-          "member again. A copy that was made meanwhile, for example by `mv` to another disk, may lack acknowledged "
-          "commands, so use it only if there is no other voter. If other files are gone too, keep those that are left, "
-          "and run `flotilla doctor` on the directory. If nothing is left, a member of a working cluster starts with "
-          "an empty directory, and receives all data from the others",
-          data_dir.string()));
-}
-
 void Space::set_full(Writer writer, const std::optional<Error>& why) {
   FLOTILLA_ASSERT_ON(loop_);
   full_[static_cast<std::size_t>(writer)] = why;
@@ -150,7 +86,13 @@ bool Space::retry_due() {
   return true;
 }
 
+void Space::heard(NodeId member, std::optional<Errc> why, const raft::Configuration& members) {
+  std::erase_if(others_, [&](const auto& other) { return !members.contains(other.first); });  // removed or invented
+  others_[member] = why;
+}
+
 void Space::report(Status& status) const {
+  for (MemberProgress& member : status.progress) member.short_of = shortage_of(member.id);
   status.free_disk_bytes = found_.free_bytes;
   status.disk_full_in = std::chrono::duration_cast<std::chrono::milliseconds>(forecast_.full_in());
   status.refusing = refusal() ? refusal() : blocked_;
@@ -189,20 +131,20 @@ bool Space::tick() {
   asking_ = true;
   asked_at_ = loop_.now();
   const bool is_short = unwritable() && *unwritable() == Errc::disk_full;
-  executor_.post([this, is_short, &files = files_, &store = store_, &options = options_, &loop = loop_,
-                  alive = std::weak_ptr(alive_)] {
-    if (is_short && state::Directory::remove_quarantine(options.data_dir, files)) {
-      log_line(options.log_sink, LogLevel::warning, "removed {}/quarantine, because its disk space is needed",
-               options.data_dir.string());
-    }
-    auto found = look(files, store, options);
-    loop.post([this, alive, found = std::move(found)]() mutable {
-      if (alive.expired()) return;
-      asking_ = false;
-      found_ = std::move(found);
-      forecast_.add(loop_.now(), found_.free_bytes);
-    });
-  });
+  executor_.post(
+      [this, is_short, &data_dir = data_dir_, &options = options_, &loop = loop_, alive = std::weak_ptr(alive_)] {
+        if (is_short && state::Directory::remove_quarantine(options.data_dir, data_dir.files())) {
+          log_line(options.log_sink, LogLevel::warning, "removed {}/quarantine, because its disk space is needed",
+                   options.data_dir.string());
+        }
+        auto found = look(data_dir, options);
+        loop.post([this, alive, found = std::move(found)]() mutable {
+          if (alive.expired()) return;
+          asking_ = false;
+          found_ = std::move(found);
+          forecast_.add(loop_.now(), found_.free_bytes);
+        });
+      });
   return true;
 }
 

@@ -11,14 +11,14 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
-#include <filesystem>
 #include <limits>
+#include <map>
 #include <memory>
 #include <optional>
 #include <utility>
 
 #include "base/executor.hpp"
-#include "files/file.hpp"
+#include "datadir/data_dir.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
@@ -28,14 +28,11 @@
 
 namespace flotilla::member {
 
-/// Returns `disk_full` if the file system has less free space than a start may need.
-Result<void> check_room_to_start(const std::filesystem::path& data_dir);
-
 /// Thread: loop.
 class Space {
  public:
   /// Measures the free space on `executor`, because that may take a while.
-  Space(Loop& loop, Executor& executor, files::FileSystem& files, const state::Store& store, const Options& options,
+  Space(Loop& loop, Executor& executor, const datadir::DataDir& data_dir, const Options& options,
         const std::atomic<bool>& apply_waits);
 
   /// Returns whether it has begun a measurement.
@@ -49,12 +46,15 @@ class Space {
   void set_blocked(std::optional<Error> why) { blocked_ = std::move(why); }
   /// Whether a writer waits and should try again now.
   bool retry_due();
-  /// Returns the result of find_gone() at the last measurement.
+  /// Returns the fault that DataDir::check() has found at the last measurement.
   const std::optional<Error>& directory_gone() const { return found_.gone; }
-  /// Returns an error if the data directory was removed, renamed or emptied while the member was running. With
-  /// `failures`, it also returns one if the directory cannot be examined.
-  static std::optional<Error> find_gone(files::FileSystem& files, const std::filesystem::path& data_dir,
-                                        bool failures = false);
+  /// Another member would refuse new commands if it led, because of `why`; nullopt: it would accept them.
+  void heard(NodeId member, std::optional<Errc> why, const raft::Configuration& members);
+  /// Returns what was heard last; nullopt if nothing was.
+  std::optional<Errc> shortage_of(NodeId member) const {
+    const auto at = others_.find(member);
+    return at == others_.end() ? std::nullopt : at->second;
+  }
   /// Fills in the free space and what this member refuses.
   void report(Status& status) const;
   /// Returns why commands are refused at present (disk_full or map_full); nullopt if they are accepted.
@@ -78,26 +78,26 @@ class Space {
  private:
   struct Findings {
     std::uint64_t free_bytes = 0;   ///< on the disk; 0 if the system does not tell
-    std::optional<Error> gone;      ///< see find_gone()
+    std::optional<Error> gone;      ///< see directory_gone()
     std::optional<Error> disk;      ///< why no command may be written to the log
     std::optional<Error> database;  ///< why only commands that remove data are accepted
     std::uint64_t room = std::numeric_limits<std::uint64_t>::max();  ///< free bytes in the map
     Index as_of;  ///< `room` takes account of the entries up to this one
   };
-  static Findings look(files::FileSystem& files, const state::Store& store, const Options& options);
+  static Findings look(const datadir::DataDir& data_dir, const Options& options);
   std::optional<Error> refuse(std::size_t bytes, const raft::Core& core) const;
   const std::optional<Error>& unwritable() const;
 
   Loop& loop_;
   Executor& executor_;
-  files::FileSystem& files_;
-  const state::Store& store_;
+  const datadir::DataDir& data_dir_;
   const Options& options_;
   const std::atomic<bool>& apply_waits_;  ///< Applier::waits_for_space()
   Findings found_;
   DiskForecast forecast_;
   std::array<std::optional<Error>, 3> full_;  ///< for each Writer, why it waits
   std::optional<Error> blocked_;
+  std::map<NodeId, std::optional<Errc>> others_;
   Duration retried_at_{};
   Duration retry_pause_{};
   Duration asked_at_{};

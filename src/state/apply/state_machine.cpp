@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/advice.hpp"
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "state/lmdb/lmdb.hpp"
@@ -119,9 +120,9 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (auto aborted = batch.abort(); !aborted) {
       if (ran) return aborted;
       // The code of `ran` would say that the batch can be tried again, which is no longer true.
-      return fail(Error(aborted.error().code(),
-                        fmt::format("{}; {}. Nothing acknowledged is lost: fix the cause, then restart this member",
-                                    ran.error().message(), aborted.error().message())));
+      return fail(disk_fault(aborted.error().code(),
+                             fmt::format("{}; {}", ran.error().message(), aborted.error().message()), durability_,
+                             "cause"));
     }
     if (!ran) return fail(ran.error());
     progress = *ran;

@@ -32,6 +32,8 @@ class StateMachine {
   /// `commands` and `feed` must live as long as this.
   StateMachine(const Commands& commands, const LogSink& log_sink, Feed& feed);
 
+  /// For the text of faults.
+  void set_durability(Durability durability) noexcept { durability_ = durability; }
   /// Continues with another database, which includes the log up to `applied`.
   void use(Applied applied, Sessions sessions);
   /// Continues with the database of `other`, which must not be used afterwards.
@@ -89,6 +91,7 @@ class StateMachine {
   mutable std::mutex nodes_mutex_;
   std::shared_ptr<const Nodes> nodes_;  // guarded by nodes_mutex_; as of the last commit
   std::uint64_t commits_ = 0;
+  Durability durability_ = Durability::every_commit;
   std::optional<Error> fault_;
   ReplayCheck replay_check_;
   Safeguards safeguards_;

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/advice.hpp"
+#include "flotilla/cause.hpp"
 #include "state/checkpoints/loaded.hpp"
 
 namespace flotilla::state {
@@ -189,7 +190,7 @@ Error Directory::with_unused(const Error& error, std::vector<std::filesystem::pa
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
                                      files::FileSystem& files) {
   const bool is_about_data = error == Errc::damaged || error == Errc::diverged || error == Errc::unknown_command;
-  if (!is_about_data || error.message().find("`ln -sfn ") != std::string::npos) return error;
+  if (!is_about_data || detail::cause_of(error).has(detail::Cause::wrong_link)) return error;
   const std::filesystem::path link = data_dir / link_name;
   const auto target = files.read_link(link);
   if (!target) return error;

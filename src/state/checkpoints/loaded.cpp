@@ -8,6 +8,7 @@
 
 #include "base/advice.hpp"
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 #include "state/checkpoints/new_checkpoint.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/lmdb.hpp"
@@ -198,11 +199,9 @@ Result<void> check_taken_back(const std::filesystem::path& directory, const Chec
 
 Error with_advice(const Error& error, const std::filesystem::path& directory) {
   if (error != Errc::damaged) return error;
-  const bool named = error.message().find(directory.string()) != std::string::npos;
-  const bool can_salvage = error.message().find(wrong_checksum) != std::string::npos;
-  constexpr std::string_view salvage =
-      "rebuild the data with `flotilla replay DIR NEW`, adding `--backup FILE` if the log was trimmed. If that is "
-      "impossible, `flotilla recover --salvage DIR` keeps the damaged data";
+  const bool named = detail::cause_of(error).names(directory.string());
+  const bool can_salvage = detail::cause_of(error).has(detail::Cause::wrong_checksum);
+  constexpr std::string_view salvage = detail::row_of(detail::Cause::wrong_checksum).advice;
   return {Errc::damaged,
           fmt::format("{}{}. No data was changed. To continue, {}", named ? "" : directory.string() + ": ",
                       error.message(), can_salvage ? salvage : replace_directory)};

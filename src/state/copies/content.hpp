@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "flotilla/cause.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
@@ -23,7 +24,7 @@
 
 namespace flotilla::state {
 
-inline constexpr std::string_view wrong_checksum = "a checksum shows that a key or value has changed on the disk,";
+inline constexpr std::string_view wrong_checksum = detail::row_of(detail::Cause::wrong_checksum).phrase;
 
 struct Content {
   struct Table {

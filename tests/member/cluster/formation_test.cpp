@@ -8,6 +8,7 @@
 #include <doctest/doctest.h>
 #include <fmt/ranges.h>
 
+#include "datadir/layout.hpp"
 #include "member/cluster/second_cluster.hpp"
 #include "support/rounds.hpp"
 #include "support/supervised.hpp"
@@ -157,7 +158,7 @@ TEST_CASE("a recovered member keeps empty ones from forming a cluster, even just
     members.scheduler.run_for(5s);
     members.close(3);
     const raft::Configuration lost = members[0].core().configuration();
-    REQUIRE(member::write_former_members(recovered.disk_files(), recovered.options().data_dir, lost, recovered.id()));
+    REQUIRE(datadir::write_former_members(recovered.disk_files(), recovered.options().data_dir, lost, recovered.id()));
     members.start(3);
     members.scheduler.run_for(30s + seed * 700ms);
     for (std::size_t i = 0; i < 3; ++i) members.lose_disk(i);

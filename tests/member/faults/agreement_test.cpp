@@ -74,9 +74,9 @@ TEST_CASE("in an idle cluster, a member that differs is found within 5 seconds a
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
   const std::filesystem::path directory = members[members.follower].options().data_dir;
-  CHECK(member::examine(directory, {.content = false}).diverged);
+  CHECK(repair::examine(directory, {.content = false}).diverged);
   REQUIRE(members.until(20s, [&] { return members.is_healed(members.follower); }));
-  CHECK_FALSE(member::examine(directory, {.content = false}).diverged);
+  CHECK_FALSE(repair::examine(directory, {.content = false}).diverged);
   members.check_equal();
   CHECK(members.until(5s, [&] { return !members[members.leader].status().diverged; }));
 }
@@ -88,7 +88,7 @@ TEST_CASE("a member that was outvoted stays fenced after a restart, although no 
   members.write(members.leader, 1);
   REQUIRE(members.until(5s, [&] { return members.is_fenced(members.follower); }));
   for (std::size_t i = 0; i < 3; ++i) members[i].kill();
-  const auto found = member::examine(members[members.follower].options().data_dir, {});
+  const auto found = repair::examine(members[members.follower].options().data_dir, {});
   CHECK_FALSE(found.sound());
   CHECK_FALSE(found.refused());
   members.start(members.follower);

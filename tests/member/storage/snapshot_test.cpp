@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "datadir/data_dir.hpp"
 #include "datadir/start.hpp"
 #include "log/log.hpp"
 #include "state/checkpoints/directory.hpp"
@@ -359,12 +360,12 @@ namespace {
 struct Interrupted {
   test::TempDir dir;
   Options options = test::test_options(dir / "data");
-  member::Surroundings surroundings{.files = files::posix_file_system(), .random = 1};
+  datadir::Surroundings surroundings{.files = files::posix_file_system(), .random = 1};
 
   Interrupted() {
     options.listen = "127.0.0.1:1";
     options.join = {"127.0.0.1:2"};
-    const auto made = member::start(surroundings, options, test::test_commands());
+    const auto made = datadir::start(surroundings, options, test::test_commands());
     REQUIRE(made);
   }
 
@@ -411,7 +412,7 @@ struct Interrupted {
     REQUIRE(log->append({&write, 1}));
   }
 
-  Result<member::Started> start() { return member::start(surroundings, options, test::test_commands()); }
+  Result<datadir::DataDir> start() { return datadir::start(surroundings, options, test::test_commands()); }
 };
 
 }  // namespace
@@ -423,12 +424,12 @@ TEST_CASE("a start after an interrupted installation resets the log to the snaps
   for (int again = 0; again < 2; ++again) {
     const auto started = member.start();
     REQUIRE(started);
-    CHECK(started->restored.base_index == Index{50});
-    CHECK(started->restored.base_term == Term{3});
-    CHECK(started->restored.first_index == Index{51});
-    CHECK(started->restored.entries.empty());
-    CHECK(started->restored.commit_index == Index{50});
-    CHECK(started->restored.hard_state == raft::HardState{Term{9}, NodeId{5}});
+    CHECK(started->restored().base_index == Index{50});
+    CHECK(started->restored().base_term == Term{3});
+    CHECK(started->restored().first_index == Index{51});
+    CHECK(started->restored().entries.empty());
+    CHECK(started->restored().commit_index == Index{50});
+    CHECK(started->restored().hard_state == raft::HardState{Term{9}, NodeId{5}});
   }
 }
 
@@ -438,8 +439,8 @@ TEST_CASE("a start after an interrupted installation adopts a higher term from t
   member.install(50, 12);
   const auto started = member.start();
   REQUIRE(started);
-  CHECK(started->restored.base_index == Index{50});
-  CHECK(started->restored.hard_state == raft::HardState{Term{12}, NodeId{}});
+  CHECK(started->restored().base_index == Index{50});
+  CHECK(started->restored().hard_state == raft::HardState{Term{12}, NodeId{}});
 }
 
 TEST_CASE("a start after an interrupted installation removes log entries that differ from the snapshot") {
@@ -448,8 +449,8 @@ TEST_CASE("a start after an interrupted installation removes log entries that di
   member.install(50, 3);
   const auto started = member.start();
   REQUIRE(started);
-  CHECK(started->restored.first_index == Index{51});
-  CHECK(started->restored.entries.empty());
+  CHECK(started->restored().first_index == Index{51});
+  CHECK(started->restored().entries.empty());
 }
 
 TEST_CASE("a start after an interrupted installation keeps a log that contains the snapshot's last entry") {
@@ -458,8 +459,8 @@ TEST_CASE("a start after an interrupted installation keeps a log that contains t
   member.install(50, 3);
   const auto started = member.start();
   REQUIRE(started);
-  CHECK(started->restored.first_index == Index{1});
-  CHECK(started->restored.entries.size() == 10);
+  CHECK(started->restored().first_index == Index{1});
+  CHECK(started->restored().entries.size() == 10);
 }
 
 TEST_CASE("a snapshot that contradicts a committed entry of the log does not replace that log") {
@@ -519,7 +520,7 @@ TEST_CASE("after an interrupted installation, the log accepts entries of any ter
     raft::Entry entry{.term = Term{4}, .index = Index{51}, .type = raft::EntryType::noop};
     raft::seal(entry);
     const log::Log::Write write{std::nullopt, {&entry, 1}, Index{}};
-    REQUIRE(started->log->append({&write, 1}));
+    REQUIRE(started->log().append({&write, 1}));
   }
   const auto again = member.start();
   REQUIRE(again);

@@ -248,7 +248,7 @@ TEST_CASE("a start that fails on a full disk says how much space it needs, and s
   REQUIRE_FALSE(refused);
   CHECK(refused.error() == Errc::disk_full);
   CHECK(refused.error().message().find("state.2.kept is not in use") != std::string::npos);
-  const auto found = member::examine(options.data_dir, {});
+  const auto found = repair::examine(options.data_dir, {});
   CHECK(found.sound());
   for (const std::string& text : {refused.error().message(), found.start.back()}) {
     CAPTURE(text);
@@ -268,7 +268,7 @@ TEST_CASE("doctor says that a member cannot start on a read-only file system") {
   const Options options = test_options(dir / "disk" / "data");
   REQUIRE(DB::open(options, test_commands()));
   REQUIRE(std::system(("mount -o remount,ro " + std::filesystem::path(dir / "disk").string()).c_str()) == 0);
-  CHECK(member::examine(options.data_dir, {}).start.back().find("read-only file system") != std::string::npos);
+  CHECK(repair::examine(options.data_dir, {}).start.back().find("read-only file system") != std::string::npos);
 }
 
 TEST_CASE("doctor tells a disk without free inodes from one without free space") {
@@ -279,7 +279,7 @@ TEST_CASE("doctor tells a disk without free inodes from one without free space")
   options.disk_reserve_bytes = 0;
   REQUIRE(DB::open(options, test_commands())->command("put", {"k", "v"}).get());
   for (int i = 0; i < 64; ++i) write_file((dir / "disk" / std::to_string(i)).c_str(), "");
-  CHECK(member::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
+  CHECK(repair::examine(options.data_dir, {}).start.back().find("inodes for only 0 more") != std::string::npos);
 }
 
 TEST_CASE("commands are refused while they would wait for a checkpoint that cannot be written (I8)") {
@@ -365,7 +365,7 @@ TEST_CASE("a database that is deleted from a full disk is saved as a backup amon
     static_cast<void>(db.close());
   }
   REQUIRE(saved.size() == 1);
-  CHECK(member::restore({files::posix_file_system(), 7}, saved[0], dir / "restored", [](auto...) {}));
+  CHECK(repair::restore({files::posix_file_system(), 7}, saved[0], dir / "restored", [](auto...) {}));
   std::filesystem::remove(saved[0]);
   std::filesystem::remove(saved[0].parent_path());
   auto db = DB::open(test_options(dir / "restored"), test_commands());

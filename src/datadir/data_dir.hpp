@@ -1,0 +1,134 @@
+// The data directory of a running member, from its start to its release.
+//
+// A member whose files disappear stops, because a restart would not find what it acknowledges. Then it saves what it still
+// has open. After a loss in the log, its database is the only copy of the newest commands, so it takes a checkpoint, which
+// no other fault allows. Files of the database and the identity are written again.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "datadir/directory_lock.hpp"
+#include "datadir/identity.hpp"
+#include "files/file.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/options.hpp"
+#include "log/log.hpp"
+#include "raft/core.hpp"
+#include "state/checkpoints/directory.hpp"
+#include "state/store.hpp"
+
+namespace flotilla::datadir {
+
+/// What a start collects, step by step, for a DataDir.
+struct Opened {
+  std::optional<DirectoryLock> lock;  ///< nullopt once it is released
+  Identity identity;
+  std::unique_ptr<log::Log> log;
+  std::unique_ptr<state::Directory> directory;
+  std::unique_ptr<state::Store> store;
+  raft::Restored restored;
+  std::optional<Error> needs_copy;
+  Address expected_by;
+  std::vector<Address> former_members;
+
+  /// The newest configuration in the log, committed or not.
+  raft::Configuration newest_configuration() const;
+  bool is_alone() const { return newest_configuration().ids() == std::vector<NodeId>{identity.node_id}; }
+};
+
+/// Thread: loop, unless a function says otherwise. The log and the store have threads of their own.
+class DataDir {
+ public:
+  /// See start().
+  DataDir(files::FileSystem& files, const Options& options, Opened opened)
+      : files_(&files),
+        path_(options.data_dir),
+        log_sink_(options.log_sink),
+        durability_(options.durability),
+        opened_(std::move(opened)) {}
+
+  // Thread of these four: any.
+  files::FileSystem& files() const { return *files_; }
+  log::Log& log() const { return *opened_.log; }
+  state::Directory& directory() const { return *opened_.directory; }
+  state::Store& store() const { return *opened_.store; }
+
+  /// What the consensus core begins with.
+  const raft::Restored& restored() const { return opened_.restored; }
+  raft::Restored take_restored() { return std::move(opened_.restored); }
+  /// Whether this member is the only one in the newest configuration of the log. Requires: no take_restored().
+  bool is_alone() const { return opened_.is_alone(); }
+  /// Set if this program cannot apply the log: a command no longer has the same effect as when it first ran, or is
+  /// missing. Also set if a table is damaged. The member then has to get its database from another member, and must not
+  /// read this one.
+  const std::optional<Error>& needs_copy() const { return opened_.needs_copy; }
+
+  const Identity& identity() const { return opened_.identity; }
+  /// Stores durably that the member belongs to this cluster. After an error, nothing has changed.
+  [[nodiscard]] Result<void> enter(const ClusterId& cluster_id);
+  /// Undoes the beginning of this run. Requires: no other member has seen it.
+  [[nodiscard]] Result<void> forget_run();
+  /// Makes every later start fail with `why`, because the directory is an older copy of itself.
+  [[nodiscard]] Result<void> mark_rolled_back(const std::string& why);
+
+  /// The member whose cluster has called this one while it was empty; empty if there is none.
+  const Address& expected_by() const { return opened_.expected_by; }
+  /// After an error, only this run knows of the caller.
+  [[nodiscard]] Result<void> expect(const Address& caller);
+  void forget_expected();
+  /// The addresses of the other members before `flotilla recover`.
+  const std::vector<Address>& former_members() const { return opened_.former_members; }
+  void forget_former_members();
+
+  struct Losses {
+    std::optional<Error> lost;   ///< the directory or a file of its database is gone
+    bool is_another = false;     ///< `lost` says that another directory has taken the place of this one
+    bool is_replaced = false;    ///< a copy has taken the place of the database
+    std::optional<Error> fault;  ///< why the member must stop: one of these, or a disk that fails
+  };
+  /// Looks for lost or replaced files, except for those of the log, which its own thread checks. Thread: any.
+  Losses check() const;
+  /// Returns the fault of a member whose log has failed with `error`. not_found means that the log has lost a file.
+  Error log_failed(const Error& error);
+  /// Whether a file of the log is gone or damaged.
+  bool has_lost_log() const { return lost_log_; }
+  /// Saves what was lost, and reports the outcome in log lines. Returns false if a file is still missing, so that the
+  /// member cannot simply be started again. Thread: the only one that still writes to the store.
+  bool save_lost_files();
+
+  /// Takes a last checkpoint, so that the next start has nothing to replay, and closes the database. `fault` is why the
+  /// member has stopped, if it has. Requires: no other thread uses the log or writes to the store.
+  Result<void> close(const std::optional<Error>& fault);
+  /// Lets another member start here. Requires: close().
+  void release();
+
+ private:
+  // lost_files.cpp
+  std::optional<Error> cannot_examine(const Error& error) const;
+  Result<std::optional<Error>> find_lost_database() const;
+  bool save_elsewhere(const Error& why);
+  bool log_has_rest() const;
+  void write_database_again();
+  void write_identity_again();
+  void checkpoint_without_log();
+  // data_dir.cpp
+  Result<void> check_files();
+  Result<void> sync_acknowledged();
+  void protect_log();
+  void take_last_checkpoint(const std::optional<Error>& fault);
+
+  files::FileSystem* files_;
+  std::filesystem::path path_;
+  LogSink log_sink_;
+  Durability durability_;
+  Opened opened_;
+  bool lost_log_ = false;
+  bool saved_elsewhere_ = false;  ///< a lost database was saved outside the data directory
+};
+
+}  // namespace flotilla::datadir

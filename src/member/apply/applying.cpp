@@ -1,0 +1,54 @@
+#include "member/apply/applying.hpp"
+
+#include <algorithm>
+#include <utility>
+
+namespace flotilla::member {
+
+namespace {
+
+Applier::Events noting_in(log::Log& log, Applier::Events events) {
+  events.note = [&log](Term term, const DigestAt& mark) { return log.note_applied(term, mark); };
+  return events;
+}
+
+}  // namespace
+
+Applying::Applying(const Context& context, Driver& driver, Calls& calls, Applier::Events events)
+    : context_(context),
+      driver_(driver),
+      agreement_(context.platform.loop, driver.core(), context.options.log_sink),
+      slow_command_(context.options.log_sink),
+      applier_(context.platform.loop, context.platform.apply, context.data_dir.store(), calls, context.options,
+               noting_in(context.data_dir.log(), std::move(events))),
+      // Entries only wait for this while no caller does.
+      queue_(context.platform.loop, applier_, context.options, [this] { pass_on(false); }) {}
+
+void Applying::applied(const Applier::Report& progress) {
+  const DigestAt newest{progress.applied_index, progress.digest};
+  driver_.log_writer().applied(progress.applied_term, newest);
+  agreement_.applied(newest, progress.milestones);
+  // After an installed snapshot, the store may be ahead of the core, because Snapshots tells the core later.
+  driver_.core().applied(std::min(context_.data_dir.store().applied_index(), driver_.core().facts().delivered_index));
+}
+
+void Applying::tick() {
+  const raft::Core& core = driver_.core();
+  state::Store& store = context_.data_dir.store();
+  if (const auto marks = agreement_.tick(); context_.peers.consensus) context_.peers.consensus->tell(marks);
+  queue_.tick(store.reads(), core.role() != Role::follower || store.feed().recording());
+  slow_command_.tick(context_.platform.loop.now(), store.running());
+  slow_command_.track_backlog(core.commit_index(), store.applied_index());
+}
+
+void Applying::stop(const Error& why) {
+  if (why == Errc::shutting_down) queue_.finish(driver_.core().stable_index());
+  queue_.stop();
+}
+
+void Applying::report(Metrics& metrics) const {
+  applier_.report(metrics);
+  metrics.slow_commands = slow_command_.count();
+}
+
+}  // namespace flotilla::member

@@ -1,0 +1,48 @@
+// Owns the parts of the folder `apply`, which take committed entries into the database.
+#pragma once
+
+#include <vector>
+
+#include "flotilla/metrics.hpp"
+#include "flotilla/status.hpp"
+#include "member/apply/agreement.hpp"
+#include "member/apply/applier.hpp"
+#include "member/apply/apply_queue.hpp"
+#include "member/apply/calls.hpp"
+#include "member/apply/slow_command.hpp"
+#include "member/driver/context.hpp"
+#include "member/driver/driver.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop. Any thread may report metrics.
+class Applying {
+ public:
+  /// Sets Applier::Events::note by itself.
+  Applying(const Context& context, Driver& driver, Calls& calls, Applier::Events events);
+
+  Agreement& agreement() { return agreement_; }
+  Applier& applier() { return applier_; }
+  const Applier& applier() const { return applier_; }
+  ApplyQueue& queue() { return queue_; }
+
+  /// Passes on the committed entries that are due. See ApplyQueue::pass_on() for `is_waiting`.
+  void pass_on(bool is_waiting) { queue_.pass_on(driver_.core().stable_index(), is_waiting); }
+  /// Tells the log, the core and the other members how far the database has come.
+  void applied(const Applier::Report& progress);
+  void tick();
+  void stop(const Error& why);
+  bool is_idle() const { return context_.data_dir.store().applied_index() == driver_.core().last_index(); }
+  void report(Status& status) const { status.command_running = slow_command_.running(); }
+  void report(Metrics& metrics) const;
+
+ private:
+  const Context& context_;
+  Driver& driver_;
+  Agreement agreement_;
+  SlowCommand slow_command_;
+  Applier applier_;
+  ApplyQueue queue_;
+};
+
+}  // namespace flotilla::member

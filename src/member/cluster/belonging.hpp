@@ -1,0 +1,42 @@
+// Owns the parts of the folder `cluster`, which decide to which cluster this member belongs.
+#pragma once
+
+#include <utility>
+
+#include "flotilla/status.hpp"
+#include "member/cluster/cluster_search.hpp"
+#include "member/cluster/runs.hpp"
+#include "member/cluster/second_cluster.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop.
+class Belonging {
+ public:
+  Belonging(const Context& context, Driver& driver, ClusterSearch::Events events)
+      : runs_(context.data_dir.store(), driver.core().unapplied(raft::EntryType::session)),
+        second_cluster_(context, driver.core()),
+        search_(context, driver, second_cluster_, std::move(events)) {}
+
+  Runs& runs() { return runs_; }
+  const SecondCluster& second_cluster() const { return second_cluster_; }
+  ClusterSearch& search() { return search_; }
+
+  void tick() {
+    second_cluster_.tick();
+    search_.tick();
+  }
+  void stop() {
+    search_.stop();
+    second_cluster_.stop();
+  }
+  bool is_idle() const { return second_cluster_.is_idle(); }
+  void report(Status& status) const { status.foreign_caller = second_cluster_.foreign_caller(); }
+
+ private:
+  Runs runs_;
+  SecondCluster second_cluster_;
+  ClusterSearch search_;
+};
+
+}  // namespace flotilla::member

@@ -1,0 +1,38 @@
+// Owns the parts of the folder `leader`, which do what only a leader does, and keep the time of the log.
+#pragma once
+
+#include "flotilla/status.hpp"
+#include "member/apply/agreement.hpp"
+#include "member/leader/join_requests.hpp"
+#include "member/leader/leadership.hpp"
+#include "member/leader/timekeeper.hpp"
+#include "member/leader/timers.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop.
+class Leading {
+ public:
+  Leading(const Context& context, Driver& driver, const Agreement& agreement, Space& space);
+
+  Timekeeper& timekeeper() { return timekeeper_; }
+  Leadership& leadership() { return leadership_; }
+  Timers& timers() { return timers_; }
+  JoinRequests& join_requests() { return join_requests_; }
+
+  void tick();
+  void stop();
+  /// Whether no timer is due within `span`. Requires: this member leads.
+  bool is_idle(Duration span) const { return !timers_.due_within(span); }
+  /// Requires: Status::leader_known_for and Status::progress are filled in.
+  void report(Status& status);
+
+ private:
+  const Context& context_;
+  Timekeeper timekeeper_;
+  Leadership leadership_;
+  Timers timers_;
+  JoinRequests join_requests_;
+};
+
+}  // namespace flotilla::member

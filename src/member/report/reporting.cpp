@@ -1,0 +1,42 @@
+#include "member/report/reporting.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace flotilla::member {
+
+Reporting::Reporting(const Context& context, const Driver& driver)
+    : context_(context),
+      driver_(driver),
+      opened_at_(context.platform.loop.now()),
+      announcer_(context.platform.loop, context.platform.feed, context.options) {
+  board_.begin(context.identity, context.platform.mux.address(),
+               context.data_dir.store().applied().configuration.members);
+}
+
+void Reporting::publish(const std::string& why_no_leader) {
+  if (board_.publish(driver_.core(), why_no_leader)) announcer_.members(driver_.core().configuration());
+}
+
+void Reporting::stop() {
+  board_.end(std::nullopt);
+  recently_.end();
+}
+
+Status Reporting::status() const {
+  const state::Store& store = context_.data_dir.store();
+  Status status = board_.get();
+  status.uptime = std::chrono::duration_cast<std::chrono::milliseconds>(context_.platform.loop.now() - opened_at_);
+  status.applied_index = store.applied_index();
+  // After a snapshot was installed, the database may be ahead of the commit index that the loop has published.
+  status.commit_index = std::max(status.commit_index, status.applied_index);
+  status.log_bytes = driver_.log_writer().log_bytes();
+  status.state_bytes = store.file_bytes();
+  status.readers = store.readers();
+  status.oldest_reader_age = store.oldest_reader_age();
+  status.pinned_bytes = store.pinned_bytes();
+  status.old_versions = store.old_versions(status.first_index);
+  return status;
+}
+
+}  // namespace flotilla::member

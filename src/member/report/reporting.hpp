@@ -1,0 +1,53 @@
+// Owns the parts of the folder `report`, which tell the application and the operator how this member is doing.
+#pragma once
+
+#include <string>
+
+#include "flotilla/status.hpp"
+#include "member/driver/context.hpp"
+#include "member/driver/driver.hpp"
+#include "member/report/announcer.hpp"
+#include "member/report/recently.hpp"
+#include "member/report/status_board.hpp"
+
+namespace flotilla::member {
+
+/// Thread: loop, unless a function says otherwise.
+class Reporting {
+ public:
+  Reporting(const Context& context, const Driver& driver);
+
+  Announcer& announcer() { return announcer_; }
+  StatusBoard& board() { return board_; }
+  const StatusBoard& board() const { return board_; }
+  const Recently& recently() const { return recently_; }
+
+  /// To be called after each step of the core.
+  void publish(const std::string& why_no_leader);
+  /// Publishes what commands must not wait for. `add` writes into the Status what the other parts know, and `totals` returns
+  /// their Recently::Totals.
+  template <class Add, class Totals>
+  void tick(Add add, Totals totals) {
+    const StreamMuxStats port = context_.platform.mux.stats();
+    board_.publish_slowly(driver_.core(), tick_interval(context_.options), [&](Status& status) {
+      announcer_.report(status);
+      status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
+      add(status);
+    });
+    const Duration now = context_.platform.loop.now();
+    if (recently_.due(now)) recently_.add(now, totals());
+  }
+  void stop();
+  /// Returns what was published, with the numbers that any thread may read from their owners. Thread: any.
+  Status status() const;
+
+ private:
+  const Context& context_;
+  const Driver& driver_;
+  const Duration opened_at_;
+  StatusBoard board_;
+  Announcer announcer_;
+  Recently recently_;
+};
+
+}  // namespace flotilla::member

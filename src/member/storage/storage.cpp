@@ -1,0 +1,101 @@
+#include "member/storage/storage.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/advice.hpp"
+#include "base/log_sink.hpp"
+
+namespace flotilla::member {
+
+Storage::Storage(const Context& context, Replication& replication, Applying& applying, Announcer& announcer,
+                 Snapshots::Installed installed)
+    : context_(context),
+      driver_(replication.driver()),
+      checkpoints_(
+          context.platform.loop, context.platform.apply, context.platform.checkpoint, context.data_dir.store(),
+          context.options,
+          {.sync_log = replication.log_upkeep().syncer(),
+           .failed =
+               [&context](const Error& error) {
+                 context.fail_stop(disk_fault(error.code(), "the database cannot be made durable: " + error.message(),
+                                              context.options.durability));
+               }}),
+      compaction_({.loop = context.platform.loop,
+                   .apply = context.platform.apply,
+                   .bulk = context.platform.bulk,
+                   .checkpoint = context.platform.checkpoint,
+                   .log_writer = driver_.log_writer(),
+                   .applier = applying.applier(),
+                   .store = context.data_dir.store(),
+                   .directory = context.data_dir.directory()},
+                  context.options,
+                  {.sync_log = replication.log_upkeep().syncer(),
+                   .failed =
+                       [&context](const Error& error) {
+                         context.fail_stop(Error(
+                             error.code(), fmt::format("it is unknown whether the compacted database is in use: {}. "
+                                                       "Nothing is lost: restart this member",
+                                                       error.message())));
+                       }}),
+      idle_compaction_(context.platform.loop, context.data_dir.store(), context.options),
+      space_(context.platform.loop, context.platform.log, context.data_dir, context.options,
+             applying.applier().waits_for_space()),
+      snapshots_(context,
+                 {.driver = driver_,
+                  .applier = applying.applier(),
+                  .apply_queue = applying.queue(),
+                  .compaction = compaction_,
+                  .store = context.data_dir.store(),
+                  .directory = context.data_dir.directory(),
+                  .announcer = announcer},
+                 std::move(installed)),
+      retention_({.loop = context.platform.loop,
+                  .driver = driver_,
+                  .checkpoints = checkpoints_,
+                  .compaction = compaction_,
+                  .snapshots = snapshots_},
+                 context.options) {}
+
+void Storage::compact(const Trouble& trouble, Compaction::Done done) {
+  FLOTILLA_ASSERT_ON(context_.platform.loop);
+  const state::Store& store = context_.data_dir.store();
+  const std::uint64_t before = store.file_bytes();
+  if (trouble.data) return done(fail(*trouble.data));
+  if (!compaction_.running()) {
+    log_line(context_.options.log_sink, LogLevel::info, "compacting a database file of {} bytes", before);
+  }
+  compaction_.begin([this, &store, before, done = std::move(done)](Result<void> result) {
+    if (result) {
+      log_line(context_.options.log_sink, LogLevel::info, "the database file has {} bytes instead of {}",
+               store.file_bytes(), before);
+    } else {
+      log_line(context_.options.log_sink, LogLevel::warning, "the database was not compacted: {}",
+               result.error().message());
+    }
+    done(std::move(result));
+  });
+  driver_.schedule();
+}
+
+void Storage::tick(const Trouble& trouble) {
+  checkpoints_.tick();
+  if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact(trouble, [](const Result<void>&) {});
+  snapshots_.tick();
+  if (!trouble.needs_log) retention_.tick(trouble.is_disk_full);
+}
+
+void Storage::stop(const Error& why) {
+  checkpoints_.stop(why);
+  compaction_.abort(Error(why.code(), "this member ended before the compaction was complete"));
+}
+
+void Storage::report(Status& status) const {
+  checkpoints_.report(status);
+  status.compacting = compaction_.running();
+  space_.report(status);
+  snapshots_.report(status);
+}
+
+}  // namespace flotilla::member
