@@ -4,9 +4,9 @@
 
 #include <fmt/format.h>
 
+#include "redis/keyspace/messages.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/shared/channels.hpp"
 #include "redis/table/call.hpp"
 #include "redis/table/entry.hpp"
 #include "redis/table/scripts.hpp"
@@ -64,7 +64,7 @@ Reply Reply::map(const std::vector<std::pair<Reply, Reply>>& pairs) {
 
 namespace {
 
-template <Channels::Kind kind>
+template <Channel::Kind kind>
 void send_message(Call& call) {
   // Clients that use Sentinel would send their password to the address in such a message.
   constexpr std::string_view reserved[] = {failover_channel, "+sentinel", "+slave", "+sdown", "-sdown"};
@@ -96,8 +96,8 @@ void add_connection(CommandTable& table) {
       {"echo", 2, answers, [](Call& call) { call.out.bulk(call.args[0]); }},
       {"select", 2, answers, select},
       {"time", 1, answers, time},
-      {"publish", 3, writes, send_message<Channels::plain>},
-      {"spublish", 3, writes, send_message<Channels::shard>},
+      {"publish", 3, writes, send_message<Channel::plain>},
+      {"spublish", 3, writes, send_message<Channel::shard>},
   });
 }
 

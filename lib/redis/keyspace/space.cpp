@@ -9,9 +9,9 @@
 #include <fmt/format.h>
 
 #include "common/sha.hpp"
+#include "redis/keyspace/messages.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/shared/channels.hpp"
 
 namespace flotilla::redis {
 namespace {

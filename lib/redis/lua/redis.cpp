@@ -2,11 +2,11 @@
 #include <algorithm>
 #include <forward_list>
 
+#include "redis/keyspace/messages.hpp"
 #include "redis/lua/library.hpp"
 #include "redis/lua/replies.hpp"
 #include "redis/lua/script.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/shared/channels.hpp"
 #include "redis/table/catalogue.hpp"
 #include "redis/table/entry.hpp"
 #include "redis/table/user.hpp"
@@ -51,7 +51,7 @@ void show_to_monitors(const Run& run, const Words& words) {
   constexpr std::uint64_t shown_steps_max = 4'000'000;
   const Call& call = *run.call;
   if (!call.context->monitored || run.steps > shown_steps_max) return;
-  publish(*call.txn, "", monitor_line(call.txn->time(), call.space.selected(), "lua", words), Channels::monitor);
+  publish(*call.txn, "", monitor_line(call.txn->time(), call.space.selected(), "lua", words), Channel::monitor);
 }
 
 const Command& allowed_command(const Run& run, const Words& words) {

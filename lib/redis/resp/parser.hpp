@@ -9,7 +9,8 @@
 #include <utility>
 #include <vector>
 
-#include "redis/table/entry.hpp"
+#include "redis/resp/refusal.hpp"
+#include "redis/resp/text.hpp"
 
 namespace flotilla::redis {
 

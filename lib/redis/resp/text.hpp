@@ -9,6 +9,9 @@
 
 namespace flotilla::redis {
 
+/// The name of a command and its arguments.
+using Words = std::vector<std::string_view>;
+
 /// Reads a decimal number as Redis writes it: no spaces, no plus sign, no leading zeros.
 std::optional<std::int64_t> integer_of(std::string_view text);
 /// Reads a number that may have a fraction or be infinite. nullopt: the text is no number.

@@ -157,7 +157,7 @@ void Session::finish(const Command& command, std::span<const std::string_view> w
   if (reply.starts_with('-') || !publishes) return append(form, reply);
   Writer out;
   out.integer(static_cast<std::int64_t>(
-      server_->channels.receivers(name == "publish" ? Channels::plain : Channels::shard, words[1])));
+      server_->channels.receivers(name == "publish" ? Channel::plain : Channel::shard, words[1])));
   append(out);
 }
 

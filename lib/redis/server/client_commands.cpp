@@ -12,7 +12,7 @@ namespace {
 using ClientList = std::vector<Server::Client>;
 
 bool has_subscriptions(const Server::Activity& does) {
-  return does.channels[Channels::plain] + does.channels[Channels::pattern] + does.channels[Channels::shard] > 0;
+  return does.channels[Channel::plain] + does.channels[Channel::pattern] + does.channels[Channel::shard] > 0;
 }
 
 std::string client_lines(const ClientList& clients, const Address& listen) {
@@ -20,7 +20,7 @@ std::string client_lines(const ClientList& clients, const Address& listen) {
   std::string lines;
   for (const Server::Client& one : clients) {
     const Server::Activity& does = *one.activity;
-    std::string flags = does.channels[Channels::monitor] > 0 ? "O" : "";
+    std::string flags = does.channels[Channel::monitor] > 0 ? "O" : "";
     flags += has_subscriptions(does) ? "P" : "";
     flags += does.queued >= 0 ? "x" : "";
     flags += does.waits ? "b" : "";
@@ -30,8 +30,8 @@ std::string client_lines(const ClientList& clients, const Address& listen) {
         "qbuf-free=0 argv-mem=0 multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r cmd={} user={} redir={} "
         "resp={}\n",
         one.id, one.address, listen, one.name, (now - one.since) / 1000, (now - does.at) / 1000,
-        flags.empty() ? "N" : flags, does.database.load(), does.channels[Channels::plain].load(),
-        does.channels[Channels::pattern].load(), does.channels[Channels::shard].load(), does.queued.load(),
+        flags.empty() ? "N" : flags, does.database.load(), does.channels[Channel::plain].load(),
+        does.channels[Channel::pattern].load(), does.channels[Channel::shard].load(), does.queued.load(),
         does.input_bytes.load(), does.command.load(), one.user, does.redirect.load(), does.protocol.load());
   }
   return lines;

@@ -35,7 +35,7 @@ class Server {
     std::atomic<std::int64_t> at = local_time();
     std::atomic<unsigned> database = 0;
     std::atomic<int> protocol = 2;
-    std::array<std::atomic<std::size_t>, Channels::kinds> channels = {};
+    std::array<std::atomic<std::size_t>, Channel::kinds> channels = {};
     std::atomic<std::size_t> input_bytes = 0;
     std::atomic<std::int64_t> redirect = -1;  ///< see TrackingOptions; -1: tracking is off
     std::atomic<long> queued = -1;            ///< commands of a transaction; -1: there is none

@@ -150,13 +150,12 @@ class Session : public std::enable_shared_from_this<Session> {
   /// Must not be called between announce() and the reply, because an invalidation must not overtake the old value.
   void take_mail();
   void push(std::string_view reply);
-  void join(Channels::Kind kind, std::string_view name, Index since);
+  void join(Channel::Kind kind, std::string_view name, Index since);
   void confirm(const std::string& what, std::optional<std::string_view> name);
   void watch_leader();
   void unsubscribe_all();
   bool is_subscribed() const {
-    return channels_[Channels::plain].size() + channels_[Channels::pattern].size() + channels_[Channels::shard].size() >
-           0;
+    return channels_[Channel::plain].size() + channels_[Channel::pattern].size() + channels_[Channel::shard].size() > 0;
   }
   bool only_listens() const { return protocol_ == 2 && is_subscribed(); }
 
@@ -251,7 +250,7 @@ class Session : public std::enable_shared_from_this<Session> {
   std::map<std::pair<unsigned, std::string>, std::uint64_t> watched_;  ///< the fields of Watched
 
   std::shared_ptr<Mailbox> mailbox_;  ///< set by run()
-  std::array<std::set<std::string>, Channels::kinds> channels_;
+  std::array<std::set<std::string>, Channel::kinds> channels_;
   std::optional<TrackingOptions> tracking_;
   bool caching_ = false;  ///< CLIENT CACHING applies to the next command
   bool resting_ = false;  ///< no reply is being made, so messages can be sent

@@ -6,10 +6,10 @@ namespace flotilla::redis {
 namespace {
 
 /// `name` is in small letters.
-Channels::Kind kind_of_subscription(std::string_view name) {
-  return name[0] == 'p'                                   ? Channels::pattern
-         : name == "ssubscribe" || name == "sunsubscribe" ? Channels::shard
-                                                          : Channels::plain;
+Channel::Kind kind_of_subscription(std::string_view name) {
+  return name[0] == 'p'                                   ? Channel::pattern
+         : name == "ssubscribe" || name == "sunsubscribe" ? Channel::shard
+                                                          : Channel::plain;
 }
 
 Index newest_index(DB& db) {
@@ -77,20 +77,20 @@ asio::awaitable<void> Session::begin_feed(LazyFeed& feed) {
     throw Refusal{"TRYAGAIN this member cannot follow the changes now. The command had no effect. Use another member"};
 }
 
-void Session::join(Channels::Kind kind, std::string_view name, Index since) {
+void Session::join(Channel::Kind kind, std::string_view name, Index since) {
   if (!channels_[kind].emplace(name).second) return;
   server_->channels.subscribe(kind, name, mailbox_, since);
   mailbox_->hold_more(Held::subscriptions, indexed_bytes(name));
 }
 
 void Session::confirm(const std::string& what, std::optional<std::string_view> name) {
-  const bool shard = kind_of_subscription(what) == Channels::shard;
+  const bool shard = kind_of_subscription(what) == Channel::shard;
   Writer out;
   out.array(3);
   out.bulk(what);
   name ? out.bulk(*name) : out.null();
-  out.integer(shard ? std::ssize(channels_[Channels::shard])
-                    : std::ssize(channels_[Channels::plain]) + std::ssize(channels_[Channels::pattern]));
+  out.integer(shard ? std::ssize(channels_[Channel::shard])
+                    : std::ssize(channels_[Channel::plain]) + std::ssize(channels_[Channel::pattern]));
   push(out.take());
 }
 
@@ -109,7 +109,7 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
 /// A client that waits for a failover asks for the leader again when it is disconnected. An event would need the name that
 /// the client uses for the master.
 void Session::watch_leader() {
-  if (!channels_[Channels::plain].contains(std::string(failover_channel))) return;
+  if (!channels_[Channel::plain].contains(std::string(failover_channel))) return;
   const auto leader = db_.leader();
   const Address address = leader ? leader->address : Address();  // a member that is cut off hears of no successor
   if (!known_leader_) known_leader_ = address;
@@ -123,14 +123,14 @@ void Session::watch_leader() {
 asio::awaitable<void> Session::monitor(const Words& words) {
   co_await begin_feed(server_->channels.feed());
   require_rights(words);
-  join(Channels::monitor, "", newest_index(db_));
+  join(Channel::monitor, "", newest_index(db_));
   status("OK");
 }
 
 asio::awaitable<void> Session::unsubscribe(const Words& words) {
   co_await catch_up(server_->channels.feed());  // the client first gets all messages that were sent before
   const std::string what = lower(words[0]);
-  const Channels::Kind kind = kind_of_subscription(what);
+  const Channel::Kind kind = kind_of_subscription(what);
   std::vector<std::string> wanted(words.begin() + 1, words.end());
   if (wanted.empty()) wanted.assign(channels_[kind].begin(), channels_[kind].end());
   for (const std::string& name : wanted) server_->channels.unsubscribe(kind, name, mailbox_);
@@ -143,8 +143,8 @@ asio::awaitable<void> Session::unsubscribe(const Words& words) {
 }
 
 void Session::unsubscribe_all() {
-  for (unsigned char kind = 0; kind < Channels::kinds; ++kind) {
-    for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channels::Kind(kind), name, mailbox_);
+  for (unsigned char kind = 0; kind < Channel::kinds; ++kind) {
+    for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channel::Kind(kind), name, mailbox_);
     channels_[kind].clear();
   }
   if (mailbox_) mailbox_->hold(Held::subscriptions, 0);
@@ -152,7 +152,7 @@ void Session::unsubscribe_all() {
 
 void Session::pubsub(const Words& words, Writer& out) {
   std::string what = lower(words[1]);
-  const Channels::Kind kind = what.starts_with("shard") ? Channels::shard : Channels::plain;
+  const Channel::Kind kind = what.starts_with("shard") ? Channel::shard : Channel::plain;
   if (what == "numpat") return out.integer(static_cast<std::int64_t>(server_->channels.patterns()));
   if (what.ends_with("channels")) {
     if (words.size() > 3) throw Refusal{std::string(syntax_error)};

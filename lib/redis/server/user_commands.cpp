@@ -122,8 +122,8 @@ UserId Session::user_id() const {
 }
 
 bool Session::may_keep_subscriptions() const {
-  constexpr std::array<std::string_view, Channels::kinds> commands = {"subscribe", "ssubscribe", "monitor",
-                                                                      "psubscribe"};
+  constexpr std::array<std::string_view, Channel::kinds> commands = {"subscribe", "ssubscribe", "monitor",
+                                                                     "psubscribe"};
   for (std::size_t kind = 0; kind < commands.size(); ++kind) {
     Words words{commands[kind]};
     words.insert(words.end(), channels_[kind].begin(), channels_[kind].end());

@@ -3,15 +3,11 @@
 #include <algorithm>
 #include <limits>
 
-#include <fmt/format.h>
-
 #include "redis/resp/text.hpp"
 #include "redis/resp/writer.hpp"
 
 namespace flotilla::redis {
 namespace {
-
-constexpr std::string_view messages_topic = "redis:messages";
 
 /// Other clients wait while patterns are matched. This many steps take a few tenths of a second.
 constexpr std::uint64_t debt_steps_max = 128'000'000;
@@ -35,38 +31,14 @@ Letter letter_of(std::initializer_list<std::string_view> words) {
   return {Letter::message, out.take()};
 }
 
-Letter letter_of(Channels::Kind kind, std::string_view channel, std::string_view message) {
-  if (kind != Channels::monitor) return letter_of({kind == Channels::shard ? "smessage" : "message", channel, message});
+Letter letter_of(Channel::Kind kind, std::string_view channel, std::string_view message) {
+  if (kind != Channel::monitor) return letter_of({kind == Channel::shard ? "smessage" : "message", channel, message});
   Writer out;
   out.status(message);
   return {Letter::message, out.take()};
 }
 
 }  // namespace
-
-void publish(WriteTxn& txn, std::string_view channel, std::string_view message, Channels::Kind kind) {
-  txn.notify(messages_topic, sortable(std::uint64_t{kind} << 56 | channel.size()).append(channel).append(message));
-}
-
-std::string monitor_line(LogTime time, unsigned database, std::string_view client,
-                         std::span<const std::string_view> words) {
-  constexpr std::string_view special = "\\\"\n\r\t\a\b";
-  const std::int64_t microseconds = time.time_since_epoch().count();
-  std::string line =
-      fmt::format("{}.{:06} [{} {}]", microseconds / 1'000'000, microseconds % 1'000'000, database, client);
-  for (const std::string_view word : words) {
-    line += " \"";
-    for (const char c : word) {
-      if (const std::size_t at = special.find(c); at != std::string_view::npos) {
-        line += {'\\', "\\\"nrtab"[at]};
-      } else {
-        c >= ' ' && c <= '~' ? line += c : line += "\\x" + hex_of({&c, 1});
-      }
-    }
-    line += '"';
-  }
-  return line;
-}
 
 Channels::Channels(DB& db)
     : feed_(
@@ -77,8 +49,8 @@ void Channels::subscribe(Kind kind, std::string_view name, const Client& client,
   const std::lock_guard lock(mutex_);
   const auto at = names_[kind].try_emplace(std::string(name)).first;
   at->second.emplace(client, since);
-  if (kind == pattern) by_prefix_[std::string(prefix_of(name))].emplace(at->first, at);
-  monitored_ = !names_[monitor].empty();
+  if (kind == Channel::pattern) by_prefix_[std::string(prefix_of(name))].emplace(at->first, at);
+  monitored_ = !names_[Channel::monitor].empty();
 }
 
 void Channels::unsubscribe(Kind kind, std::string_view name, const Client& client) {
@@ -87,11 +59,11 @@ void Channels::unsubscribe(Kind kind, std::string_view name, const Client& clien
   if (at == names_[kind].end()) return;
   at->second.erase(client);
   if (at->second.empty()) erase(kind, at);
-  monitored_ = !names_[monitor].empty();
+  monitored_ = !names_[Channel::monitor].empty();
 }
 
 void Channels::erase(Kind kind, Names::iterator name) {
-  if (kind == pattern) {
+  if (kind == Channel::pattern) {
     const auto group = by_prefix_.find(prefix_of(name->first));
     group->second.erase(name->first);
     if (group->second.empty()) by_prefix_.erase(group);
@@ -139,7 +111,7 @@ std::vector<Channels::Names::iterator> Channels::matching_patterns(std::string_v
   std::vector<Names::iterator> matching;
   for (const Trial& trial : trials) {
     if (trial.pattern->second.empty()) {
-      erase(pattern, trial.pattern);  // an expelled session may not get to unsubscribe before the last message
+      erase(Channel::pattern, trial.pattern);  // an expelled session may not get to unsubscribe before the last message
     } else if (trial.matches) {
       matching.push_back(trial.pattern);
     }
@@ -165,7 +137,7 @@ void Channels::expel_slowest(std::span<const Trial> trials, std::uint64_t steps_
 
 std::size_t Channels::patterns() const {
   const std::lock_guard lock(mutex_);
-  return names_[pattern].size();
+  return names_[Channel::pattern].size();
 }
 
 std::size_t Channels::subscribers(Kind kind, std::string_view name) const {
@@ -176,7 +148,7 @@ std::size_t Channels::subscribers(Kind kind, std::string_view name) const {
 
 std::size_t Channels::receivers(Kind kind, std::string_view channel) {
   std::size_t count = subscribers(kind, channel);
-  if (kind != plain) return count;
+  if (kind != Channel::plain) return count;
   const std::lock_guard lock(mutex_);
   for (const auto at : matching_patterns(channel)) count += at->second.size();
   return count;
@@ -194,14 +166,15 @@ std::vector<std::string> Channels::names(Kind kind, std::string_view wanted) con
 }
 
 void Channels::show(std::string_view line) {
-  deliver(monitor, "", line, Index{std::numeric_limits<std::uint64_t>::max()});
+  deliver(Channel::monitor, "", line, Index{std::numeric_limits<std::uint64_t>::max()});
 }
 
 void Channels::hear(std::span<const Event> events) {
   for (const Event& event : events) {
     const auto kind = static_cast<unsigned char>(event.value.at(0));
     const std::uint64_t size = unsortable(event.value.substr(1, 7));
-    if (kind < pattern) deliver(Kind(kind), event.value.substr(8, size), event.value.substr(8 + size), event.index);
+    if (kind < Channel::pattern)
+      deliver(Kind(kind), event.value.substr(8, size), event.value.substr(8 + size), event.index);
   }
 }
 
@@ -214,7 +187,7 @@ void Channels::deliver(Kind kind, std::string_view channel, std::string_view mes
   const std::lock_guard lock(mutex_);
   if (const auto at = names_[kind].find(channel); at != names_[kind].end())
     post(at->second, letter_of(kind, channel, message));
-  if (kind != plain) return;
+  if (kind != Channel::plain) return;
   for (const auto at : matching_patterns(channel)) {
     if (!std::ranges::all_of(at->second, [](const auto& one) { return one.first->is_expelled(); }))
       post(at->second, letter_of({"pmessage", at->first, channel, message}));

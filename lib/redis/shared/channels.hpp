@@ -14,6 +14,7 @@
 #include <string_view>
 #include <vector>
 
+#include "redis/keyspace/messages.hpp"
 #include "redis/shared/lazy_feed.hpp"
 #include "redis/shared/mailbox.hpp"
 
@@ -22,13 +23,7 @@ namespace flotilla::redis {
 /// Which clients of this member listen to which channels. Thread: any.
 class Channels {
  public:
-  enum Kind : unsigned char {
-    plain,
-    shard,    ///< these have names of their own, which no pattern matches
-    monitor,  ///< one channel without a name, for MONITOR
-    pattern,  ///< stands for all plain channels that it matches
-    kinds,
-  };
+  using Kind = Channel::Kind;
   using Client = std::shared_ptr<Mailbox>;
 
   explicit Channels(DB& db);
@@ -69,22 +64,12 @@ class Channels {
   std::atomic<bool> monitored_ = false;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
-  std::array<Names, kinds> names_;
+  std::array<Names, Channel::kinds> names_;
   /// The patterns, by the text before their first special character and then by their names.
   std::map<std::string, std::map<std::string_view, Names::iterator>, std::less<>> by_prefix_;
   std::uint64_t debt_steps_ = 0;  ///< what recent messages have taken beyond their free steps
   std::chrono::steady_clock::time_point matched_at_;
   LazyFeed feed_;  // last: it ends before the rest is destroyed
 };
-
-/// Clients that use Sentinel listen here for the address of a new leader.
-inline constexpr std::string_view failover_channel = "+switch-master";
-
-/// Sends a message within a command.
-void publish(WriteTxn& txn, std::string_view channel, std::string_view message, Channels::Kind kind = Channels::plain);
-
-/// Describes a command as MONITOR does. `client`: its address, or "lua".
-std::string monitor_line(LogTime time, unsigned database, std::string_view client,
-                         std::span<const std::string_view> words);
 
 }  // namespace flotilla::redis

@@ -1,29 +1,10 @@
 #include "redis/shared/wait.hpp"
 
-#include <cmath>
-
 #include "redis/resp/text.hpp"
 #include "redis/table/catalogue.hpp"
 #include "redis/types/stored_stream.hpp"
 
 namespace flotilla::redis {
-
-bool waits(const Command& command, std::span<const std::string_view> words) {
-  if (command.kind == Command::blocks) return true;
-  if (!command.name.starts_with("xread") || command.entry != common_entry) return false;
-  for (std::size_t i = 1; i < words.size() && !is(words[i], "STREAMS"); i += is(words[i], "GROUP") ? 3 : 1) {
-    if (is(words[i], "BLOCK")) return true;
-  }
-  return false;
-}
-
-std::int64_t timeout_of(const Command& command, const Args& args) {
-  const auto seconds = number_of(args[command.name.ends_with("mpop") ? 0 : args.size() - 1]);
-  if (!seconds || std::isinf(*seconds)) refuse("ERR timeout is not a float or out of range");
-  if (*seconds < 0) refuse("ERR timeout is negative");
-  if (*seconds > 1e15) refuse("ERR timeout is out of range");
-  return static_cast<std::int64_t>(std::ceil(*seconds * 1000));
-}
 
 Wait::Wait(const Command& command, std::span<const std::string_view> words, Space& space) : words_(words) {
   if (command.kind != Command::blocks) {

@@ -1,6 +1,7 @@
 #include "redis/table/call.hpp"
 
 #include <algorithm>
+#include <cmath>
 #include <set>
 
 #include <fmt/format.h>
@@ -15,10 +16,6 @@ namespace {
 constexpr std::uint64_t uniform_max = 1024;
 
 }  // namespace
-
-void refuse(std::string_view text) {
-  throw Refusal{std::string(text)};
-}
 
 std::optional<Row> Call::find(std::string_view key, Type type) const {
   auto row = space.find(key);
@@ -56,6 +53,23 @@ void CommandTable::add(Command command) {
 const Command* CommandTable::find(std::string_view name) const {
   const auto at = commands_.find(lower(name));
   return at == commands_.end() ? nullptr : &at->second;
+}
+
+bool waits(const Command& command, std::span<const std::string_view> words) {
+  if (command.kind == Command::blocks) return true;
+  if (!command.name.starts_with("xread") || command.entry != common_entry) return false;
+  for (std::size_t i = 1; i < words.size() && !is(words[i], "STREAMS"); i += is(words[i], "GROUP") ? 3 : 1) {
+    if (is(words[i], "BLOCK")) return true;
+  }
+  return false;
+}
+
+std::int64_t timeout_of(const Command& command, const Args& args) {
+  const auto seconds = number_of(args[command.name.ends_with("mpop") ? 0 : args.size() - 1]);
+  if (!seconds || std::isinf(*seconds)) refuse("ERR timeout is not a float or out of range");
+  if (*seconds < 0) refuse("ERR timeout is negative");
+  if (*seconds > 1e15) refuse("ERR timeout is out of range");
+  return static_cast<std::int64_t>(std::ceil(*seconds * 1000));
 }
 
 void run(const Command& command, Call& call) {

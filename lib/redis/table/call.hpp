@@ -15,23 +15,16 @@
 #include "flotilla/command.hpp"
 #include "redis/keyspace/elements.hpp"
 #include "redis/keyspace/space.hpp"
+#include "redis/resp/refusal.hpp"
 #include "redis/resp/sum.hpp"
 #include "redis/resp/writer.hpp"
 
 namespace flotilla::redis {
 
-/// Thrown by a command: the client gets `text` as an error. What the command wrote before remains, so commands check
-/// everything before they write.
-struct Refusal {
-  std::string text;  ///< begins with its code, such as "ERR"
-};
-
 inline constexpr std::string_view syntax_error = "ERR syntax error";
 inline constexpr std::string_view not_an_integer = "ERR value is not an integer or out of range";
 inline constexpr std::string_view not_a_number = "ERR value is not a valid float";
 inline constexpr std::string_view string_too_long = "ERR string exceeds maximum allowed size (proto-max-bulk-len)";
-
-[[noreturn]] void refuse(std::string_view text);
 
 class CommandTable;
 class User;

@@ -10,6 +10,7 @@
 
 #include "flotilla/command.hpp"
 #include "flotilla/db.hpp"
+#include "redis/resp/text.hpp"
 #include "redis/table/call.hpp"
 #include "redis/table/user.hpp"
 
@@ -17,9 +18,6 @@ namespace flotilla::redis {
 
 /// The version of Redis whose commands this server has. Some clients ask for it.
 inline constexpr std::string_view redis_version = "7.0.15";
-
-/// The name of a command and its arguments.
-using Words = std::vector<std::string_view>;
 
 /// A key that must not have changed.
 struct Watched {
