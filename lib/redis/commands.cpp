@@ -279,7 +279,6 @@ Commands data_types() {
   add_hashes(table);
   add_sets(table);
   add_lists(table);
-  add_list_moves(table);
   add_streams(table);
   add_stream_reads(table);
   add_stream_groups(table);

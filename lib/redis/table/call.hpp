@@ -145,7 +145,6 @@ void add_scans(CommandTable& table);
 void add_hashes(CommandTable& table);
 void add_sets(CommandTable& table);
 void add_lists(CommandTable& table);
-void add_list_moves(CommandTable& table);
 void add_sorted_sets(CommandTable& table);
 void add_sorted_set_ranges(CommandTable& table);
 void add_sorted_set_unions(CommandTable& table);
