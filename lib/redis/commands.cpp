@@ -4,10 +4,10 @@
 
 #include <fmt/format.h>
 
-#include "redis/keyspace/messages.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/table/call.hpp"
+#include "redis/table/catalogue.hpp"
 #include "redis/table/entry.hpp"
 #include "redis/table/scripts.hpp"
 #include "redis/table/user.hpp"
@@ -62,47 +62,6 @@ Reply Reply::map(const std::vector<std::pair<Reply, Reply>>& pairs) {
   return Reply(std::move(out));
 }
 
-namespace {
-
-template <Channel::Kind kind>
-void send_message(Call& call) {
-  // Clients that use Sentinel would send their password to the address in such a message.
-  constexpr std::string_view reserved[] = {failover_channel, "+sentinel", "+slave", "+sdown", "-sdown"};
-  if (std::ranges::count(reserved, call.args[0]) > 0) refuse("ERR this channel is reserved for the events of Sentinel");
-  publish(*call.txn, call.args[0], call.args[1], kind);
-  call.out.integer(0);  // within a log entry, it is not known who listens
-}
-
-/// Commands for the connection that also make sense within a transaction.
-void add_connection(CommandTable& table) {
-  using enum Command::Kind;
-  const auto ping = [](Call& call) {
-    if (call.args.size() > 1) refuse("ERR wrong number of arguments for 'ping' command");
-    call.args.empty() ? call.out.status("PONG") : call.out.bulk(call.args[0]);
-  };
-  const auto select = [](Call& call) {
-    const std::int64_t database = call.integer(0);
-    if (database < 0 || database >= databases_max) refuse("ERR DB index is out of range");
-    call.space.select(static_cast<unsigned>(database));
-    call.out.status("OK");
-  };
-  const auto time = [](Call& call) {
-    call.out.array(2);
-    call.out.bulk(std::to_string(call.space.now() / 1000));
-    call.out.bulk(std::to_string(call.space.now() % 1000 * 1000));
-  };
-  table.add({
-      {"ping", -1, answers, ping},
-      {"echo", 2, answers, [](Call& call) { call.out.bulk(call.args[0]); }},
-      {"select", 2, answers, select},
-      {"time", 1, answers, time},
-      {"publish", 3, writes, send_message<Channel::plain>},
-      {"spublish", 3, writes, send_message<Channel::shard>},
-  });
-}
-
-}  // namespace
-
 /// Copies of a Commands, and the servers that use it, must not get the commands that are added later.
 static CommandTable& unshared(std::shared_ptr<CommandTable>& table) {
   if (table.use_count() > 1) table = std::make_shared<CommandTable>(*table);
@@ -110,7 +69,7 @@ static CommandTable& unshared(std::shared_ptr<CommandTable>& table) {
 }
 
 Commands::Commands() : table_(std::make_shared<CommandTable>()) {
-  add_connection(*table_);
+  add_keyless(*table_);
 }
 
 /// One version of a command of the application, as it runs in log entries.
@@ -121,7 +80,7 @@ struct Commands::Own {
 };
 
 Commands& Commands::write(std::string_view name, unsigned version, Arguments arguments, WriteFn run) {
-  Command added{lower(name), arguments.words, Command::writes,
+  Command added{lower(name), arguments.words, Command::writes, Traits(),
                 [run = std::move(run)](Call& call) { call.out.append(run(*call.txn, call.args).encoded()); }};
   added.entry = fmt::format("{}:{}", common_entry, added.name);
   added.runs_alone = true;
@@ -132,7 +91,7 @@ Commands& Commands::write(std::string_view name, unsigned version, Arguments arg
 }
 
 Commands& Commands::read(std::string_view name, Arguments arguments, ReadFn run) {
-  Command added{lower(name), arguments.words, Command::reads,
+  Command added{lower(name), arguments.words, Command::reads, Traits(),
                 [run = std::move(run)](Call& call) { call.out.append(run(View(*call.read), call.args).encoded()); }};
   added.entry = no_entry;
   added.is_of_application = true;
@@ -158,24 +117,8 @@ Result<Bytes> plain_result(std::string_view replies) {
   return whole;
 }
 
-void flush_tables(Call& call, const std::string& command, std::initializer_list<std::string_view> tables) {
-  if (call.args.size() > 2 || !call.at(0, "FLUSH"))
-    refuse("ERR unknown subcommand or wrong number of arguments for 'flush'. Try " + command + " HELP.");
-  if (call.args.size() == 2 && !call.at(1, "SYNC") && !call.at(1, "ASYNC"))
-    refuse("ERR " + command + " FLUSH only supports SYNC|ASYNC option");
-  for (const std::string_view name : tables) {
-    if (WriteTable table = call.txn->table(name); !table.empty()) table.clear();  // a write would create the table
-  }
-  call.out.status("OK");
-}
-
 bool reads_or_removes(const Command& command) {
-  constexpr std::string_view removing =
-      " del unlink getdel flushdb flushall hdel srem spop lpop rpop lmpop blpop brpop blmpop lrem ltrim zrem zpopmin "
-      "zpopmax"
-      " zmpop bzpopmin bzpopmax bzmpop zremrangebyscore zremrangebyrank zremrangebylex xack xdel xtrim ";
-  if (command.entry != common_entry) return false;
-  return command.kind < Command::writes || removing.find(fmt::format(" {} ", command.name)) != std::string_view::npos;
+  return command.entry == common_entry && (command.kind < Command::writes || command.growth == Command::only_removes);
 }
 
 /// A large reply is stored in the database for a moment, and a read frees no room for that.
@@ -192,14 +135,6 @@ Command with_small_reply(Command read) {
 }
 
 }  // namespace
-
-void flush_scripts(Call& call) {
-  flush_tables(call, "SCRIPT", {scripts_table});
-}
-
-void flush_functions(Call& call) {
-  flush_tables(call, "FUNCTION", {libraries_table, functions_table});
-}
 
 bool adds_nothing(const Command& command, std::span<const std::string_view> words) {
   const bool manages_scripts =
@@ -223,9 +158,7 @@ flotilla::Commands Commands::for_database() const {
   // An entry must have the same effect in all programs, whichever commands they offer to their clients or replace.
   CommandTable common = *data_types().table();
   const auto with_scripts = std::make_shared<const CommandTable>(common);
-  for (const auto& [name, command] : with_scripts->all()) {
-    if (command.entry == scripts_entry) common.remove(name);
-  }
+  common.remove_if([](const Command& command) { return command.entry == scripts_entry; });
   const auto runs_scripts = [](const auto& named) { return named.second.entry == scripts_entry; };
   const auto add_versions = [&](std::string_view entry, const std::shared_ptr<const CommandTable>& table) {
     commands.add(std::string(entry), 1, entries_of(table));
@@ -237,7 +170,8 @@ flotilla::Commands Commands::for_database() const {
   for (const auto& [name, command] : common.all()) {
     if (reads_or_removes(command)) removing->add(command.kind < Command::writes ? with_small_reply(command) : command);
   }
-  removing->add({{"script", -2, Command::writes, flush_scripts}, {"function", -2, Command::writes, flush_functions}});
+  removing->add(
+      {{"script", -2, Command::writes, {}, flush_scripts}, {"function", -2, Command::writes, {}, flush_functions}});
   commands.add_removing(std::string(removing_entry), entries_of(removing));
   for (const std::shared_ptr<const Own>& own : own_) {
     const Command& command = own->command;
@@ -263,9 +197,7 @@ flotilla::Commands Commands::for_database() const {
   return commands;
 }
 
-Commands data_types() {
-  Commands commands;
-  CommandTable& table = *commands.table();
+static void add_types(CommandTable& table) {
   add_scripts(table);
   add_strings(table);
   add_string_edits(table);
@@ -286,7 +218,24 @@ Commands data_types() {
   add_sorted_sets(table);
   add_sorted_set_ranges(table);
   add_sorted_set_unions(table);
+}
+
+Commands data_types() {
+  Commands commands;
+  add_types(*commands.table());
+  commands.table()->remove_if([](const Command& command) { return !command.run; });  // scripts, if there is no Lua
   return commands;
+}
+
+const Catalogue& catalogue() {
+  // Never destroyed, because a DB may still check rights while the process exits.
+  static const auto& all = *new auto([] {
+    CommandTable table;
+    add_keyless(table);
+    add_types(table);
+    return catalogue_of(table);
+  }());
+  return all;
 }
 
 }  // namespace flotilla::redis

@@ -77,6 +77,7 @@ TEST_CASE("every command is in the catalogue, where ACLs find its keys") {
   for (const auto& command : commands.table()->all()) {
     CAPTURE(command.first);
     CHECK(redis::catalogue().contains(command.first));
+    CHECK((!command.second.traits.categories.empty() || !command.second.subcommands.empty()));
   }
 }
 

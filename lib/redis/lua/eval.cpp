@@ -80,17 +80,15 @@ void script_command(Call& call) {
 }  // namespace
 }  // namespace lua
 
-void add_scripts(CommandTable& table) {
-  using enum Command::Kind;
-  const std::string entry(scripts_entry);
-  table.add({
-      {"eval", -3, writes, lua::evaluate<false, false>, entry},
-      {"evalsha", -3, writes, lua::evaluate<true, false>, entry},
-      {"eval_ro", -3, reads, lua::evaluate<false, true>, entry},
-      {"evalsha_ro", -3, reads, lua::evaluate<true, true>, entry},
-      {"script", -2, writes, lua::script_command, entry},
-  });
-  lua::add_function_commands(table);
+ScriptFunctions script_functions() {
+  return {.eval = lua::evaluate<false, false>,
+          .evalsha = lua::evaluate<true, false>,
+          .eval_ro = lua::evaluate<false, true>,
+          .evalsha_ro = lua::evaluate<true, true>,
+          .script = lua::script_command,
+          .fcall = lua::call_function,
+          .fcall_ro = lua::call_reading_function,
+          .function = lua::manage_functions};
 }
 
 bool script_may_write(const ReadTxn& txn, std::span<const std::string_view> words) {

@@ -196,19 +196,6 @@ void count_libraries(Call& call) {
   call.out.integer(static_cast<std::int64_t>(table_of(call, functions_table).size()));
 }
 
-void function_command(Call& call) {
-  const std::string what = subcommand_of("function", call.args);
-  if (what == "load") return load_library(call);
-  if (what == "delete") return delete_library(call);
-  if (what == "flush") return flush_functions(call);
-  if (what == "dump") return dump_libraries(call);
-  if (what == "restore") return restore_libraries(call);
-  if (what == "list") return list_libraries(call);
-  if (what == "stats") return count_libraries(call);
-  if (what == "kill") refuse(not_busy);
-  write_help(call.out, "function");
-}
-
 template <bool read_only>
 void call_registered(Call& call) {
   const std::string name = lower(call.args[0]);
@@ -230,14 +217,25 @@ void call_registered(Call& call) {
 
 }  // namespace
 
-void add_function_commands(CommandTable& table) {
-  using enum Command::Kind;
-  const std::string entry(scripts_entry);
-  table.add({
-      {"fcall", -3, writes, call_registered<false>, entry},
-      {"fcall_ro", -3, reads, call_registered<true>, entry},
-      {"function", -2, writes, function_command, entry},
-  });
+void manage_functions(Call& call) {
+  const std::string what = subcommand_of("function", call.args);
+  if (what == "load") return load_library(call);
+  if (what == "delete") return delete_library(call);
+  if (what == "flush") return flush_functions(call);
+  if (what == "dump") return dump_libraries(call);
+  if (what == "restore") return restore_libraries(call);
+  if (what == "list") return list_libraries(call);
+  if (what == "stats") return count_libraries(call);
+  if (what == "kill") refuse(not_busy);
+  write_help(call.out, "function");
+}
+
+void call_function(Call& call) {
+  call_registered<false>(call);
+}
+
+void call_reading_function(Call& call) {
+  call_registered<true>(call);
 }
 
 bool function_may_write(const ReadTxn& txn, std::string_view name) {

@@ -3,7 +3,9 @@
 
 namespace flotilla::redis {
 
-void add_scripts(CommandTable&) {}
+ScriptFunctions script_functions() {
+  return {};
+}
 
 bool script_may_write(const ReadTxn&, std::span<const std::string_view>) {
   return false;

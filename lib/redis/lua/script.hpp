@@ -46,7 +46,10 @@ void push_arguments(lua_State* state, const Call& call, std::size_t keys);
 /// Calls the function that is below its arguments, and writes its result or its error.
 void call_and_reply(lua_State* state, int arguments, std::string_view name, Writer& out);
 
-void add_function_commands(CommandTable& table);
+// FUNCTION, FCALL and FCALL_RO.
+void manage_functions(Call& call);
+void call_function(Call& call);
+void call_reading_function(Call& call);
 bool function_may_write(const ReadTxn& txn, std::string_view name);
 
 }  // namespace flotilla::redis::lua

@@ -18,12 +18,6 @@ namespace {
   refuse(fmt::format("ERR unknown command '{}', with args beginning with: {}", words[0].substr(0, 128), arguments));
 }
 
-bool has_subcommands(const Command* command) {
-  constexpr std::string_view names[] = {"function", "memory", "object", "script", "xgroup", "xinfo"};
-  const bool is_built_in = command != nullptr && (command->entry == common_entry || command->entry == scripts_entry);
-  return is_built_in && std::ranges::count(names, command->name) > 0;
-}
-
 }  // namespace
 
 void Session::check(const Command* command, const Own* own, const Words& words) const {
@@ -37,7 +31,8 @@ void Session::check(const Command* command, const Own* own, const Words& words) 
   } else if (!fits(words.size(), own != nullptr ? own->arity : command->arity)) {
     throw Refusal{fmt::format("ERR wrong number of arguments for '{}' command", name)};
   }
-  if ((when & Own::has_subcommands) != 0 || (in_transaction_ && words.size() > 1 && has_subcommands(command)))
+  if ((when & Own::has_subcommands) != 0 ||
+      (in_transaction_ && words.size() > 1 && command != nullptr && !command->subcommands.empty()))
     subcommand_of(name, Args(std::span(words).subspan(1)));
   if (const auto objection = user_ ? user_->rights.objection(words, *server_->table) : std::nullopt)
     throw Refusal{"NOPERM " + *objection};

@@ -496,10 +496,6 @@ asio::awaitable<Result<Bytes>> Session::run_entry(const Entry& entry, std::strin
   co_return result;
 }
 
-bool is_of_session(std::string_view name) {
-  return Session::answers_itself(name);
-}
-
 namespace {
 
 /// A client that means a command of the application must not get one of Redis unnoticed.

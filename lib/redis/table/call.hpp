@@ -18,6 +18,7 @@
 #include "redis/resp/refusal.hpp"
 #include "redis/resp/sum.hpp"
 #include "redis/resp/writer.hpp"
+#include "redis/table/traits.hpp"
 
 namespace flotilla::redis {
 
@@ -82,6 +83,7 @@ inline constexpr std::string_view no_entry;
 /// Runs those that adds_nothing() names, and is accepted even if the database is full.
 inline constexpr std::string_view removing_entry = "redis_remove";
 
+/// The row of a command. It stands at the end of the file of its type.
 struct Command {
   enum Kind {
     answers,  ///< needs no data
@@ -90,11 +92,16 @@ struct Command {
     writes,
     blocks,  ///< writes, but waits while there is nothing to take
   };
+  /// A full database still accepts a write that only removes.
+  enum Growth { may_add, only_removes };
 
   std::string name;  ///< in small letters
   int arity = 0;     ///< counts the name, too; see fits()
   Kind kind = reads;
+  Traits traits = {};
   std::function<void(Call&)> run;
+  Growth growth = may_add;
+  std::vector<Subcommands> subcommands = {};
   /// The command of the database in whose entries it runs. One of the application has its own, because the cluster checks
   /// for each command of the database whether all members have it, and in which version.
   std::string entry = std::string(common_entry);
@@ -111,7 +118,9 @@ class CommandTable {
   void add(std::initializer_list<Command> commands) {
     for (const Command& command : commands) add(command);
   }
-  void remove(const std::string& name) { commands_.erase(name); }
+  void remove_if(bool (*unwanted)(const Command&)) {
+    std::erase_if(commands_, [unwanted](const auto& named) { return unwanted(named.second); });
+  }
   /// `name` in any case.
   const Command* find(std::string_view name) const;
   /// Their order may differ between members.
@@ -121,8 +130,6 @@ class CommandTable {
   std::unordered_map<std::string, Command> commands_;
 };
 
-/// Whether a session answers this command itself, so that no CommandTable has it.
-bool is_of_session(std::string_view name);
 /// Whether this is a command of Redis that only reads or removes data.
 bool adds_nothing(const Command& command, std::span<const std::string_view> words);
 /// Whether the client wants to wait while there is nothing for it. `words`: with the name.
@@ -133,6 +140,7 @@ std::int64_t timeout_of(const Command& command, const Args& args);
 /// Runs one command, and turns a Refusal into an error reply.
 void run(const Command& command, Call& call);
 
+void add_keyless(CommandTable& table);
 void add_strings(CommandTable& table);
 void add_string_edits(CommandTable& table);
 void add_bits(CommandTable& table);

@@ -9,8 +9,11 @@
 #include <vector>
 
 #include "redis/resp/writer.hpp"
+#include "redis/table/traits.hpp"
 
 namespace flotilla::redis {
+
+class CommandTable;
 
 /// A key among the words of a command. The name of the command has position 0.
 struct KeyUse {
@@ -22,21 +25,6 @@ struct KeyUse {
   bool writes() const { return !flags.starts_with("RO"); }
 };
 
-/// Says where some keys of a command are.
-struct KeyRule {
-  enum Kind {
-    range,    ///< from `first` to `last`, which counts from the end if it is negative
-    counted,  ///< their number is at `first`, and they follow it
-    stored,   ///< after the option STORE or STOREDIST; options begin at `first`
-    streams,  ///< the first half of the words after the option STREAMS
-  };
-  std::string_view flags;
-  int first = 1;
-  int last = first;
-  int step = 1;
-  Kind kind = range;
-};
-
 struct Description {
   std::string name;                          ///< such as "get" or "client|list"
   std::vector<std::string_view> categories;  ///< of ACL, such as "read", "string" and "fast"
@@ -46,8 +34,12 @@ struct Description {
   bool is_in(std::string_view category) const;
 };
 
-/// All commands and subcommands, by their names. The application's own commands are not among them.
-const std::map<std::string, Description, std::less<>>& catalogue();
+using Catalogue = std::map<std::string, Description, std::less<>>;
+/// Describes the rows of this table, and those of session_commands.hpp.
+Catalogue catalogue_of(const CommandTable& table);
+/// All commands and subcommands, by their names. The application's own commands are not among them. commands.cpp defines
+/// this function, because only that file knows all types.
+const Catalogue& catalogue();
 /// Returns the subcommand that `words` call, or else their command. nullptr: it is not in the catalogue.
 const Description* describe(std::span<const std::string_view> words);
 /// Returns the keys that `words` name. The words may be wrong in any way. SORT reads more keys by its patterns.

@@ -1,1 +1,1 @@
-redis_sources += files('call.cpp', 'catalogue.cpp', 'catalogue_replies.cpp', 'entry.cpp', 'user.cpp')
+redis_sources += files('call.cpp', 'catalogue.cpp', 'catalogue_replies.cpp', 'entry.cpp', 'scripts.cpp', 'user.cpp')

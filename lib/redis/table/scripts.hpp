@@ -24,6 +24,13 @@ struct Exceeded : std::runtime_error {
 void flush_scripts(Call& call);
 void flush_functions(Call& call);
 
+/// What runs the commands for scripts. Without Lua, all are null.
+struct ScriptFunctions {
+  using Run = void (*)(Call&);
+  Run eval, evalsha, eval_ro, evalsha_ro, script, fcall, fcall_ro, function;
+};
+ScriptFunctions script_functions();
+/// Adds the rows also without Lua, because the catalogue must be the same in all builds.
 void add_scripts(CommandTable& table);
 /// Whether these words, which call a command of scripts_entry, may change keys or libraries.
 bool script_may_write(const ReadTxn& txn, std::span<const std::string_view> words);

@@ -10,6 +10,7 @@
 #include "redis/table/call.hpp"
 #include "redis/table/catalogue.hpp"
 #include "redis/table/entry.hpp"
+#include "redis/table/session_commands.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -179,7 +180,7 @@ bool User::may_run(std::span<const std::string_view> words, const CommandTable& 
   const std::string_view name = lowered;  // a view compares the sizes first
   if (name == "auth" || name == "hello" || name == "quit" || name == "reset") return true;
   const Command* const command = table.find(name);
-  const bool is_of_redis = command != nullptr ? !command->is_of_application : is_of_session(name);
+  const bool is_of_redis = command != nullptr ? !command->is_of_application : find_session_command(name) != nullptr;
   const Description* const known = is_of_redis ? describe(words) : nullptr;
   bool restricted = !has_all_keys(true);
   for (auto rule = commands_.rbegin(); rule != commands_.rend(); ++rule) {

@@ -240,13 +240,13 @@ void add_bits(CommandTable& table) {
   using namespace bits;
   using enum Command::Kind;
   table.add({
-      {"getbit", 3, peeks, get_bit},
-      {"setbit", 4, writes, set_bit},
-      {"bitcount", -2, reads, count_ones},
-      {"bitpos", -3, reads, find_bit},
-      {"bitop", -4, writes, combine},
-      {"bitfield", -2, writes, [](Call& call) { fields(call, true); }},
-      {"bitfield_ro", -2, peeks, [](Call& call) { fields(call, false); }},
+      {"getbit", 3, peeks, Traits("read bitmap fast", key::gets), get_bit},
+      {"setbit", 4, writes, Traits("write bitmap", key::exchanges), set_bit},
+      {"bitcount", -2, reads, Traits("read bitmap", key::gets), count_ones},
+      {"bitpos", -3, reads, Traits("read bitmap", key::gets), find_bit},
+      {"bitop", -4, writes, Traits("write bitmap", key::replaces.at(2), key::gets.between(3, -1)), combine},
+      {"bitfield", -2, writes, Traits("write bitmap", key::exchanges), [](Call& call) { fields(call, true); }},
+      {"bitfield_ro", -2, peeks, Traits("read bitmap fast", key::gets), [](Call& call) { fields(call, false); }},
   });
 }
 

@@ -192,8 +192,8 @@ void restore(Call& call) {
 void add_dumps(CommandTable& table) {
   using enum Command::Kind;
   table.add({
-      {"dump", 2, reads, dumps::dump},
-      {"restore", -4, writes, dumps::restore},
+      {"dump", 2, reads, Traits("keyspace read", key::gets), dumps::dump},
+      {"restore", -4, writes, Traits("keyspace write dangerous", key::replaces), dumps::restore},
   });
 }
 

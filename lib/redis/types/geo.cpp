@@ -245,16 +245,20 @@ void add_geo(CommandTable& table) {
   using namespace geo;
   using enum Command::Kind;
   table.add({
-      {"geoadd", -5, writes, add},
-      {"geopos", -2, peeks, [](Call& call) { locate(call, false); }},
-      {"geohash", -2, peeks, [](Call& call) { locate(call, true); }},
-      {"geodist", -4, peeks, measure},
-      {"georadius", -6, writes, [](Call& call) { search_circle(call, false, true); }},
-      {"georadius_ro", -6, reads, [](Call& call) { search_circle(call, false, false); }},
-      {"georadiusbymember", -5, writes, [](Call& call) { search_circle(call, true, true); }},
-      {"georadiusbymember_ro", -5, reads, [](Call& call) { search_circle(call, true, false); }},
-      {"geosearch", -7, reads, [](Call& call) { search_area(call, false); }},
-      {"geosearchstore", -8, writes, [](Call& call) { search_area(call, true); }},
+      {"geoadd", -5, writes, Traits("write geo", key::updates), add},
+      {"geopos", -2, peeks, Traits("read geo", key::gets), [](Call& call) { locate(call, false); }},
+      {"geohash", -2, peeks, Traits("read geo", key::gets), [](Call& call) { locate(call, true); }},
+      {"geodist", -4, peeks, Traits("read geo", key::gets), measure},
+      {"georadius", -6, writes, Traits("write geo", key::gets, key::replaces.stored_from(6)),
+       [](Call& call) { search_circle(call, false, true); }},
+      {"georadius_ro", -6, reads, Traits("read geo", key::gets), [](Call& call) { search_circle(call, false, false); }},
+      {"georadiusbymember", -5, writes, Traits("write geo", key::gets, key::replaces.stored_from(5)),
+       [](Call& call) { search_circle(call, true, true); }},
+      {"georadiusbymember_ro", -5, reads, Traits("read geo", key::gets),
+       [](Call& call) { search_circle(call, true, false); }},
+      {"geosearch", -7, reads, Traits("read geo", key::gets), [](Call& call) { search_area(call, false); }},
+      {"geosearchstore", -8, writes, Traits("write geo", key::replaces, key::gets.at(2)),
+       [](Call& call) { search_area(call, true); }},
   });
 }
 

@@ -114,28 +114,30 @@ void add_hashes(CommandTable& table) {
   using namespace hashes;
   using enum Command::Kind;
   table.add({
-      {"hset", -4, writes, [](Call& call) { set(call, "hset"); }},
-      {"hmset", -4, writes, [](Call& call) { set(call, "hmset"); }},
-      {"hsetnx", 4, writes, set_new},
-      {"hget", 3, peeks, [](Call& call) { write(call, get(call.open(call.key(), Type::hash), call.args[1])); }},
-      {"hmget", -3, peeks, get_many},
-      {"hgetall", 2, reads, [](Call& call) { get_all(call, true, true); }},
-      {"hkeys", 2, reads, [](Call& call) { get_all(call, true, false); }},
-      {"hvals", 2, reads, [](Call& call) { get_all(call, false, true); }},
-      {"hdel", -3, writes, remove},
-      {"hlen", 2, peeks,
+      {"hset", -4, writes, Traits("write hash fast", key::updates), [](Call& call) { set(call, "hset"); }},
+      {"hmset", -4, writes, Traits("write hash fast", key::updates), [](Call& call) { set(call, "hmset"); }},
+      {"hsetnx", 4, writes, Traits("write hash fast", key::inserts), set_new},
+      {"hget", 3, peeks, Traits("read hash fast", key::gets),
+       [](Call& call) { write(call, get(call.open(call.key(), Type::hash), call.args[1])); }},
+      {"hmget", -3, peeks, Traits("read hash fast", key::gets), get_many},
+      {"hgetall", 2, reads, Traits("read hash", key::gets), [](Call& call) { get_all(call, true, true); }},
+      {"hkeys", 2, reads, Traits("read hash", key::gets), [](Call& call) { get_all(call, true, false); }},
+      {"hvals", 2, reads, Traits("read hash", key::gets), [](Call& call) { get_all(call, false, true); }},
+      {"hdel", -3, writes, Traits("write hash fast", key::deletes), remove, Command::only_removes},
+      {"hlen", 2, peeks, Traits("read hash fast", key::looks),
        [](Call& call) { call.out.integer(static_cast<std::int64_t>(call.open(call.key(), Type::hash).size())); }},
-      {"hexists", 3, peeks,
+      {"hexists", 3, peeks, Traits("read hash fast", key::looks),
        [](Call& call) { call.out.integer(get(call.open(call.key(), Type::hash), call.args[1]) ? 1 : 0); }},
-      {"hstrlen", 3, peeks,
+      {"hstrlen", 3, peeks, Traits("read hash fast", key::looks),
        [](Call& call) {
          const Elements hash = call.open(call.key(), Type::hash);
          call.out.integer(static_cast<std::int64_t>(get(hash, call.args[1]).value_or("").size()));
        }},
-      {"hincrby", 4, writes, add_integer},
-      {"hincrbyfloat", 4, writes, add_number},
-      {"hrandfield", -2, reads, random_fields},
-      {"hscan", -3, reads, [](Call& call) { scan_elements(call, call.open(call.key(), Type::hash), {}, true); }},
+      {"hincrby", 4, writes, Traits("write hash fast", key::exchanges), add_integer},
+      {"hincrbyfloat", 4, writes, Traits("write hash fast", key::exchanges), add_number},
+      {"hrandfield", -2, reads, Traits("read hash", key::gets), random_fields},
+      {"hscan", -3, reads, Traits("read hash", key::gets),
+       [](Call& call) { scan_elements(call, call.open(call.key(), Type::hash), {}, true); }},
   });
 }
 

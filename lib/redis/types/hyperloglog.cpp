@@ -180,10 +180,11 @@ void add_hyperloglogs(CommandTable& table) {
   using namespace hyperloglog;
   using enum Command::Kind;
   table.add({
-      {"pfadd", -2, writes, add},
+      {"pfadd", -2, writes, Traits("write hyperloglog fast", key::inserts), add},
       // Redis keeps the estimate in the string. Here that would need a log entry, which costs more than estimating.
-      {"pfcount", -2, reads, [](Call& call) { call.out.integer(union_of(call).estimate()); }},
-      {"pfmerge", -2, writes, merge},
+      {"pfcount", -2, reads, Traits("read hyperloglog", key::gets.between(1, -1)),
+       [](Call& call) { call.out.integer(union_of(call).estimate()); }},
+      {"pfmerge", -2, writes, Traits("write hyperloglog", key::merges, key::gets.between(2, -1)), merge},
   });
 }
 

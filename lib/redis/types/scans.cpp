@@ -160,9 +160,9 @@ void add_scans(CommandTable& table) {
   using enum Command::Kind;
   const auto places = std::make_shared<Places>();
   table.add({
-      {"keys", 2, reads, list_keys},
-      {"scan", -2, reads, [places](Call& call) { scan(call, *places); }},
-      {"randomkey", 1, reads, random_key},
+      {"keys", 2, reads, Traits("keyspace read dangerous"), list_keys},
+      {"scan", -2, reads, Traits("keyspace read"), [places](Call& call) { scan(call, *places); }},
+      {"randomkey", 1, reads, Traits("keyspace read"), random_key},
   });
 }
 

@@ -132,8 +132,10 @@ void sort_key(Call& call, bool may_store) {
 void add_sort(CommandTable& table) {
   using enum Command::Kind;
   table.add({
-      {"sort", -2, writes, [](Call& call) { sorting::sort_key(call, true); }},
-      {"sort_ro", -2, reads, [](Call& call) { sorting::sort_key(call, false); }},
+      {"sort", -2, writes, Traits("write set sortedset list dangerous", key::gets, key::replaces.stored_from(2)),
+       [](Call& call) { sorting::sort_key(call, true); }},
+      {"sort_ro", -2, reads, Traits("read set sortedset list dangerous", key::gets),
+       [](Call& call) { sorting::sort_key(call, false); }},
   });
 }
 

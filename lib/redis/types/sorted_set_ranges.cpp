@@ -204,23 +204,27 @@ void add_sorted_set_ranges(CommandTable& table) {
   using namespace ranges;
   using enum Command::Kind;
   using By = Selection::By;
-  const auto ranges = [&](std::string_view name, By by, bool reverse) {
-    RangeCommand command{.name = name, .fixed = true, .selection = {.by = by, .reverse = reverse}};
-    table.add({std::string(name), -4, reads, [command](Call& call) { range(call, command); }});
+  const auto fixed = [](std::string_view name, By by, bool reverse) {
+    const RangeCommand command{.name = name, .fixed = true, .selection = {.by = by, .reverse = reverse}};
+    return [command](Call& call) { range(call, command); };
   };
-  ranges("zrevrange", By::rank, true);
-  ranges("zrangebyscore", By::score, false);
-  ranges("zrevrangebyscore", By::score, true);
-  ranges("zrangebylex", By::text, false);
-  ranges("zrevrangebylex", By::text, true);
   table.add({
-      {"zrange", -4, reads, [](Call& call) { range(call, {.name = "zrange"}); }},
-      {"zrangestore", -5, writes, [](Call& call) { range(call, {.name = "zrangestore", .stores = true}); }},
-      {"zcount", 4, reads, [](Call& call) { count(call, By::score); }},
-      {"zlexcount", 4, reads, [](Call& call) { count(call, By::text); }},
-      {"zremrangebyrank", 4, writes, [](Call& call) { remove_range(call, By::rank, "zremrangebyrank"); }},
-      {"zremrangebyscore", 4, writes, [](Call& call) { remove_range(call, By::score, "zremrangebyscore"); }},
-      {"zremrangebylex", 4, writes, [](Call& call) { remove_range(call, By::text, "zremrangebylex"); }},
+      {"zrevrange", -4, reads, Traits("read sortedset", key::gets), fixed("zrevrange", By::rank, true)},
+      {"zrangebyscore", -4, reads, Traits("read sortedset", key::gets), fixed("zrangebyscore", By::score, false)},
+      {"zrevrangebyscore", -4, reads, Traits("read sortedset", key::gets), fixed("zrevrangebyscore", By::score, true)},
+      {"zrangebylex", -4, reads, Traits("read sortedset", key::gets), fixed("zrangebylex", By::text, false)},
+      {"zrevrangebylex", -4, reads, Traits("read sortedset", key::gets), fixed("zrevrangebylex", By::text, true)},
+      {"zrange", -4, reads, Traits("read sortedset", key::gets), [](Call& call) { range(call, {.name = "zrange"}); }},
+      {"zrangestore", -5, writes, Traits("write sortedset", key::replaces, key::gets.at(2)),
+       [](Call& call) { range(call, {.name = "zrangestore", .stores = true}); }},
+      {"zcount", 4, reads, Traits("read sortedset fast", key::gets), [](Call& call) { count(call, By::score); }},
+      {"zlexcount", 4, reads, Traits("read sortedset fast", key::gets), [](Call& call) { count(call, By::text); }},
+      {"zremrangebyrank", 4, writes, Traits("write sortedset", key::deletes),
+       [](Call& call) { remove_range(call, By::rank, "zremrangebyrank"); }, Command::only_removes},
+      {"zremrangebyscore", 4, writes, Traits("write sortedset", key::deletes),
+       [](Call& call) { remove_range(call, By::score, "zremrangebyscore"); }, Command::only_removes},
+      {"zremrangebylex", 4, writes, Traits("write sortedset", key::deletes),
+       [](Call& call) { remove_range(call, By::text, "zremrangebylex"); }, Command::only_removes},
   });
 }
 

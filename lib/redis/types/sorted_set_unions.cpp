@@ -165,13 +165,19 @@ void add_sorted_set_unions(CommandTable& table) {
   using enum Command::Kind;
   using enum Operation;
   table.add({
-      {"zunion", -3, reads, [](Call& call) { combined(call, any, "zunion"); }},
-      {"zinter", -3, reads, [](Call& call) { combined(call, all, "zinter"); }},
-      {"zdiff", -3, reads, [](Call& call) { combined(call, difference, "zdiff"); }},
-      {"zunionstore", -4, writes, [](Call& call) { store_combined(call, any, "zunionstore"); }},
-      {"zinterstore", -4, writes, [](Call& call) { store_combined(call, all, "zinterstore"); }},
-      {"zdiffstore", -4, writes, [](Call& call) { store_combined(call, difference, "zdiffstore"); }},
-      {"zintercard", -3, reads, count_common},
+      {"zunion", -3, reads, Traits("read sortedset", key::gets.counted_at(1)),
+       [](Call& call) { combined(call, any, "zunion"); }},
+      {"zinter", -3, reads, Traits("read sortedset", key::gets.counted_at(1)),
+       [](Call& call) { combined(call, all, "zinter"); }},
+      {"zdiff", -3, reads, Traits("read sortedset", key::gets.counted_at(1)),
+       [](Call& call) { combined(call, difference, "zdiff"); }},
+      {"zunionstore", -4, writes, Traits("write sortedset", key::replaces, key::gets.counted_at(2)),
+       [](Call& call) { store_combined(call, any, "zunionstore"); }},
+      {"zinterstore", -4, writes, Traits("write sortedset", key::replaces, key::gets.counted_at(2)),
+       [](Call& call) { store_combined(call, all, "zinterstore"); }},
+      {"zdiffstore", -4, writes, Traits("write sortedset", key::replaces, key::gets.counted_at(2)),
+       [](Call& call) { store_combined(call, difference, "zdiffstore"); }},
+      {"zintercard", -3, reads, Traits("read sortedset", key::gets.counted_at(1)), count_common},
   });
 }
 

@@ -277,11 +277,18 @@ void add_stream_groups(CommandTable& table) {
   using namespace stream_groups;
   using enum Command::Kind;
   table.add({
-      {"xgroup", -2, writes, manage},
-      {"xack", -4, writes, acknowledge},
-      {"xpending", -3, reads, list_pending},
-      {"xclaim", -6, writes, claim_named},
-      {"xautoclaim", -6, writes, claim_idle},
+      {.name = "xgroup",
+       .arity = -2,
+       .kind = writes,
+       .run = manage,
+       .subcommands = {{"create:-5 createconsumer:5", Traits("write stream", key::inserts.at(2))},
+                       {"setid:-5", Traits("write stream", key::updates.at(2))},
+                       {"destroy:4 delconsumer:5", Traits("write stream", key::deletes.at(2))},
+                       {"help:2", Traits("stream")}}},
+      {"xack", -4, writes, Traits("write stream fast", key::updates), acknowledge, Command::only_removes},
+      {"xpending", -3, reads, Traits("read stream", key::gets), list_pending},
+      {"xclaim", -6, writes, Traits("write stream fast", key::updates), claim_named},
+      {"xautoclaim", -6, writes, Traits("write stream fast", key::deletes), claim_idle},
   });
 }
 

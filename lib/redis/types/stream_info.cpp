@@ -130,7 +130,12 @@ void info(Call& call) {
 }  // namespace stream_info
 
 void add_stream_info(CommandTable& table) {
-  table.add({"xinfo", -2, Command::reads, stream_info::info});
+  table.add({.name = "xinfo",
+             .arity = -2,
+             .kind = Command::reads,
+             .run = stream_info::info,
+             .subcommands = {{"consumers:4 groups:3 stream:-3", Traits("read stream", key::gets.at(2))},
+                             {"help:2", Traits("stream")}}});
 }
 
 }  // namespace flotilla::redis

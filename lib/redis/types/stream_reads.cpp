@@ -122,8 +122,10 @@ StreamRead::StreamRead(const Args& args, bool in_group) {
 void add_stream_reads(CommandTable& table) {
   using enum Command::Kind;
   table.add({
-      {"xread", -4, reads, [](Call& call) { stream_reads::read_all(call, false); }},
-      {"xreadgroup", -7, writes, [](Call& call) { stream_reads::read_all(call, true); }},
+      {"xread", -4, reads, Traits("read stream blocking", key::gets.after_streams()),
+       [](Call& call) { stream_reads::read_all(call, false); }},
+      {"xreadgroup", -7, writes, Traits("write stream blocking", key::gets.after_streams()),
+       [](Call& call) { stream_reads::read_all(call, true); }},
   });
 }
 

@@ -168,13 +168,14 @@ void add_streams(CommandTable& table) {
   using namespace streams;
   using enum Command::Kind;
   table.add({
-      {"xadd", -5, writes, add},
-      {"xtrim", -4, writes, shorten},
-      {"xdel", -3, writes, remove},
-      {"xsetid", -3, writes, set_history},
-      {"xlen", 2, peeks, [](Call& call) { call.out.integer(std::ssize(StoredStream(call, call.key()))); }},
-      {"xrange", -4, reads, [](Call& call) { list(call, false); }},
-      {"xrevrange", -4, reads, [](Call& call) { list(call, true); }},
+      {"xadd", -5, writes, Traits("write stream fast", key::updates), add},
+      {"xtrim", -4, writes, Traits("write stream", key::deletes), shorten, Command::only_removes},
+      {"xdel", -3, writes, Traits("write stream fast", key::deletes), remove, Command::only_removes},
+      {"xsetid", -3, writes, Traits("write stream fast", key::updates), set_history},
+      {"xlen", 2, peeks, Traits("read stream fast", key::looks),
+       [](Call& call) { call.out.integer(std::ssize(StoredStream(call, call.key()))); }},
+      {"xrange", -4, reads, Traits("read stream", key::gets), [](Call& call) { list(call, false); }},
+      {"xrevrange", -4, reads, Traits("read stream", key::gets), [](Call& call) { list(call, true); }},
   });
 }
 

@@ -185,17 +185,18 @@ void add_string_edits(CommandTable& table) {
   using namespace string_edits;
   using enum Command::Kind;
   table.add({
-      {"incr", 2, writes, [](Call& call) { add_integer(call, 1); }},
-      {"decr", 2, writes, [](Call& call) { add_integer(call, -1); }},
-      {"incrby", 3, writes, [](Call& call) { add_integer(call, call.integer(1)); }},
-      {"decrby", 3, writes, subtract_integer},
-      {"incrbyfloat", 3, writes, add_number},
-      {"append", 3, writes, append},
-      {"strlen", 2, peeks, length},
-      {"getrange", 4, reads, get_range},
-      {"substr", 4, reads, get_range},
-      {"setrange", 4, writes, set_range},
-      {"lcs", -3, reads, lcs},
+      {"incr", 2, writes, Traits("write string fast", key::exchanges), [](Call& call) { add_integer(call, 1); }},
+      {"decr", 2, writes, Traits("write string fast", key::exchanges), [](Call& call) { add_integer(call, -1); }},
+      {"incrby", 3, writes, Traits("write string fast", key::exchanges),
+       [](Call& call) { add_integer(call, call.integer(1)); }},
+      {"decrby", 3, writes, Traits("write string fast", key::exchanges), subtract_integer},
+      {"incrbyfloat", 3, writes, Traits("write string fast", key::exchanges), add_number},
+      {"append", 3, writes, Traits("write string fast", key::inserts), append},
+      {"strlen", 2, peeks, Traits("read string fast", key::looks), length},
+      {"getrange", 4, reads, Traits("read string", key::gets), get_range},
+      {"substr", 4, reads, Traits("read string", key::gets), get_range},
+      {"setrange", 4, writes, Traits("write string", key::updates), set_range},
+      {"lcs", -3, reads, Traits("read string", key::gets.between(1, 2)), lcs},
   });
 }
 

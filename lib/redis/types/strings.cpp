@@ -147,17 +147,19 @@ void add_strings(CommandTable& table) {
   using namespace strings;
   using enum Command::Kind;
   table.add({
-      {"get", 2, peeks, get},
-      {"set", -3, writes, set},
-      {"setnx", 3, writes, set_new},
-      {"setex", 4, writes, [](Call& call) { set_for(call, true, "setex"); }},
-      {"psetex", 4, writes, [](Call& call) { set_for(call, false, "psetex"); }},
-      {"getset", 3, writes, get_and_set},
-      {"getdel", 2, writes, get_and_remove},
-      {"getex", -2, writes, get_and_expire},
-      {"mget", -2, reads, get_many},
-      {"mset", -3, writes, [](Call& call) { set_many(call, false); }},
-      {"msetnx", -3, writes, [](Call& call) { set_many(call, true); }},
+      {"get", 2, peeks, Traits("read string fast", key::gets), get},
+      {"set", -3, writes, Traits("write string", key::replaces), set},
+      {"setnx", 3, writes, Traits("write string fast", key::creates), set_new},
+      {"setex", 4, writes, Traits("write string", key::replaces), [](Call& call) { set_for(call, true, "setex"); }},
+      {"psetex", 4, writes, Traits("write string", key::replaces), [](Call& call) { set_for(call, false, "psetex"); }},
+      {"getset", 3, writes, Traits("write string fast", key::exchanges), get_and_set},
+      {"getdel", 2, writes, Traits("write string fast", key::takes), get_and_remove, Command::only_removes},
+      {"getex", -2, writes, Traits("write string fast", key::exchanges), get_and_expire},
+      {"mget", -2, reads, Traits("read string fast", key::gets.between(1, -1)), get_many},
+      {"mset", -3, writes, Traits("write string", key::replaces.between(1, -1, 2)),
+       [](Call& call) { set_many(call, false); }},
+      {"msetnx", -3, writes, Traits("write string", key::creates.between(1, -1, 2)),
+       [](Call& call) { set_many(call, true); }},
   });
 }
 
