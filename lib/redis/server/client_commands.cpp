@@ -4,7 +4,7 @@
 #include <fmt/format.h>
 
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -103,121 +103,71 @@ void pause_clients(Server& server, const Words& words) {
   server.pause(Clock::now() + time, words.size() == 3 || is_first_of(words[3], "ALL", "WRITE"));
 }
 
-}  // namespace
-
-void Session::set_name(std::string_view name) {
-  if (std::any_of(name.begin(), name.end(), [](char c) { return c < '!' || c > '~'; }))
-    throw Refusal{"ERR Client names cannot contain spaces, newlines or special characters."};
-  std::string(name).swap(name_);  // an assignment would keep the memory of a longer name
-  mailbox_->hold(Held::name, indexed_bytes(name));
-  server_->change(id_, [name](Server::Client& client) { std::string(name).swap(client.name); });
-}
-
-void Session::kill_clients(const Words& words, Writer& out) {
-  ClientList clients = server_->clients();
+void kill_clients(Session& session, const Words& words, Writer& out) {
+  ClientList clients = session.server->clients();
   const bool by_address = words.size() == 3;
-  if (by_address) filter_clients(*server_, clients, "ADDR", words[2]);
+  if (by_address) filter_clients(*session.server, clients, "ADDR", words[2]);
   if (!by_address && words.size() % 2 != 0) throw Refusal{std::string(syntax_error)};
   bool spared = !by_address;
   for (std::size_t i = 2; i + 1 < words.size(); i += 2) {
     if (is(words[i], "SKIPME")) {
       spared = is_first_of(words[i + 1], "YES", "NO");
     } else {
-      filter_clients(*server_, clients, words[i], words[i + 1]);
+      filter_clients(*session.server, clients, words[i], words[i + 1]);
     }
   }
-  std::erase_if(clients, [&](const Server::Client& one) { return spared && one.id == id_; });
+  std::erase_if(clients, [&](const Server::Client& one) { return spared && one.id == session.listing.id(); });
   for (const Server::Client& one : clients) {
-    server_->remove(one.id);
-    if (one.id != id_) one.mailbox->expel();
-    open_ = open_ && one.id != id_;  // this client still gets its reply
+    session.server->remove(one.id);
+    if (one.id != session.listing.id()) one.mailbox->expel();
+    if (one.id == session.listing.id()) session.connection.close();  // this client still gets its reply
   }
   !by_address ? out.integer(std::ssize(clients)) : clients.empty() ? out.error("ERR No such client") : out.status("OK");
 }
 
-void Session::stop_tracking() {
-  if (tracking_) server_->tracking.turn_off(id_);
-  tracking_.reset();
-  caching_ = false;
-}
-
-void Session::set_tracking(const Words& words) {
-  if (!is_first_of(words[2], "ON", "OFF")) return stop_tracking();
-  const TrackingOptions options{std::span(words).subspan(3), tracking_ ? &*tracking_ : nullptr};
-  const auto target = server_->client(options.redirect != 0 ? options.redirect : id_);
-  if (!target) throw Refusal{"ERR The client ID you want redirect to does not exist"};
-  // Enough invalidations disconnect their receiver.
-  if (user_ && target->user != user_->name &&
-      user_->rights.objection(Words{"client", "kill", "id", "0"}, *server_->table))
-    throw Refusal{"NOPERM redirecting to a client of another user needs the right to run CLIENT KILL"};
-  server_->tracking.turn_on(id_, user_id(), options, mailbox_, target->mailbox);
-  tracking_ = options;
-}
-
-void Session::set_caching(bool wanted) {
-  if (!tracking_ || tracking_->mode != (wanted ? TrackingOptions::opt_in : TrackingOptions::opt_out)) {
-    throw Refusal{fmt::format("ERR CLIENT CACHING {} is only valid when tracking is enabled in {} mode.",
-                              wanted ? "YES" : "NO", wanted ? "OPTIN" : "OPTOUT")};
-  }
-  caching_ = true;
-}
-
-void Session::write_tracking(Writer& out) const {
-  Words flags{tracking_ ? "on" : "off"};
-  if (tracking_) {
-    constexpr std::array<std::string_view, 4> modes = {"", "optin", "optout", "bcast"};
-    if (tracking_->mode != TrackingOptions::all_reads) flags.push_back(modes[tracking_->mode]);
-    if (caching_) flags.emplace_back(tracking_->mode == TrackingOptions::opt_in ? "caching-yes" : "caching-no");
-    if (tracking_->no_loop) flags.emplace_back("noloop");
-    if (server_->tracking.is_broken(id_)) flags.emplace_back("broken_redirect");
-  }
-  out.map(3);
-  out.bulk("flags");
-  out.set(flags.size());
-  for (const std::string_view flag : flags) out.bulk(flag);
-  out.bulk("redirect");
-  out.integer(activity_->redirect);
-  out.bulk("prefixes");
-  tracking_ ? write_all(out, tracking_->prefixes) : out.array(0);
-}
-
-void Session::set_replies(std::string_view word) {
-  if (in_exec_) throw Refusal{"ERR Command not allowed inside a transaction"};
+void set_replies(Session& session, std::string_view word) {
+  using Replies = Connection::Replies;
+  if (session.transaction.is_running()) throw Refusal{"ERR Command not allowed inside a transaction"};
   if (!is(word, "SKIP")) {
-    replies_ = is_first_of(word, "ON", "OFF") ? Replies::on : Replies::off;
-  } else if (replies_ != Replies::off) {
-    replies_ = Replies::skip_next;
+    session.connection.set_replies(is_first_of(word, "ON", "OFF") ? Replies::on : Replies::off);
+  } else if (session.connection.replies() != Replies::off) {
+    session.connection.set_replies(Replies::skip_next);
   }
 }
 
-void Session::answer_client(const Words& words, Writer& out) {
-  note_state();
+void answer_client(Session& session, const Words& words, Writer& out) {
+  session.note_state();
   const std::string what = lower(words[1]);
-  if (what == "id") return out.integer(static_cast<std::int64_t>(id_));
-  if (what == "getname") return name_.empty() ? out.null() : out.bulk(name_);
-  if (what == "getredir") return out.integer(activity_->redirect);
-  if (what == "trackinginfo") return write_tracking(out);
-  if (what == "kill") return kill_clients(words, out);
-  if (what == "unblock") return out.integer(unblock_client(*server_, words) ? 1 : 0);
-  if (what == "list") return out.bulk(client_lines(listed_clients(*server_, words), db_.status().listen));
+  if (what == "id") return out.integer(static_cast<std::int64_t>(session.listing.id()));
+  if (what == "getname") return session.listing.name().empty() ? out.null() : out.bulk(session.listing.name());
+  if (what == "getredir") return out.integer(session.tracker.redirect());
+  if (what == "trackinginfo") return session.tracker.write(out);
+  if (what == "kill") return kill_clients(session, words, out);
+  if (what == "unblock") return out.integer(unblock_client(*session.server, words) ? 1 : 0);
+  if (what == "list")
+    return out.bulk(client_lines(listed_clients(*session.server, words), session.server->db.status().listen));
   if (what == "info") {
-    const auto self = server_->client(id_);
-    return out.bulk(self ? client_lines({*self}, db_.status().listen) : "");
+    const auto self = session.server->client(session.listing.id());
+    return out.bulk(self ? client_lines({*self}, session.server->db.status().listen) : "");
   }
-  if (what == "setname") set_name(words[2]);
-  if (what == "reply") set_replies(words[2]);
-  if (what == "tracking") set_tracking(words);
-  if (what == "caching") set_caching(is_first_of(words[2], "YES", "NO"));
-  if (what == "pause") pause_clients(*server_, words);
-  if (what == "unpause") server_->unpause();
+  if (what == "setname") session.listing.set_name(words[2]);
+  if (what == "reply") set_replies(session, words[2]);
+  if (what == "tracking")
+    is_first_of(words[2], "ON", "OFF") ? session.tracker.turn_on(words) : session.tracker.turn_off();
+  if (what == "caching") session.tracker.set_caching(is_first_of(words[2], "YES", "NO"));
+  if (what == "pause") pause_clients(*session.server, words);
+  if (what == "unpause") session.server->unpause();
   out.status("OK");  // SETINFO and NO-EVICT have no effect
 }
 
-asio::awaitable<void> Session::client(const Words& words) {
-  if (is(words[1], "TRACKING") && is(words[2], "ON")) co_await begin_feed(server_->tracking.feed());
+}  // namespace
+
+asio::awaitable<void> handlers::client(Session& session, const Words& words) {
+  if (is(words[1], "TRACKING") && is(words[2], "ON"))
+    co_await session.subscriber.begin_feed(session.server->tracking.feed());
   Writer out;
-  answer_client(words, out);
-  append(out);
+  answer_client(session, words, out);
+  session.connection.append(out);
 }
 
 }  // namespace flotilla::redis

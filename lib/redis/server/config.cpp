@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -43,28 +43,28 @@ Words settings_of_cluster(std::span<const std::string_view> pairs) {
 
 }  // namespace
 
-asio::awaitable<void> Session::config(const Words& words) {
+asio::awaitable<void> handlers::config(Session& session, const Words& words) {
   const std::span<const std::string_view> rest = std::span(words).subspan(2);
   if (is(words[1], "GET")) {
     // Monitoring tools ask for everything, and must get an answer during an outage too.
-    const bool is_survey = rest.size() == 1 && rest[0] == "*" && !db_.leader();
+    const bool is_survey = rest.size() == 1 && rest[0] == "*" && !session.server->db.leader();
     const bool of_cluster = !is_survey && !matching(Settings().all(), rest).empty();
-    if (of_cluster) co_await see_all_writes();
+    if (of_cluster) co_await see_all_writes(*session.server, session.connection.executor());
     Writer out;
-    write_settings(*server_, rest, of_cluster, out);
-    co_return append(out);
+    write_settings(*session.server, rest, of_cluster, out);
+    co_return session.connection.append(out);
   }
-  if (is(words[1], "RESETSTAT")) server_->counts.reset();
+  if (is(words[1], "RESETSTAT")) session.server->counts.reset();
   if (is(words[1], "SET")) {
     Server::check_settings(rest);
     const Words shared = settings_of_cluster(rest);
     if (!shared.empty()) {
-      co_await confirm_rights(words);
-      co_await run_or_refuse(Settings::command, shared);
+      co_await session.sign_in.confirm_rights(words);
+      co_await run_or_refuse(session.server->db, Settings::command, shared);
     }
-    for (std::size_t i = 0; i < rest.size(); i += 2) server_->set(rest[i], rest[i + 1]);
+    for (std::size_t i = 0; i < rest.size(); i += 2) session.server->set(rest[i], rest[i + 1]);
   }
-  status("OK");
+  session.connection.status("OK");
 }
 
 }  // namespace flotilla::redis

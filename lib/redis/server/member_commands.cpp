@@ -8,7 +8,7 @@
 
 #include "flotilla/thread.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 #include "redis/table/catalogue.hpp"
 #include "redis/table/scripts.hpp"
 
@@ -32,10 +32,10 @@ void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, st
 
 }  // namespace
 
-void Session::command(const Words& words, Writer& out) {
+void handlers::command(Session& session, const Words& words, Writer& out) {
   std::map<std::string_view, int> arities;
-  for (const auto& [name, one] : server_->table->all()) arities.emplace(name, one.arity);
-  for (const auto& [name, one] : own_commands()) arities.emplace(name, one.arity);
+  for (const auto& [name, one] : session.server->table->all()) arities.emplace(name, one.arity);
+  for (const SessionCommand& one : session_rows::all) arities.emplace(one.name, one.arity);
   answer_command(out, words, arities);
 }
 
@@ -69,10 +69,10 @@ std::string replication(const Status& status) {
 
 }  // namespace
 
-asio::awaitable<void> Session::info(const Words& words) {
-  co_await catch_up(server_->tracking.feed());
-  const Status status = db_.status();
-  const ReadResult txn = db_.read();
+asio::awaitable<void> handlers::info(Session& session, const Words& words) {
+  co_await session.subscriber.catch_up(session.server->tracking.feed());
+  const Status status = session.server->db.status();
+  const ReadResult txn = session.server->db.read();
   std::string text;
   const auto section = [&](std::string_view title, const std::string& lines, bool by_default = true) {
     const bool all =
@@ -86,9 +86,10 @@ asio::awaitable<void> Session::info(const Words& words) {
           fmt::format("redis_version:{}\r\nredis_mode:standalone\r\nos:Linux\r\narch_bits:64\r\nprocess_id:{}\r\n"
                       "tcp_port:{}\r\nuptime_in_seconds:{}\r\nflotilla_cluster_id:{:016x}{:016x}\r\n",
                       redis_version, ::getpid(), host_and_port(status.listen).second,
-                      (local_time() - server_->since) / 1000, status.cluster_id.high, status.cluster_id.low));
+                      (local_time() - session.server->since) / 1000, status.cluster_id.high, status.cluster_id.low));
   section("Clients", fmt::format("connected_clients:{}\r\nblocked_clients:{}\r\ntracking_clients:{}\r\n",
-                                 server_->clients().size(), server_->blocked.load(), server_->tracking.clients()));
+                                 session.server->clients().size(), session.server->blocked.load(),
+                                 session.server->tracking.clients()));
   section("Memory", fmt::format("used_memory:{}\r\nused_memory_human:{:.2f}M\r\nused_memory_rss:{}\r\nmaxmemory:0\r\n"
                                 "maxmemory_policy:noeviction\r\nused_memory_lua:{}\r\nnumber_of_cached_scripts:{}\r\n",
                                 status.memory_bytes, static_cast<double>(status.memory_bytes) / (1 << 20),
@@ -100,8 +101,9 @@ asio::awaitable<void> Session::info(const Words& words) {
           "aof_last_write_status:ok\r\n");
   section("Stats", fmt::format("total_connections_received:{}\r\ntotal_commands_processed:{}\r\n"
                                "instantaneous_ops_per_sec:{}\r\nevicted_keys:0\r\ntotal_error_replies:{}\r\n{}",
-                               server_->connections.load(), server_->commands.load(), server_->commands_per_second(),
-                               server_->counts.errors(), server_->tracking.info()));
+                               session.server->connections.load(), session.server->commands.load(),
+                               session.server->commands_per_second(), session.server->counts.errors(),
+                               session.server->tracking.info()));
   section("Replication", replication(status));
   rusage used{};
   ::getrusage(RUSAGE_SELF, &used);
@@ -110,8 +112,8 @@ asio::awaitable<void> Session::info(const Words& words) {
   };
   section("CPU", fmt::format("used_cpu_sys:{:.6f}\r\nused_cpu_user:{:.6f}\r\n", seconds(used.ru_stime),
                              seconds(used.ru_utime)));
-  section("Commandstats", server_->counts.command_lines(), false);
-  section("Errorstats", server_->counts.error_lines());
+  section("Commandstats", session.server->counts.command_lines(), false);
+  section("Errorstats", session.server->counts.error_lines());
   section("Cluster", "cluster_enabled:0\r\n");
   std::string databases;
   if (txn) {
@@ -124,12 +126,12 @@ asio::awaitable<void> Session::info(const Words& words) {
   section("Keyspace", databases);
   Writer out;
   out.verbatim(text);
-  append(out);
+  session.connection.append(out);
   co_return;
 }
 
-void Session::role(const Words&, Writer& out) {
-  const Status status = db_.status();
+void handlers::role(Session& session, const Words&, Writer& out) {
+  const Status status = session.server->db.status();
   if (status.leader) {
     out.array(3);
     out.bulk("master");
@@ -145,12 +147,12 @@ void Session::role(const Words&, Writer& out) {
   }
 }
 
-void Session::save(const Words& words, Writer& out) {
+void handlers::save(Session& session, const Words& words, Writer& out) {
   if (is(words[0], "LASTSAVE")) {
     out.integer(local_time() / 1000);  // everything that was acknowledged is on disk
   } else {
     // All writes are durable already. This only shortens the next start, so nobody has to wait for it.
-    (void)db_.checkpoint();
+    (void)session.server->db.checkpoint();
     out.status(is(words[0], "BGSAVE")         ? "Background saving started"
                : is(words[0], "BGREWRITEAOF") ? "Background append only file rewriting started"
                                               : "OK");
@@ -158,14 +160,14 @@ void Session::save(const Words& words, Writer& out) {
 }
 
 /// Each write was acknowledged by a majority before its client got the reply.
-void Session::wait(const Words&, Writer& out) {
-  const Status status = db_.status();
+void handlers::wait(Session& session, const Words&, Writer& out) {
+  const Status status = session.server->db.status();
   const auto voters =
       std::count_if(status.members.begin(), status.members.end(), [](const MemberInfo& one) { return one.voter; });
   out.integer(voters / 2);
 }
 
-void Session::refuse_to(const Words& words, Writer& out) {
+void handlers::refuse_to(Session&, const Words& words, Writer& out) {
   if (is(words[0], "CLUSTER")) {
     out.error("ERR This instance has cluster support disabled");
   } else {
@@ -173,20 +175,20 @@ void Session::refuse_to(const Words& words, Writer& out) {
   }
 }
 
-void Session::slow_log(const Words& words, Writer& out) {
-  server_->slow_log.answer(words, out);
+void handlers::slow_log(Session& session, const Words& words, Writer& out) {
+  session.server->slow_log.answer(words, out);
 }
 
-void Session::latency(const Words& words, Writer& out) {
-  if (is(words[1], "HISTOGRAM")) return server_->counts.write_histograms(std::span(words).subspan(2), out);
-  server_->latencies.answer(words, out);
+void handlers::latency(Session& session, const Words& words, Writer& out) {
+  if (is(words[1], "HISTOGRAM")) return session.server->counts.write_histograms(std::span(words).subspan(2), out);
+  session.server->latencies.answer(words, out);
 }
 
 /// Clients that know Sentinel find the leader in this way, and another one after a failover.
-void Session::sentinel(const Words& words, Writer& out) {
-  const Status status = db_.status();
-  const auto leader = db_.leader();
-  known_leader_ = leader ? leader->address : Address();
+void handlers::sentinel(Session& session, const Words& words, Writer& out) {
+  const Status status = session.server->db.status();
+  const auto leader = session.server->db.leader();
+  session.subscriber.note_leader(leader ? leader->address : Address());
   // No structured binding, because clang 14 cannot capture one.
   const std::pair<std::string, std::string> place = host_and_port(leader ? leader->address : status.listen);
   const std::string others = std::to_string(status.members.size() - 1);
@@ -229,20 +231,20 @@ void Session::sentinel(const Words& words, Writer& out) {
 }
 
 /// The change may take a while, and only this connection waits for it. Its result is a future, which needs a thread.
-asio::awaitable<Result<void>> Session::remove_member(NodeId id) {
-  const std::shared_future<Result<void>> removed = db_.remove(id).share();
-  detail::Thread("flotilla-remove", [removed, mailbox = mailbox_] {
+static asio::awaitable<Result<void>> remove_member(Session& session, NodeId id) {
+  const std::shared_future<Result<void>> removed = session.server->db.remove(id).share();
+  detail::Thread("flotilla-remove", [removed, mailbox = session.connection.mailbox()] {
     removed.wait();
     mailbox->ring();
   }).detach();
   while (removed.wait_for(std::chrono::seconds(0)) != std::future_status::ready)
-    co_await sleep_until(Clock::time_point::max());
+    co_await session.connection.sleep_until(Clock::time_point::max());
   co_return removed.get();
 }
 
-asio::awaitable<void> Session::raft(const Words& words) {
-  const Status status = db_.status();
-  const auto leader = db_.leader();
+asio::awaitable<void> handlers::raft(Session& session, const Words& words) {
+  const Status status = session.server->db.status();
+  const auto leader = session.server->db.leader();
   Writer out;
   if (is(words[0], "RAFTLEADER")) {
     leader ? out.bulk(leader->address) : out.null();
@@ -253,7 +255,7 @@ asio::awaitable<void> Session::raft(const Words& words) {
       out.bulk(leader && leader->id == member.id ? "Leader" : member.voter ? "Follower" : "Learner");
     }
   } else if (is(words[0], "RAFTSTATE")) {
-    out.bulk(db_.is_leader() ? "Leader" : "Follower");
+    out.bulk(session.server->db.is_leader() ? "Leader" : "Follower");
   } else if (is(words[0], "RAFTSTATS")) {
     write_map(out, {{"term", std::to_string(status.term.value)},
                     {"commit_index", std::to_string(status.commit_index.value)},
@@ -268,12 +270,12 @@ asio::awaitable<void> Session::raft(const Words& words) {
     if (member == status.members.end()) {
       out.error("ERR no member has this address");
     } else {
-      co_await confirm_rights(words);
-      const Result<void> done = co_await remove_member(member->id);
+      co_await session.sign_in.confirm_rights(words);
+      const Result<void> done = co_await remove_member(session, member->id);
       done ? out.status("OK") : out.error("ERR " + done.error().message());
     }
   }
-  append(out);
+  session.connection.append(out);
 }
 
 }  // namespace flotilla::redis

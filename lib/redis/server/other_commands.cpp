@@ -2,7 +2,7 @@
 #include "flotilla/call_json.hpp"
 #include "flotilla/schema.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -39,9 +39,9 @@ bool write_value(ValueReader& in, Writer& out) {
 
 }  // namespace
 
-asio::awaitable<void> Session::call_other(const Words& words) {
-  if (const auto why = refuse_writes()) co_return refuse(text_of(*why));
-  const CommandInfo* const known = server_->other_command(lower(words[0]));
+asio::awaitable<void> handlers::call_other(Session& session, const Words& words) {
+  if (const auto why = session.runner.refuse_writes()) co_return session.connection.refuse(text_of(*why));
+  const CommandInfo* const known = session.server->other_command(lower(words[0]));
   std::vector<std::string> typed;
   Words arguments(words.begin() + 1, words.end());
   if (known->types) {
@@ -50,10 +50,10 @@ asio::awaitable<void> Session::call_other(const Words& words) {
   }
   Bytes result;
   try {
-    co_await confirm_rights(words);
-    result = co_await run_or_refuse(known->name, arguments);
+    co_await session.sign_in.confirm_rights(words);
+    result = co_await run_or_refuse(session.server->db, known->name, arguments);
   } catch (const Refusal& refusal) {
-    co_return refuse(refusal.text);
+    co_return session.connection.refuse(refusal.text);
   }
   Writer out;
   if (!known->types) {
@@ -64,7 +64,7 @@ asio::awaitable<void> Session::call_other(const Words& words) {
     out = Writer();
     out.error("ERR the command took effect, but its result has too many levels for a reply");
   }
-  append(out);
+  session.connection.append(out);
 }
 
 }  // namespace flotilla::redis

@@ -4,6 +4,8 @@
 #include <utility>
 
 #include "redis/resp/text.hpp"
+#include "redis/table/scripts.hpp"
+#include "redis/table/session_commands.hpp"
 
 namespace flotilla::redis {
 
@@ -117,6 +119,15 @@ const CommandInfo* Server::other_command(std::string_view name) const {
     found = &info;
   }
   return found;
+}
+
+bool Server::may_write(const Words& words) const {
+  const Command* const command = table->find(words[0]);
+  if (command == nullptr) return find_session_command(words[0]) == nullptr;
+  // The manual of Redis counts PFCOUNT among the commands that a pause holds back.
+  if (command->entry != scripts_entry) return command->kind >= Command::writes || command->name == "pfcount";
+  const ReadResult txn = db.read();
+  return !txn || script_may_write(*txn, words);
 }
 
 void Server::pause(Clock::time_point until, bool all) {

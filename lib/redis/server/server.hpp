@@ -64,6 +64,8 @@ class Server {
   std::optional<std::string> rules_of(std::string_view user) const;
   /// Finds a command that the application has registered in the database itself. `name` is in small letters.
   const CommandInfo* other_command(std::string_view name) const;
+  /// Whether CLIENT PAUSE WRITE holds back this command. Requires: it is not EXEC.
+  bool may_write(const Words& words) const;
   /// What the clients of this thread share. `thread`: its executor.
   SharedCalls& shared_calls(const boost::asio::any_io_executor& thread);
 

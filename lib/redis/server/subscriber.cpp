@@ -1,6 +1,8 @@
 // SUBSCRIBE and its relatives, and how messages reach the client.
+#include "redis/server/subscriber.hpp"
+
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -20,70 +22,56 @@ Index newest_index(DB& db) {
 
 }  // namespace
 
-void Session::hear_bell() {
-  if (mailbox_->is_expelled()) {
-    open_ = false;
-    client_.close();
-  }
-  send();
-  wake_.cancel();
-}
-
-/// Unlike replies, these are also sent after CLIENT REPLY OFF.
-void Session::push(std::string_view reply) {
-  const std::size_t begin = out_.size();
-  convert(reply, protocol_, out_);
-  if (protocol_ == 3 && out_[begin] == '*') out_[begin] = '>';
-}
-
-void Session::take_mail() {
-  const std::vector<Letter> letters = mailbox_->take();
-  if (letters.empty() || !refresh_user()) return;
+void Subscriber::take_mail() {
+  const std::vector<Letter> letters = connection_.mailbox()->take();
+  if (letters.empty() || !sign_in_.refresh_user()) return;
   for (const Letter& letter : letters) {
     if (letter.kind != Letter::invalidation) {
-      if (letter.kind == Letter::message || protocol_ == 3) push(*letter.reply);
-    } else if (protocol_ == 3 || is_subscribed()) {
+      if (letter.kind == Letter::message || connection_.protocol() == 3) connection_.push(*letter.reply);
+    } else if (connection_.protocol() == 3 || is_subscribed()) {
       Writer out;
-      out.array(protocol_ == 3 ? 2 : 3);
-      if (protocol_ == 2) out.bulk("message");
-      out.bulk(protocol_ == 3 ? "invalidate" : "__redis__:invalidate");
+      out.array(connection_.protocol() == 3 ? 2 : 3);
+      if (connection_.protocol() == 2) out.bulk("message");
+      out.bulk(connection_.protocol() == 3 ? "invalidate" : "__redis__:invalidate");
       out.append(*letter.reply);
-      push(out.take());
+      connection_.push(out.take());
     }
   }
 }
 
 /// Waits until the feed has passed on everything that this member has applied. A new subscription tells when that is,
 /// because the feed's thread makes its first call after all calls that were due before.
-asio::awaitable<bool> Session::catch_up(const LazyFeed& feed) {
-  if (const ReadResult txn = db_.read(); !txn || !feed.is_behind(txn->index())) co_return txn.has_value();
+asio::awaitable<bool> Subscriber::catch_up(const LazyFeed& feed) {
+  if (const ReadResult txn = server_.db.read(); !txn || !feed.is_behind(txn->index())) co_return txn.has_value();
   const auto reached = std::make_shared<std::atomic<bool>>(false);
   Subscribe nothing;
   nothing.topic = "redis:nothing";
-  const Result<Subscription> marker = db_.subscribe(nothing, [reached, mailbox = mailbox_](const News&) {
-    *reached = true;
-    mailbox->ring();
-  });
+  const Result<Subscription> marker =
+      server_.db.subscribe(nothing, [reached, mailbox = connection_.mailbox()](const News&) {
+        *reached = true;
+        mailbox->ring();
+      });
   const auto deadline = Clock::now() + std::chrono::seconds(30);
-  while (marker && open_ && !*reached && Clock::now() < deadline) co_await sleep_until(deadline);
+  while (marker && connection_.is_open() && !*reached && Clock::now() < deadline)
+    co_await connection_.sleep_until(deadline);
   co_return reached->load();
 }
 
 /// What happens after the reply to the client must not be missed.
-asio::awaitable<void> Session::begin_feed(LazyFeed& feed) {
+asio::awaitable<void> Subscriber::begin_feed(LazyFeed& feed) {
   feed.begin();
   const bool begun = co_await catch_up(feed);
   if (!begun)
     throw Refusal{"TRYAGAIN this member cannot follow the changes now. The command had no effect. Use another member"};
 }
 
-void Session::join(Channel::Kind kind, std::string_view name, Index since) {
+void Subscriber::join(Channel::Kind kind, std::string_view name, Index since) {
   if (!channels_[kind].emplace(name).second) return;
-  server_->channels.subscribe(kind, name, mailbox_, since);
-  mailbox_->hold_more(Held::subscriptions, indexed_bytes(name));
+  server_.channels.subscribe(kind, name, connection_.mailbox(), since);
+  connection_.mailbox()->hold_more(Held::subscriptions, indexed_bytes(name));
 }
 
-void Session::confirm(const std::string& what, std::optional<std::string_view> name) {
+void Subscriber::confirm(const std::string& what, std::optional<std::string_view> name) {
   const bool shard = kind_of_subscription(what) == Channel::shard;
   Writer out;
   out.array(3);
@@ -91,15 +79,15 @@ void Session::confirm(const std::string& what, std::optional<std::string_view> n
   name ? out.bulk(*name) : out.null();
   out.integer(shard ? std::ssize(channels_[Channel::shard])
                     : std::ssize(channels_[Channel::plain]) + std::ssize(channels_[Channel::pattern]));
-  push(out.take());
+  connection_.push(out.take());
 }
 
-asio::awaitable<void> Session::subscribe(const Words& words) {
-  co_await begin_feed(server_->channels.feed());
-  require_rights(words);
+asio::awaitable<void> Subscriber::subscribe(const Words& words) {
+  co_await begin_feed(server_.channels.feed());
+  sign_in_.require_rights(words);
   const std::string what = lower(words[0]);
-  const Index since = newest_index(db_);
-  for (std::size_t i = 1; i < words.size() && !mailbox_->is_expelled(); ++i) {
+  const Index since = newest_index(server_.db);
+  for (std::size_t i = 1; i < words.size() && !connection_.mailbox()->is_expelled(); ++i) {
     join(kind_of_subscription(what), words[i], since);
     confirm(what, words[i]);
   }
@@ -108,60 +96,84 @@ asio::awaitable<void> Session::subscribe(const Words& words) {
 
 /// A client that waits for a failover asks for the leader again when it is disconnected. An event would need the name that
 /// the client uses for the master.
-void Session::watch_leader() {
+void Subscriber::watch_leader() {
   if (!channels_[Channel::plain].contains(std::string(failover_channel))) return;
-  const auto leader = db_.leader();
+  const auto leader = server_.db.leader();
   const Address address = leader ? leader->address : Address();  // a member that is cut off hears of no successor
   if (!known_leader_) known_leader_ = address;
-  if (address != known_leader_) return mailbox_->expel();
+  if (address != known_leader_) return connection_.mailbox()->expel();
   leader_check_.expires_after(std::chrono::milliseconds(250));
-  leader_check_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
-    if (const auto self = weak.lock(); self && !error) self->watch_leader();
-  });
+  leader_check_.async_wait(connection_.guarded([this](const boost::system::error_code& error) {
+    if (!error) watch_leader();
+  }));
 }
 
-asio::awaitable<void> Session::monitor(const Words& words) {
-  co_await begin_feed(server_->channels.feed());
-  require_rights(words);
-  join(Channel::monitor, "", newest_index(db_));
-  status("OK");
+asio::awaitable<void> Subscriber::monitor(const Words& words) {
+  co_await begin_feed(server_.channels.feed());
+  sign_in_.require_rights(words);
+  join(Channel::monitor, "", newest_index(server_.db));
+  connection_.status("OK");
 }
 
-asio::awaitable<void> Session::unsubscribe(const Words& words) {
-  co_await catch_up(server_->channels.feed());  // the client first gets all messages that were sent before
+asio::awaitable<void> Subscriber::unsubscribe(const Words& words) {
+  co_await catch_up(server_.channels.feed());  // the client first gets all messages that were sent before
   const std::string what = lower(words[0]);
   const Channel::Kind kind = kind_of_subscription(what);
   std::vector<std::string> wanted(words.begin() + 1, words.end());
   if (wanted.empty()) wanted.assign(channels_[kind].begin(), channels_[kind].end());
-  for (const std::string& name : wanted) server_->channels.unsubscribe(kind, name, mailbox_);
+  for (const std::string& name : wanted) server_.channels.unsubscribe(kind, name, connection_.mailbox());
   take_mail();  // after the confirmation, the client would take a message for a reply
   if (wanted.empty()) confirm(what, std::nullopt);
   for (const std::string& name : wanted) {
-    if (channels_[kind].erase(name) > 0) mailbox_->hold_less(Held::subscriptions, indexed_bytes(name));
+    if (channels_[kind].erase(name) > 0) connection_.mailbox()->hold_less(Held::subscriptions, indexed_bytes(name));
     confirm(what, name);
   }
 }
 
-void Session::unsubscribe_all() {
+void Subscriber::unsubscribe_all() {
   for (unsigned char kind = 0; kind < Channel::kinds; ++kind) {
-    for (const std::string& name : channels_[kind]) server_->channels.unsubscribe(Channel::Kind(kind), name, mailbox_);
+    for (const std::string& name : channels_[kind])
+      server_.channels.unsubscribe(Channel::Kind(kind), name, connection_.mailbox());
     channels_[kind].clear();
   }
-  if (mailbox_) mailbox_->hold(Held::subscriptions, 0);
+  if (connection_.mailbox()) connection_.mailbox()->hold(Held::subscriptions, 0);
 }
 
-void Session::pubsub(const Words& words, Writer& out) {
+bool Subscriber::is_allowed_by(const User& rights) const {
+  constexpr std::array<std::string_view, Channel::kinds> commands = {"subscribe", "ssubscribe", "monitor",
+                                                                     "psubscribe"};
+  for (std::size_t kind = 0; kind < commands.size(); ++kind) {
+    Words words{commands[kind]};
+    words.insert(words.end(), channels_[kind].begin(), channels_[kind].end());
+    if (words.size() > 1 && rights.objection(words, *server_.table)) return false;
+  }
+  return true;
+}
+
+asio::awaitable<void> handlers::subscribe(Session& session, const Words& words) {
+  return session.subscriber.subscribe(words);
+}
+
+asio::awaitable<void> handlers::unsubscribe(Session& session, const Words& words) {
+  return session.subscriber.unsubscribe(words);
+}
+
+asio::awaitable<void> handlers::monitor(Session& session, const Words& words) {
+  return session.subscriber.monitor(words);
+}
+
+void handlers::pubsub(Session& session, const Words& words, Writer& out) {
   std::string what = lower(words[1]);
   const Channel::Kind kind = what.starts_with("shard") ? Channel::shard : Channel::plain;
-  if (what == "numpat") return out.integer(static_cast<std::int64_t>(server_->channels.patterns()));
+  if (what == "numpat") return out.integer(static_cast<std::int64_t>(session.server->channels.patterns()));
   if (what.ends_with("channels")) {
     if (words.size() > 3) throw Refusal{std::string(syntax_error)};
-    return write_all(out, server_->channels.names(kind, words.size() == 3 ? words[2] : "*"));
+    return write_all(out, session.server->channels.names(kind, words.size() == 3 ? words[2] : "*"));
   }
   out.array(2 * (words.size() - 2));
   for (std::size_t i = 2; i < words.size(); ++i) {
     out.bulk(words[i]);
-    out.integer(static_cast<std::int64_t>(server_->channels.subscribers(kind, words[i])));
+    out.integer(static_cast<std::int64_t>(session.server->channels.subscribers(kind, words[i])));
   }
 }
 

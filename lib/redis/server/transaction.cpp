@@ -1,10 +1,12 @@
 // MULTI, EXEC, WATCH.
+#include "redis/server/transaction.hpp"
+
 #include <algorithm>
 
 #include <fmt/format.h>
 
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 
@@ -31,31 +33,29 @@ std::vector<Watched> due_keys(DB& db, unsigned database, const Words& words) {
 
 }  // namespace
 
-const Session::Own* Session::find_own(std::string_view name) {
-  const auto at = own_commands().find(lower(name));
-  return at == own_commands().end() ? nullptr : &at->second;
+bool Transaction::may_write() const {
+  return std::any_of(commands_.begin(), commands_.end(),
+                     [this](const auto& one) { return server_.may_write(Words(one.begin(), one.end())); });
 }
 
-/// Keeps a command for EXEC. It has passed check().
-void Session::queue(const Words& words) {
-  const Command* const command = server_->table->find(words[0]);
+void Transaction::queue(const Words& words) {
+  const Command* const command = server_.table->find(words[0]);
   if (command != nullptr && command->entry == no_entry) {
     spoilt_ = true;
-    return refuse(fmt::format(
+    return connection_.refuse(fmt::format(
         "ERR '{}' runs only on this member, but a transaction runs on all. Call it outside of MULTI", command->name));
   }
   const bool is_special = command != nullptr && command->entry != common_entry;
   if (is_special && queued_.entry != common_entry && queued_.entry != command->entry) {
     spoilt_ = true;
-    return refuse(
+    return connection_.refuse(
         "ERR a transaction can have only one kind of the application's own commands, or else scripts; add a command "
         "that does the work of both");
   }
-  if (command == nullptr && (find_own(words[0])->when & Own::at_exec) == 0)
-    return reject(words, "ERR Command not allowed inside a transaction");
+  if (command == nullptr && (find_session_command(words[0])->when & session_rows::at_exec) == 0)
+    return reject("ERR Command not allowed inside a transaction");
   if (command == nullptr && ++queued_.own_commands > own_commands_max) {
     return reject(
-        words,
         fmt::format("ERR a transaction has at most {} server commands, such as INFO or ACL. Send them outside of MULTI",
                     own_commands_max));
   }
@@ -66,143 +66,161 @@ void Session::queue(const Words& words) {
   if (queued_.bytes > transaction_bytes_max) {
     spoilt_ = true;
     forget_queued();
-    return refuse(fmt::format("ERR a transaction has at most {} MiB", transaction_bytes_max >> 20));
+    return connection_.refuse(fmt::format("ERR a transaction has at most {} MiB", transaction_bytes_max >> 20));
   }
-  transaction_.emplace_back(words.begin(), words.end());
-  mailbox_->hold_more(Held::transaction, bytes + (words.size() + 2) * sizeof(std::string));
-  status("QUEUED");
+  commands_.emplace_back(words.begin(), words.end());
+  connection_.mailbox()->hold_more(Held::transaction, bytes + (words.size() + 2) * sizeof(std::string));
+  connection_.status("QUEUED");
 }
 
-void Session::end_transaction() {
-  in_transaction_ = false;
+void Transaction::reject(std::string_view why) {
+  listing_.count_rejection();
+  spoilt_ = true;
+  connection_.refuse(why);
+}
+
+Transaction::Taken Transaction::take() {
+  if (!open_) throw Refusal{"ERR EXEC without MULTI"};
+  const bool spoilt = spoilt_;
+  Taken taken{std::exchange(commands_, {}), {}};
+  for (const auto& [key, modified] : watched_) taken.watched.push_back({key.first, key.second, modified});
+  end();
+  if (spoilt) throw Refusal{"EXECABORT Transaction discarded because of previous errors."};
+  return taken;
+}
+
+void Transaction::end() {
+  open_ = false;
   spoilt_ = false;
   forget_queued();
   forget_watched();
 }
 
-void Session::forget_queued() {
-  transaction_.clear();
-  transaction_.shrink_to_fit();
+void Transaction::forget_queued() {
+  commands_.clear();
+  commands_.shrink_to_fit();
   queued_ = {};
-  mailbox_->hold(Held::transaction, 0);
+  connection_.mailbox()->hold(Held::transaction, 0);
 }
 
-void Session::forget_watched() {
+void Transaction::watch(unsigned database, std::string_view key, std::uint64_t last_change) {
+  if (watched_.try_emplace({database, std::string(key)}, last_change).second)
+    connection_.mailbox()->hold_more(Held::watches, indexed_bytes(key));
+}
+
+void Transaction::forget_watched() {
   watched_.clear();
-  mailbox_->hold(Held::watches, 0);
+  connection_.mailbox()->hold(Held::watches, 0);
 }
 
-void Session::multi(const Words&, Writer& out) {
-  if (in_transaction_) {
+void handlers::multi(Session& session, const Words&, Writer& out) {
+  if (session.transaction.is_open()) {
     out.error("ERR MULTI calls can not be nested");
   } else {
-    in_transaction_ = true;
+    session.transaction.begin();
     out.status("OK");
   }
 }
 
-void Session::discard(const Words&, Writer& out) {
-  if (!in_transaction_) {
+void handlers::discard(Session& session, const Words&, Writer& out) {
+  if (!session.transaction.is_open()) {
     out.error("ERR DISCARD without MULTI");
   } else {
-    end_transaction();
+    session.transaction.end();
     out.status("OK");
   }
 }
 
-asio::awaitable<void> Session::exec(const Words&) {
-  if (!in_transaction_) throw Refusal{"ERR EXEC without MULTI"};
-  const bool spoilt = spoilt_;
-  const auto queued = std::exchange(transaction_, {});
-  std::vector<Watched> watched;
-  for (const auto& [key, modified] : watched_) watched.push_back({key.first, key.second, modified});
-  end_transaction();
-  if (spoilt) throw Refusal{"EXECABORT Transaction discarded because of previous errors."};
+static asio::awaitable<void> run_transaction(Session& session, const std::vector<Words>& commands,
+                                             std::span<const Watched> watched) {
+  const auto writes = [&session](const Words& one) { return session.server->may_write(one); };
+  const bool is_risky = session.server->unable() && std::any_of(commands.begin(), commands.end(), writes);
+  if (const auto why = is_risky ? session.runner.refuse_writes() : std::nullopt)
+    co_return session.connection.refuse(text_of(*why));
+  Entry entry(session.runner.database(), watched);
+  std::string_view entry_command = common_entry;
+  for (const Words& words : commands) {
+    const Command* const command = session.server->table->find(words[0]);
+    // CLIENT runs after the other commands, but their keys are announced now.
+    if (is(words[0], "CLIENT") && is(words[1], "CACHING")) session.tracker.expect_caching();
+    if (command == nullptr) continue;
+    session.runner.announce(words);
+    entry.add(words);
+    if (command->entry != common_entry) entry_command = command->entry;
+  }
+  const Clock::time_point begin = Clock::now();
+  const Result<Bytes> replies = co_await session.runner.run_entry(entry, entry_command);
+  if (!replies) co_return session.connection.refuse(text_of(replies.error()));
+  std::string_view rest = std::string_view(*replies).substr(1);
+  if (rest == "*-1\r\n" || rest.starts_with('-'))
+    co_return session.connection.append(*replies);  // a watched key or the user has changed
+  const Clock::duration time = Clock::now() - begin;
+  rest.remove_prefix(rest.find('\n') + 1);
+  Writer head;
+  head.array(commands.size());
+  session.connection.append(head);
+  // Commands about this connection or this member run after the others, but have their replies in their places.
+  for (const Words& words : commands) {
+    if (const Command* const command = session.server->table->find(words[0])) {
+      session.runner.finish(*command, words, time / entry.size(), replies->front(), take_replies(rest, 1));
+      if (command->name == "select" && !session.connection.has_failed())
+        session.runner.select(static_cast<unsigned>(integer_of(words[1]).value()));
+    } else if (!session.connection.mailbox()->is_expelled() && session.sign_in.may_still_run(words)) {
+      co_await session.run_own(*find_session_command(words[0]), words);
+    } else {
+      session.connection.refuse(rights_lost);
+    }
+  }
+  session.connection.forget_failure();
+  for (const Words& words : commands) session.runner.note_written(words);
+  if (session.runner.has_written()) co_await session.runner.let_waiters_go_first();
+}
+
+asio::awaitable<void> handlers::exec(Session& session, const Words&) {
+  const Transaction::Taken taken = session.transaction.take();
+  const User* const rights = session.sign_in.rights();
   std::vector<Words> commands;
   Matcher matcher(rights_steps_max);
-  for (const auto& command : queued) {
+  for (const auto& command : taken.commands) {
     commands.emplace_back(command.begin(), command.end());
-    const bool denied = user_ && user_->rights.objection(commands.back(), *server_->table, matcher);
+    const bool denied = rights != nullptr && rights->objection(commands.back(), *session.server->table, matcher);
     if (matcher.steps() > rights_steps_max)
       throw Refusal{
           "ERR the patterns of this user take too long to match. The transaction took no effect; do it in smaller "
           "parts"};
     if (denied) throw Refusal{std::string(rights_lost_since_multi)};
   }
-  in_exec_ = true;
-  co_await run_transaction(commands, watched);
-  in_exec_ = false;
+  session.transaction.set_running(true);
+  co_await run_transaction(session, commands, taken.watched);
+  session.transaction.set_running(false);
 }
 
-asio::awaitable<void> Session::run_transaction(const std::vector<Words>& commands, std::span<const Watched> watched) {
-  const auto writes = [this](const Words& one) { return may_write(one); };
-  const bool is_risky = server_->unable() && std::any_of(commands.begin(), commands.end(), writes);
-  if (const auto why = is_risky ? refuse_writes() : std::nullopt) co_return refuse(text_of(*why));
-  Entry entry(database_, watched);
-  std::string_view entry_command = common_entry;
-  for (const Words& words : commands) {
-    const Command* const command = server_->table->find(words[0]);
-    // CLIENT runs after the other commands, but their keys are announced now.
-    if (is(words[0], "CLIENT") && is(words[1], "CACHING") && tracking_ && tracking_->mode == TrackingOptions::opt_in)
-      caching_ = true;
-    if (command == nullptr) continue;
-    announce(words);
-    entry.add(words);
-    if (command->entry != common_entry) entry_command = command->entry;
-  }
-  const Clock::time_point begin = Clock::now();
-  const Result<Bytes> replies = co_await run_entry(entry, entry_command);
-  if (!replies) co_return refuse(text_of(replies.error()));
-  std::string_view rest = std::string_view(*replies).substr(1);
-  if (rest == "*-1\r\n" || rest.starts_with('-')) co_return append(*replies);  // a watched key or the user has changed
-  const Clock::duration time = Clock::now() - begin;
-  rest.remove_prefix(rest.find('\n') + 1);
-  Writer head;
-  head.array(commands.size());
-  append(head);
-  // Commands about this connection or this member run after the others, but have their replies in their places.
-  for (const Words& words : commands) {
-    if (const Command* const command = server_->table->find(words[0])) {
-      finish(*command, words, time / entry.size(), replies->front(), take_replies(rest, 1));
-      if (command->name == "select" && !failed_) database_ = static_cast<unsigned>(integer_of(words[1]).value());
-    } else if (!mailbox_->is_expelled() && may_still_run(words)) {
-      co_await run_own(*find_own(words[0]), words);
-    } else {
-      refuse(rights_lost);
-    }
-  }
-  failed_ = false;
-  for (const Words& words : commands) note_written(words);
-  if (!written_.empty()) co_await let_waiters_go_first();
-}
-
-asio::awaitable<void> Session::watch(const Words& words) {
-  if (in_transaction_) {
-    refuse("ERR WATCH inside MULTI is not allowed");
+asio::awaitable<void> handlers::watch(Session& session, const Words& words) {
+  if (session.transaction.is_open()) {
+    session.connection.refuse("ERR WATCH inside MULTI is not allowed");
     co_return;
   }
-  const Result<Index> reached = co_await async_barrier(db_, asio::use_awaitable);
-  if (const std::vector<Watched> due = due_keys(db_, database_, words); reached && !due.empty()) {
+  const Result<Index> reached = co_await async_barrier(session.server->db, asio::use_awaitable);
+  if (const std::vector<Watched> due = due_keys(session.server->db, session.runner.database(), words);
+      reached && !due.empty()) {
     // An empty transaction removes those that have expired in the log's time. If it fails, EXEC may find them changed.
-    const Entry entry(database_, due);
-    [[maybe_unused]] const Result<Bytes> settled = co_await run_entry(entry, removing_entry);
+    const Entry entry(session.runner.database(), due);
+    [[maybe_unused]] const Result<Bytes> settled = co_await session.runner.run_entry(entry, removing_entry);
   }
-  const ReadResult txn = db_.read();
+  const ReadResult txn = session.server->db.read();
   if (!reached || !txn) {
-    refuse(text_of(reached ? txn.error() : reached.error()));
+    session.connection.refuse(text_of(reached ? txn.error() : reached.error()));
     co_return;
   }
-  require_rights(words);
-  Space space(*txn, database_);
-  for (std::size_t i = 1; i < words.size(); ++i) {
-    if (watched_.try_emplace({database_, std::string(words[i])}, space.last_change(words[i])).second)
-      mailbox_->hold_more(Held::watches, indexed_bytes(words[i]));
-  }
-  status("OK");
+  session.sign_in.require_rights(words);
+  Space space(*txn, session.runner.database());
+  for (std::size_t i = 1; i < words.size(); ++i)
+    session.transaction.watch(session.runner.database(), words[i], space.last_change(words[i]));
+  session.connection.status("OK");
 }
 
-void Session::unwatch(const Words&, Writer& out) {
-  forget_watched();
+void handlers::unwatch(Session& session, const Words&, Writer& out) {
+  session.transaction.forget_watched();
   out.status("OK");
 }
 

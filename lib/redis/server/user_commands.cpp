@@ -5,9 +5,8 @@
 
 #include <fmt/format.h>
 
-#include "common/access.hpp"
 #include "redis/resp/text.hpp"
-#include "redis/server/session.hpp"
+#include "redis/server/handlers.hpp"
 #include "redis/table/catalogue.hpp"
 
 namespace flotilla::redis {
@@ -80,109 +79,36 @@ void describe_users(const Server& server, const std::string& what, const Words& 
 
 }  // namespace
 
-asio::awaitable<void> Session::sign_in(std::string_view name, std::string_view password) {
-  std::optional<SignedIn> user;
-  bool accepted = false;
-  if (name == default_user) {
-    accepted = server_->options.password.empty() || is_equal_secret(password, server_->options.password);
-  } else {
-    co_await see_all_writes();
-    const std::string rules = server_->rules_of(name).value_or("");
-    user = SignedIn{std::string(name), rules, User(rules)};
-    accepted = user->rights.accepts(password);
-  }
-  if (!accepted) {
-    constexpr std::chrono::milliseconds guess_time{250};
-    const Clock::time_point end = Clock::now() + guess_time;
-    while (open_ && Clock::now() < end) co_await sleep_until(end);  // a message for the client ends a sleep early
-    throw Refusal{"WRONGPASS invalid username-password pair or user is disabled."};
-  }
-  user_ = std::move(user);
-  if (user_ && !may_keep_subscriptions()) disconnect();
-  authenticated_ = true;
-  detail::set_stranger(client_.stream(), false);
-  if (tracking_) server_->tracking.set_user(id_, user_id());
-  server_->change(id_, [name](Server::Client& client) { client.user = name; });
-}
-
-asio::awaitable<void> Session::auth(const Words& words) {
+asio::awaitable<void> handlers::auth(Session& session, const Words& words) {
   if (words.size() > 3) throw Refusal{std::string(syntax_error)};
-  if (words.size() == 2 && server_->options.password.empty()) {
+  if (words.size() == 2 && session.server->options.password.empty()) {
     throw Refusal{
         "ERR AUTH <password> called without any password configured for the default user. Are you sure your "
         "configuration is correct?"};
   }
   const std::string_view name = words.size() == 3 ? words[1] : default_user;
-  co_await sign_in(name, words.back());
-  status("OK");
+  co_await session.sign_in.attempt(name, words.back());
+  session.tracker.change_user();
+  session.connection.status("OK");
 }
 
-UserId Session::user_id() const {
-  return user_ ? UserId{user_->name, std::string(User::origin_of(user_->rules))} : UserId();
-}
-
-bool Session::may_keep_subscriptions() const {
-  constexpr std::array<std::string_view, Channel::kinds> commands = {"subscribe", "ssubscribe", "monitor",
-                                                                     "psubscribe"};
-  for (std::size_t kind = 0; kind < commands.size(); ++kind) {
-    Words words{commands[kind]};
-    words.insert(words.end(), channels_[kind].begin(), channels_[kind].end());
-    if (words.size() > 1 && user_->rights.objection(words, *server_->table)) return false;
-  }
-  return true;
-}
-
-bool Session::refresh_user() {
-  if (!user_) return true;
-  try {
-    const std::optional<std::string> rules = server_->rules_of(user_->name);
-    if (rules == user_->rules) return true;
-    const bool still_exists = rules && User::origin_of(*rules) == User::origin_of(user_->rules);
-    rights_changed_ = true;
-    if (still_exists) user_ = SignedIn{user_->name, *rules, User(*rules)};
-    if (still_exists && may_keep_subscriptions()) return true;
-  } catch (const Refusal&) {  // the rights are not known, so the client has none
-  }
-  disconnect();
-  return false;
-}
-
-void Session::disconnect() {
-  open_ = false;
-  mailbox_->expel();
-}
-
-bool Session::may_still_run(const Words& words) {
-  return refresh_user() && !(user_ && user_->rights.objection(words, *server_->table));
-}
-
-void Session::require_rights(const Words& words) {
-  if (!may_still_run(words)) throw Refusal{std::string(rights_lost)};
-}
-
-asio::awaitable<void> Session::confirm_rights(const Words& words) {
-  if (!user_) co_return;
-  co_await see_all_writes();
-  require_rights(words);
-}
-
-asio::awaitable<void> Session::acl(const Words& words) {
+asio::awaitable<void> handlers::acl(Session& session, const Words& words) {
   const std::string what = lower(words[1]);
   Writer out;
   if (what == "whoami") {
-    out.bulk(user_ ? user_->name : default_user);
+    out.bulk(session.sign_in.user_name());
   } else if (what != "setuser" && what != "deluser") {
-    co_await see_all_writes();
-    require_rights(words);
-    describe_users(*server_, what, words, out);
+    co_await see_all_writes(*session.server, session.connection.executor());
+    session.sign_in.require_rights(words);
+    describe_users(*session.server, what, words, out);
   } else {
     const bool sets = what == "setuser";
-    std::vector<std::string> arguments = {caller()};
+    std::vector<std::string> arguments = {session.runner.caller()};
     std::size_t rules_bytes = 0;
     for (std::size_t i = 2; i < words.size(); ++i) {
       if (words[i] == default_user)
         throw Refusal{"ERR The 'default' user cannot be changed or removed. Its password is an option of the member"};
-      arguments.push_back(sets && i > 2 ? checked_rule(*server_, words[i]) : std::string(words[i]));
+      arguments.push_back(sets && i > 2 ? checked_rule(*session.server, words[i]) : std::string(words[i]));
       if (sets && i > 2) rules_bytes += arguments.back().size() + 1;
       if (rules_bytes > 2 * User::rules_bytes_max)  // one call may remove all rules and add as many
         throw Refusal{
@@ -190,10 +116,10 @@ asio::awaitable<void> Session::acl(const Words& words) {
     }
     const Words views(arguments.begin(), arguments.end());
     const std::string_view name = sets ? User::change_command : User::remove_command;
-    const Bytes reply = co_await run_or_refuse(name, views);
+    const Bytes reply = co_await run_or_refuse(session.server->db, name, views);
     out.append(reply);
   }
-  append(out);
+  session.connection.append(out);
 }
 
 }  // namespace flotilla::redis

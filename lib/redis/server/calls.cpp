@@ -1,0 +1,86 @@
+#include "redis/server/calls.hpp"
+
+#include <memory>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace flotilla::redis {
+namespace {
+
+/// Starts an operation that completes on this thread, but not before this function returns. So the coroutine goes on
+/// within the completion. If the thread has ended, the coroutine is destroyed with its executor.
+template <class Value, class Start>
+auto initiate_here(Start start, const asio::any_io_executor& executor) {
+  return asio::async_initiate<const asio::use_awaitable_t<>&, void(Value)>(
+      [](auto handler, Start begin, const asio::any_io_executor& thread) {
+        const auto kept = std::make_shared<decltype(handler)>(std::move(handler));
+        begin([kept, thread, id = std::this_thread::get_id()](Value value) {
+          if (id == std::this_thread::get_id()) return std::move(*kept)(std::move(value));
+          asio::post(thread, [kept, value = std::move(value)]() mutable { std::move (*kept)(std::move(value)); });
+        });
+      },
+      asio::use_awaitable, std::move(start), executor);
+}
+
+bool lacks_space(const Error& error) {
+  return error == Errc::map_full || error == Errc::disk_full;
+}
+
+}  // namespace
+
+bool is_unknown(const Error& error) {
+  return error == Errc::outcome_unknown || error == Errc::already_applied;
+}
+
+bool is_temporary(const Error& error) {
+  return error == Errc::no_leader || error == Errc::overloaded || error == Errc::timeout ||
+         error == Errc::shutting_down || error == Errc::diverged || error == Errc::stopped ||
+         error == Errc::proposal_dropped;
+}
+
+std::string text_of(const Error& error) {
+  const std::string& message = error.message();
+  if (is_unknown(error)) return fmt::format("UNKNOWN the command may have taken effect: {}", message);
+  if (lacks_space(error)) return fmt::format("OOM {}", message);
+  return fmt::format("{} {}", is_temporary(error) ? "TRYAGAIN" : "ERR", message);
+}
+
+asio::awaitable<Result<Bytes>> async_receive(AsioStream& client, std::size_t bytes_max) {
+  return initiate_here<Result<Bytes>>(
+      [&client, bytes_max](auto done) { client.stream().async_read(bytes_max, std::move(done)); },
+      client.get_executor());
+}
+
+asio::awaitable<Result<Bytes>> async_write(SharedCalls& calls, unsigned database, const std::string& caller,
+                                           const Group& group, const asio::any_io_executor& thread) {
+  return initiate_here<Result<Bytes>>(
+      [&calls, database, &caller, &group](auto done) { calls.write(database, caller, group, std::move(done)); },
+      thread);
+}
+
+asio::awaitable<Result<void>> async_reach(SharedCalls& calls, const asio::any_io_executor& thread) {
+  return initiate_here<Result<void>>([&calls](auto done) { calls.barrier(std::move(done)); }, thread);
+}
+
+asio::awaitable<Result<Bytes>> async_run(DB& db, std::string_view name, std::span<const std::string_view> arguments) {
+  return detail::initiate<Result<Bytes>>(
+      [&db, name, arguments](auto done) {
+        db.command(name, arguments, [done](Result<Bytes> result) { done(std::move(result)); });
+      },
+      asio::use_awaitable);
+}
+
+asio::awaitable<void> see_all_writes(Server& server, asio::any_io_executor thread) {
+  const Result<void> reached = co_await async_reach(server.shared_calls(thread), thread);
+  if (!reached) throw Refusal{text_of(reached.error())};
+}
+
+asio::awaitable<Bytes> run_or_refuse(DB& db, std::string_view command, const Words& arguments) {
+  Result<Bytes> result = co_await async_run(db, command, arguments);
+  if (!result) throw Refusal{text_of(result.error())};
+  co_return std::move(*result);
+}
+
+}  // namespace flotilla::redis

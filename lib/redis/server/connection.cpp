@@ -1,0 +1,171 @@
+#include "redis/server/connection.hpp"
+
+#include <chrono>
+
+namespace flotilla::redis {
+namespace {
+
+constexpr std::size_t read_bytes = std::size_t{64} << 10;
+/// A command with more words counts as held memory while it runs, because it may wait for each of them as a key.
+constexpr std::size_t uncounted_words_max = 64;
+
+}  // namespace
+
+Connection::Connection(AsioStream client, CommandCounts& counts, std::function<void()> take_mail)
+    : client_(std::move(client)), counts_(counts), take_mail_(std::move(take_mail)), wake_(client_.get_executor()) {}
+
+void Connection::start(std::weak_ptr<void> owner) {
+  owner_ = std::move(owner);
+  mailbox_ = std::make_shared<Mailbox>(
+      stream(), [thread = executor(), hear = guarded([this] { hear_bell(); })] { asio::post(thread, hear); });
+  detail::on_expulsion(stream(), guarded([this] { mailbox_->expel(); }));
+}
+
+void Connection::hear_bell() {
+  if (mailbox_->is_expelled()) {
+    open_ = false;
+    client_.close();
+  }
+  send();
+  wake_.cancel();
+}
+
+void Connection::disconnect() {
+  open_ = false;
+  mailbox_->expel();
+}
+
+asio::awaitable<void> Connection::receive() {
+  resting_ = open_;
+  send();
+  if (!open_) co_return;
+  while (listening_ && arrived_.empty()) co_await sleep_until(Clock::time_point::max());
+  if (!arrived_.empty()) {
+    in_ += std::exchange(arrived_, {});
+  } else if (!open_ || ended_) {
+    open_ = false;
+  } else {
+    Result<Bytes> bytes = co_await async_receive(client_, read_bytes);
+    if (!bytes || bytes->empty()) {
+      open_ = false;
+    } else if (in_.empty()) {
+      in_ = std::move(*bytes);
+    } else {
+      in_ += *bytes;
+    }
+  }
+  resting_ = false;
+}
+
+void Connection::listen() {
+  if (ended_ || std::exchange(listening_, true)) return;
+  const auto done = [this](const Result<Bytes>& bytes) {
+    listening_ = false;
+    if (!bytes || bytes->empty()) {
+      ended_ = true;
+    } else {
+      arrived_ += *bytes;
+      count_input();
+      // Redis keeps up to 1 GB for a client that does not read its replies.
+      constexpr std::size_t kept_max = std::size_t{64} << 20;
+      if ((sending_ || held_back_) && arrived_.size() < kept_max) listen();
+    }
+    wake_.cancel();
+  };
+  client_.stream().async_read(read_bytes, guarded(done));
+}
+
+void Connection::count_command(const Words& words) {
+  if (parser_.holds_words()) count_input();
+  if (words.size() > uncounted_words_max) mailbox_->hold(Held::words, words.capacity() * indexed_bytes(""));
+}
+
+void Connection::forget_commands(const Words& words) {
+  in_.erase(0, std::exchange(parsed_, 0));
+  if (in_.size() < in_.capacity() / 4) in_.shrink_to_fit();
+  parser_.forget();
+  count_input();
+  if (words.capacity() > uncounted_words_max) mailbox_->hold(Held::words, 0);
+}
+
+void Connection::append(char form, std::string_view reply) {
+  failed_ = reply.starts_with('-');
+  if (failed_) counts_.count_error(reply);
+  if (replies_ != Replies::on || broken_) return;
+  if (out_.size() + reply.size() > out_bytes_max) {  // many replies may follow before the next send()
+    mailbox_->hold(Held::replies, sending_bytes_ + out_.size() + reply.size());
+    broken_ = mailbox_->is_expelled();
+  }
+  if (!broken_) convert(form, reply, protocol_, out_);
+}
+
+void Connection::status(std::string_view text) {
+  Writer out;
+  out.status(text);
+  append(out);
+}
+
+void Connection::refuse(std::string_view text) {
+  Writer out;
+  out.error(text);
+  append(out);
+}
+
+/// Unlike replies, these are also sent after CLIENT REPLY OFF.
+void Connection::push(std::string_view reply) {
+  const std::size_t begin = out_.size();
+  convert(reply, protocol_, out_);
+  if (protocol_ == 3 && out_[begin] == '*') out_[begin] = '>';
+}
+
+/// Returns at once. What is written in the meantime follows.
+void Connection::send() {
+  if (resting_ && !sending_) take_mail_();
+  if (broken_) std::string().swap(out_);
+  mailbox_->hold(Held::replies, sending_bytes_ + out_.size());
+  if (sending_ || out_.empty()) return;
+  sending_bytes_ = out_.size();
+  sending_ = true;
+  const auto done = [this](const Result<void>& sent) {
+    sending_ = false;
+    sending_bytes_ = 0;
+    if (!sent) broken_ = true;
+    send();
+    if (!sending_ && finishing_) wake_.cancel();
+  };
+  client_.stream().async_write(std::exchange(out_, {}), guarded(done));
+}
+
+/// Waits until the system has accepted everything.
+asio::awaitable<void> Connection::finish_sending() {
+  send();
+  finishing_ = true;
+  // Some clients send a whole pipeline before they read any reply. So the member must go on to read.
+  if (sending_) co_await sleep_until(std::chrono::steady_clock::now() + std::chrono::milliseconds(20));
+  while (sending_) {
+    listen();
+    co_await sleep_until(std::chrono::steady_clock::time_point::max());
+  }
+  finishing_ = false;
+  open_ = open_ && !broken_;
+}
+
+void Connection::advance_skip() {
+  if (replies_ == Replies::skip) replies_ = Replies::on;
+  if (replies_ == Replies::skip_next) replies_ = Replies::skip;
+}
+
+asio::awaitable<void> Connection::sleep_until(Clock::time_point time) {
+  boost::system::error_code error;
+  auto token = asio::redirect_error(asio::use_awaitable, error);
+  wake_.expires_at(time);
+  co_await wake_.async_wait(token);
+}
+
+Waiters::Wake Connection::alarm() {
+  return [owner = owner_, thread = executor(), ring = guarded([this] { wake(); })] {
+    if (!owner.expired()) asio::post(thread, ring);  // otherwise the executor may be gone, too
+  };
+}
+
+}  // namespace flotilla::redis

@@ -1,0 +1,231 @@
+#include "redis/server/runner.hpp"
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "redis/resp/limit.hpp"
+#include "redis/table/catalogue.hpp"
+#include "redis/table/scripts.hpp"
+
+namespace flotilla::redis {
+namespace {
+
+/// Commands that share a log entry or a read transaction.
+constexpr std::size_t group_max = 256;
+constexpr std::size_t group_bytes_max = std::size_t{256} << 10;
+/// After reads that have spent so much, or have taken so long, other clients of the thread get their turn.
+constexpr std::uint64_t turn_bytes_max = 16 << 20;
+constexpr std::chrono::milliseconds turn_time_max{10};
+/// How long the reply to a write is held back at most, if waiting clients cannot be served.
+constexpr std::chrono::seconds precedence_max{1};
+
+/// A command of the application may throw anything.
+void run_read(const Command& command, Call& call) {
+  const std::size_t begin = call.out.size();
+  const unsigned database = call.space.selected();
+  const auto stop = [&](std::string_view why) {
+    call.space.select(database);  // a script may have selected another one
+    call.out.cut(begin);
+    call.out.error(fmt::format("ERR {}", why));
+  };
+  const auto threw = [&](std::string_view what) {
+    stop(fmt::format("the command {} threw an exception: {}", command.name, what));
+  };
+  try {
+    run(command, call);
+  } catch (const LimitReached& limit) {
+    stop(limit.what());
+  } catch (const Exceeded& exceeded) {
+    stop(exceeded.what());
+  } catch (const std::exception& thrown) {
+    threw(thrown.what());
+  } catch (...) {
+    threw("something that is not a std::exception");
+  }
+}
+
+}  // namespace
+
+bool Runner::group_takes(const Command* command) const {
+  return command != nullptr && group_.size() < group_max && group_.bytes() < group_bytes_max && group_.takes(*command);
+}
+
+asio::awaitable<void> Runner::run_group() {
+  if (group_.empty()) co_return;
+  const bool wrote = group_.writes() > 0 && co_await run_writes();
+  // This member has everything that was acknowledged before the client sent its own writes.
+  if (group_.writes() < group_.size()) co_await run_reads(group_.writes(), group_.size(), wrote);
+  group_.clear();
+  sign_in_.forget_change();
+}
+
+/// Runs the commands of the group from `first` to before `last`. `seen`: the database is new enough.
+asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, bool seen) {
+  if (!seen && group_.reads() && server_.options.reads == Consistency::linearizable) {
+    const Result<void> reached = co_await async_reach(*shared_, connection_.executor());
+    if (!reached) {
+      for (std::size_t i = first; i < last; ++i) connection_.refuse(text_of(reached.error()));
+      co_return;
+    }
+  }
+  for (std::size_t next = first; next < last && !connection_.is_broken() && sign_in_.refresh_user();) {
+    bool met_due = false;
+    bool yields = false;
+    if (const ReadResult txn = server_.db.read(); !txn) {
+      connection_.refuse(text_of(txn.error()));
+      ++next;
+    } else {
+      Space space(*txn, database_);
+      Writer out;
+      for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && !connection_.is_full();
+           ++next) {
+        // The user's rights may have changed while the group waited.
+        if (const auto objection = sign_in_.rights_changed() ? sign_in_.objection(group_.words(next)) : std::nullopt) {
+          connection_.refuse("NOPERM " + *objection);
+          continue;
+        }
+        const Args args(group_.words(next).subspan(1));
+        Context context{.table = *server_.table, .user = sign_in_.rights()};
+        Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
+        run_read(group_.command(next), call);
+        // After an error, the transaction finds nothing. The next command gets a new one.
+        if (txn->error()) {
+          connection_.refuse(text_of(*txn->error()));
+          ++next;
+          break;
+        }
+        met_due = space.met_due();
+        const Clock::time_point end = Clock::now();
+        turn_time_ += end - begin;
+        yields = space.spent() > turn_bytes_max || turn_time_ > turn_time_max;
+        if (!met_due)
+          finish(group_.command(next), group_.words(next), end - begin, out.view()[0], out.view().substr(1));
+        begin = end;
+        out.cut(1);
+      }
+    }
+    if (connection_.is_full()) co_await connection_.finish_sending();
+    if (yields) turn_time_ = {};
+    if (yields) co_await connection_.sleep_until(Clock::now());
+    // Only the log's time decides whether a key has expired.
+    if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
+  }
+}
+
+/// Returns whether they took effect.
+asio::awaitable<bool> Runner::run_writes() {
+  if (const auto why = refuse_writes()) {
+    for (std::size_t i = 0; i < group_.writes(); ++i) connection_.refuse(text_of(*why));
+    co_return false;
+  }
+  const Clock::time_point begin = Clock::now();
+  const std::string from = caller(group_.entry());
+  const Result<Bytes> replies = co_await async_write(*shared_, database_, from, group_, connection_.executor());
+  if (replies) {
+    for (std::size_t i = 0; i < group_.writes(); ++i) note_written(group_.words(i));
+    if (!written_.empty()) co_await let_waiters_go_first();
+    const Clock::duration each = (Clock::now() - begin) / group_.writes();
+    std::string_view rest = std::string_view(*replies).substr(1);
+    for (std::size_t i = 0; i < group_.writes(); ++i)
+      finish(group_.command(i), group_.words(i), each, replies->front(), take_replies(rest, 1));
+  } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || replies.error() == Errc::disk_full) {
+    for (std::size_t i = 0; i < group_.writes(); ++i) connection_.refuse(text_of(replies.error()));
+  } else {  // Nothing took effect. One of the commands may be the reason, perhaps one of another client.
+    for (std::size_t i = 0; i < group_.writes(); ++i) {
+      if (group_.command(i).kind < Command::writes) co_await run_reads(i, i + 1, false);
+      if (group_.command(i).kind >= Command::writes) co_await run_alone(group_.command(i), group_.words(i));
+    }
+  }
+  co_return replies.has_value();
+}
+
+asio::awaitable<void> Runner::run_alone(const Command& command, std::span<const std::string_view> words) {
+  const Clock::time_point begin = Clock::now();
+  const Result<Bytes> replies = co_await run_one(command, words);
+  if (!replies) co_return connection_.refuse(text_of(replies.error()));
+  finish(command, words, Clock::now() - begin, replies->front(), std::string_view(*replies).substr(1));
+}
+
+void Runner::announce(std::span<const std::string_view> words) {
+  tracker_.track(words, transaction_.is_running());
+  if (!server_.channels.is_monitored()) return;
+  if (const Description* const known = describe(words); known != nullptr && known->is_in("admin")) return;
+  const auto now = std::chrono::time_point_cast<std::chrono::microseconds>(std::chrono::system_clock::now());
+  server_.channels.show(monitor_line(now, database_, connection_.stream().remote(), redacted(words)));
+}
+
+/// Returns an error if this follower is short of space. A write would take effect, but this member might never learn its
+/// result.
+std::optional<Error> Runner::refuse_writes() {
+  auto why = server_.unable();
+  if (why) connection_.close();  // the client finds another member
+  return why;
+}
+
+asio::awaitable<Result<Bytes>> Runner::run_one(const Command& command, std::span<const std::string_view> words) {
+  Entry entry(database_);
+  entry.add(words);
+  Result<Bytes> reply = co_await run_entry(entry, command.entry);
+  if (!reply && reply.error() == Errc::map_full && adds_nothing(command, words))
+    reply = co_await run_entry(entry, removing_entry);
+  co_return reply;
+}
+
+asio::awaitable<Result<Bytes>> Runner::run_entry(const Entry& entry, std::string_view command) {
+  const std::string from = caller(command);
+  const Words arguments = entry.arguments(from);
+  Result<Bytes> result = co_await async_run(server_.db, command, arguments);
+  if (result) result = whole_replies(server_.db, std::move(*result));
+  co_return result;
+}
+
+std::string Runner::caller(std::string_view entry) const {
+  const std::string mark = tracker_.mark();
+  return Caller{sign_in_.user_id(), mark, server_.channels.is_monitored(), entry.starts_with("redis:")}.encode();
+}
+
+/// A log entry cannot know how many clients get a message, so their number is filled in here.
+void Runner::finish(const Command& command, std::span<const std::string_view> words, Clock::duration time, char form,
+                    std::string_view reply) {
+  const std::string_view name = command.name;
+  listing_.record(name, words, time, reply.starts_with('-'));
+  const bool publishes = (name == "publish" || name == "spublish") && command.entry == common_entry;
+  if (reply.starts_with('-') || !publishes) return connection_.append(form, reply);
+  Writer out;
+  out.integer(static_cast<std::int64_t>(
+      server_.channels.receivers(name == "publish" ? Channel::plain : Channel::shard, words[1])));
+  connection_.append(out);
+}
+
+void add_written_keys(std::span<const std::string_view> words, Words& keys) {
+  for (const KeyUse& key : keys_of(words)) {
+    if (key.writes()) keys.push_back(words[key.position]);
+  }
+}
+
+void Runner::note_written(std::span<const std::string_view> words) {
+  if (server_.blocked > 0) add_written_keys(words, written_);
+}
+
+/// In Redis, waiting clients have their elements before the client that added them can do anything else.
+asio::awaitable<void> Runner::let_waiters_go_first() {
+  std::shared_ptr<void> writer(this, [wake = connection_.alarm()](void*) { wake(); });
+  const std::weak_ptr<void> held = writer;
+  server_.waiters.serve(written_, std::move(writer));
+  written_.clear();
+  const Clock::time_point deadline = Clock::now() + precedence_max;
+  while (!held.expired() && Clock::now() < deadline) co_await connection_.sleep_until(deadline);
+}
+
+bool Runner::uses_up_turn(Clock::duration time) {
+  turn_time_ += time;
+  if (turn_time_ <= turn_time_max) return false;
+  turn_time_ = {};
+  return true;
+}
+
+}  // namespace flotilla::redis
