@@ -9,14 +9,12 @@
 #include <fmt/format.h>
 
 #include "health/symptoms.hpp"
-#include "health/wording.hpp"
 
 namespace flotilla {
 namespace {
 
 using std::chrono::seconds;
 using namespace symptoms;
-using namespace wording;
 
 /// A member that still follows the leader is cut off only after this time.
 constexpr seconds stall_max{10};

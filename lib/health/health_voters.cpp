@@ -8,7 +8,6 @@
 
 #include "flotilla/health.hpp"
 #include "health/symptoms.hpp"
-#include "health/wording.hpp"
 
 namespace flotilla {
 
@@ -66,14 +65,14 @@ std::string summary(const Health& health) {
   if (health.members.empty())
     return "UNAVAILABLE: each member that was asked is silent, refuses this program, or has no cluster yet";
   const std::string working =
-      fmt::format("{} of {} {}", health.working, wording::count(health.voters, "voter", "voters"),
+      fmt::format("{} of {} {}", health.working, symptoms::count(health.voters, "voter", "voters"),
                   health.working == 1 ? "works" : "work");
   if (health.condition == Condition::unavailable) {
     const auto has_data = [](const MemberHealth& one) { return one.info.voter && one.works && !one.status->fenced; };
     if (health.working >= health.needed && std::ranges::none_of(health.members, has_data))
       return "UNAVAILABLE, no working voter has usable data";
     if (health.working >= health.needed) return fmt::format("UNAVAILABLE, although {}", working);
-    return fmt::format("UNAVAILABLE, {}, {} needed", working, wording::count(health.needed, "is", "are"));
+    return fmt::format("UNAVAILABLE, {}, {} needed", working, symptoms::count(health.needed, "is", "are"));
   }
   if (health.working < health.needed) {
     return fmt::format("degraded, the leader hears from a majority, but only {}", working);

@@ -6,13 +6,11 @@
 #include <fmt/format.h>
 
 #include "health/symptoms.hpp"
-#include "health/wording.hpp"
 
 namespace flotilla::symptoms {
 namespace {
 
 using std::chrono::seconds;
-using namespace wording;
 
 constexpr seconds time_ahead_max{1};
 /// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.

@@ -1,9 +1,10 @@
-// What the status of one member shows by itself. health.cpp judges the cluster with these.
+// What the status of one member shows by itself, and the words that describe it. The rules judge the cluster with these.
 #pragma once
 
 #include <algorithm>
 #include <cerrno>
 #include <chrono>
+#include <cstdint>
 #include <cstring>
 #include <string>
 #include <string_view>
@@ -116,6 +117,23 @@ inline bool refuses_the_secret(const MemberAnswer& answer) {
 inline bool reports_dispute(const MemberHealth& member) {
   return member.status && member.status->diverged &&
          member.status->diverged->message().find("no majority of the voters agrees") != std::string::npos;
+}
+
+inline std::string count(std::uint64_t number, std::string_view singular, std::string_view plural) {
+  return fmt::format("{} {}", number, number == 1 ? singular : plural);
+}
+
+/// Returns "3 hours" or "20 minutes".
+inline std::string about(std::chrono::milliseconds time) {
+  const auto minutes = std::chrono::round<std::chrono::minutes>(time).count();
+  if (minutes < 90) return count(std::max<std::int64_t>(minutes, 1), "minute", "minutes");
+  return count(std::chrono::round<std::chrono::hours>(time).count(), "hour", "hours");
+}
+
+/// Returns the message of an error as a sentence.
+inline std::string sentence(const Error& error) {
+  const std::string& text = error.message();
+  return text.ends_with(".") ? text : text + ".";
 }
 
 /// What needs attention on the disk and the clock of the member that people know as `name`.
