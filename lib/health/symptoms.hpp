@@ -136,7 +136,4 @@ inline std::string sentence(const Error& error) {
   return text.ends_with(".") ? text : text + ".";
 }
 
-/// What needs attention on the disk and the clock of the member that people know as `name`.
-std::vector<Problem> problems_of_machine(std::string_view name, const Status& status);
-
 }  // namespace flotilla::symptoms

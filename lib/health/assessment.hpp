@@ -1,0 +1,64 @@
+// What the answers of a cluster's members amount to. The rules in health.cpp and member_problems.cpp find problems in it.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "flotilla/health.hpp"
+
+namespace flotilla::symptoms {
+
+/// The facts about one cluster.
+class Assessment {
+ public:
+  /// Both must outlive this object. `best_informed` is one of the answers.
+  Assessment(const std::vector<MemberAnswer>& all_answers, const Status& best_informed);
+
+  const MemberAnswer* answer_of(const MemberInfo& info) const;
+  /// What the leader knows about a member.
+  const MemberProgress* progress(NodeId id) const;
+  bool leader_hears(const MemberInfo& info) const;
+  bool helps_leader(const MemberHealth& member) const;
+  /// Returns why a member that answers this program does not help the leader; empty if it helps.
+  std::string cut_off(const Status& member) const;
+  /// A member whose disk is full may have room left in its log, and then still helps to commit.
+  bool still_stores(const MemberHealth& member) const;
+  /// How many voters store new commands.
+  std::size_t storing() const;
+  /// Counts the voters that answer, and that are fenced or are not.
+  std::ptrdiff_t count_voters(bool fenced) const;
+
+  /// The caller may have named addresses that the configuration lacks. Most are another name for a member.
+  bool is_unlisted(const MemberAnswer& answer) const;
+  bool is_in_another_cluster(const Status& other) const;
+  /// Whether this unlisted answer is the first from another cluster, and no listed address belongs to that cluster.
+  bool reveals_cluster(const MemberAnswer& answer) const { return revealing_.contains(&answer); }
+  /// Whether the answer from this unlisted address has revealed another cluster, or a copy of a member.
+  bool is_known_outsider(const Address& address) const { return known_outsiders_.contains(address); }
+
+  const std::vector<MemberAnswer>& answers;
+  const Status& best;
+  Health health;           ///< without its condition and its problems
+  std::size_t heard = 0;   ///< voters from which the leader hears
+  std::size_t lost = 0;    ///< voters that have lost their data
+  bool available = false;  ///< commands succeed. It is set once the rules for outages have run
+
+ private:
+  void add(const MemberInfo& info);
+  void add_unlisted(const MemberAnswer& answer, const Status& other);
+
+  std::set<const MemberAnswer*> revealing_;
+  std::set<Address> known_outsiders_;
+};
+
+/// What a rule returns. One that can apply several times returns Problems.
+using Finding = std::optional<Problem>;
+using Problems = std::vector<Problem>;
+
+/// Appends what the rules for single members find, and those for unlisted addresses.
+void add_member_problems(const Assessment& facts, Problems& problems);
+
+}  // namespace flotilla::symptoms
