@@ -109,7 +109,7 @@ class Runner {
       if (words[0] == "tracking") static_cast<void>(TrackingOptions(rest, nullptr));
       if (words[0] == "setuser" && !rest.empty()) static_cast<void>(User::change(txn_, Args(rest)));
       if (command != nullptr && command->accepts(words.size()) && waits(*command, words))
-        Wait(*command, words, space_).attempt(space_);
+        Wait(*command, words, space_).attempt(space_, [](std::size_t) { return true; });
     } catch (const Refusal&) {  // the client would get an error
     }
   }
@@ -118,7 +118,7 @@ class Runner {
   std::string ask(const Words& words) {
     const redis::Command* const command = table().find(words[0]);
     if (command == nullptr || !command->accepts(words.size())) return {};
-    const Args args(std::span(words).subspan(1));
+    const Args args(std::span<const std::string_view>(words).subspan(1));
     Writer out(16u << 10);
     Context context{.table = table()};
     Call call{.space = space_, .args = args, .out = out, .txn = &txn_, .context = &context};
