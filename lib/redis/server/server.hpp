@@ -35,7 +35,7 @@ class Server {
     std::atomic<std::int64_t> at = local_time();
     std::atomic<unsigned> database = 0;
     std::atomic<int> protocol = 2;
-    std::array<std::atomic<std::size_t>, Channels::kinds> channels = {};
+    std::array<std::atomic<std::size_t>, Channel::kinds> channels = {};
     std::atomic<std::size_t> input_bytes = 0;
     std::atomic<std::int64_t> redirect = -1;  ///< see TrackingOptions; -1: tracking is off
     std::atomic<long> queued = -1;            ///< commands of a transaction; -1: there is none
@@ -64,6 +64,8 @@ class Server {
   std::optional<std::string> rules_of(std::string_view user) const;
   /// Finds a command that the application has registered in the database itself. `name` is in small letters.
   const CommandInfo* other_command(std::string_view name) const;
+  /// Whether CLIENT PAUSE WRITE holds back this command. Requires: it is not EXEC.
+  bool may_write(const Words& words) const;
   /// What the clients of this thread share. `thread`: its executor.
   SharedCalls& shared_calls(const boost::asio::any_io_executor& thread);
 

@@ -237,28 +237,98 @@ void find_positions(Call& call) {
   if (!count && found.empty()) call.out.null();
 }
 
+End end_of(const Call& call, std::size_t position) {
+  if (call.at(position, "LEFT")) return End::left;
+  if (!call.at(position, "RIGHT")) refuse(syntax_error);
+  return End::right;
+}
+
+void move(Call& call, End from_end, End to_end) {
+  List from(call, call.key());
+  if (from.empty()) return call.out.null();
+  call.find(call.args[1], Type::list);
+  const std::string_view value = from.pop(from_end);
+  if (call.args[1] == call.key()) {
+    from.push(to_end, value);
+    call.space.notify(Events::list, push_event(to_end), call.key());
+  } else {
+    List to(call, call.args[1]);
+    to.push(to_end, value);
+    to.save(push_event(to_end));
+  }
+  from.save(pop_event(from_end));
+  call.out.bulk(value);
+}
+
+void wait_and_pop(Call& call, End end) {
+  for (std::size_t i = 0; i + 1 < call.args.size(); ++i) {
+    List list(call, call.args[i]);
+    if (list.empty()) continue;
+    call.out.array(2);
+    call.out.bulk(call.args[i]);
+    call.out.bulk(list.pop(end));
+    return list.save(pop_event(end));
+  }
+  call.out.null_array();
+}
+
+/// `numkeys key... LEFT|RIGHT [COUNT n]` from `position` on.
+void pop_many(Call& call, std::size_t position) {
+  const auto [keys, after] = counted_keys(call, position);
+  if (after >= call.args.size()) refuse(syntax_error);
+  const End end = end_of(call, after);
+  const std::uint64_t count = count_option(call, after + 1);
+  for (std::size_t i = position + 1; i <= position + keys; ++i) {
+    List list(call, call.args[i]);
+    if (list.empty()) continue;
+    const std::uint64_t taken = std::min(count, list.size());
+    call.out.array(2);
+    call.out.bulk(call.args[i]);
+    call.out.array(taken);
+    for (std::uint64_t n = 0; n < taken; ++n) call.out.bulk(list.pop(end));
+    return list.save(pop_event(end));
+  }
+  call.out.null_array();
+}
+
 }  // namespace
 }  // namespace lists
 
 void add_lists(CommandTable& table) {
   using namespace lists;
   using enum Command::Kind;
+  const auto move_between = [](Call& call) { move(call, end_of(call, 2), end_of(call, 3)); };
+  const auto move_over = [](Call& call) { move(call, End::right, End::left); };
   table.add({
-      {"lpush", -3, writes, [](Call& call) { push(call, End::left, false); }},
-      {"rpush", -3, writes, [](Call& call) { push(call, End::right, false); }},
-      {"lpushx", -3, writes, [](Call& call) { push(call, End::left, true); }},
-      {"rpushx", -3, writes, [](Call& call) { push(call, End::right, true); }},
-      {"lpop", -2, writes, [](Call& call) { pop(call, End::left); }},
-      {"rpop", -2, writes, [](Call& call) { pop(call, End::right); }},
-      {"llen", 2, peeks,
+      {"lpush", -3, writes, Traits("write list fast", key::inserts), [](Call& call) { push(call, End::left, false); }},
+      {"rpush", -3, writes, Traits("write list fast", key::inserts), [](Call& call) { push(call, End::right, false); }},
+      {"lpushx", -3, writes, Traits("write list fast", key::inserts), [](Call& call) { push(call, End::left, true); }},
+      {"rpushx", -3, writes, Traits("write list fast", key::inserts), [](Call& call) { push(call, End::right, true); }},
+      {"lpop", -2, writes, Traits("write list fast", key::takes), [](Call& call) { pop(call, End::left); },
+       Command::only_removes},
+      {"rpop", -2, writes, Traits("write list fast", key::takes), [](Call& call) { pop(call, End::right); },
+       Command::only_removes},
+      {"llen", 2, peeks, Traits("read list fast", key::looks),
        [](Call& call) { call.out.integer(static_cast<std::int64_t>(List(call, call.key()).size())); }},
-      {"lindex", 3, reads, get},
-      {"lset", 4, writes, set},
-      {"lrange", 4, reads, range},
-      {"ltrim", 4, writes, trim},
-      {"lrem", 4, writes, remove},
-      {"linsert", 5, writes, insert},
-      {"lpos", -3, reads, find_positions},
+      {"lindex", 3, reads, Traits("read list", key::gets), get},
+      {"lset", 4, writes, Traits("write list", key::updates), set},
+      {"lrange", 4, reads, Traits("read list", key::gets), range},
+      {"ltrim", 4, writes, Traits("write list", key::deletes), trim, Command::only_removes},
+      {"lrem", 4, writes, Traits("write list", key::deletes), remove, Command::only_removes},
+      {"linsert", 5, writes, Traits("write list", key::inserts), insert},
+      {"lpos", -3, reads, Traits("read list", key::gets), find_positions},
+      {"lmove", 5, writes, Traits("write list", key::takes, key::inserts.at(2)), move_between},
+      {"rpoplpush", 3, writes, Traits("write list", key::takes, key::inserts.at(2)), move_over},
+      {"lmpop", -4, writes, Traits("write list", key::takes.counted_at(1)), [](Call& call) { pop_many(call, 0); },
+       Command::only_removes},
+      {"blmove", 6, blocks, Traits("write list blocking", key::takes, key::inserts.at(2)), move_between},
+      {"brpoplpush", 4, blocks, Traits("write list blocking", key::takes, key::inserts.at(2)), move_over},
+      {"blpop", -3, blocks, Traits("write list blocking", key::takes.between(1, -2)),
+       [](Call& call) { wait_and_pop(call, End::left); }, Command::only_removes},
+      {"brpop", -3, blocks, Traits("write list blocking", key::takes.between(1, -2)),
+       [](Call& call) { wait_and_pop(call, End::right); }, Command::only_removes},
+      {"blmpop", -5, blocks, Traits("write list blocking", key::takes.counted_at(2)),
+       [](Call& call) { pop_many(call, 1); }, Command::only_removes},
   });
 }
 
