@@ -2,10 +2,8 @@
 #pragma once
 
 #include <algorithm>
-#include <cerrno>
 #include <chrono>
 #include <cstdint>
-#include <cstring>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -13,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
 #include "flotilla/health.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
@@ -44,8 +43,7 @@ inline bool has_full_disk(const Status& status) {
 }
 
 inline bool lacks_files(const Error& error) {
-  const auto says = [&](int number) { return error.message().find(std::strerror(number)) != std::string::npos; };
-  return says(EMFILE) || says(ENFILE);
+  return detail::cause_of(error).has(detail::Cause::file_limit);
 }
 
 /// What a member lacks that refuses commands with disk_full, which stands for several shortages.
@@ -54,15 +52,18 @@ struct Shortage {
   std::string_view advice;
 };
 
-/// Only the message tells them apart. Requires: status.refusing.
+/// Requires: status.refusing.
 inline Shortage shortage_of(const Status& status) {
-  const auto says = [&](std::string_view text) { return status.refusing->message().find(text) != std::string::npos; };
-  if (says("too little memory") || says(std::strerror(ENOMEM))) return {"low memory", "Give it more memory."};
-  if (says("too little address space")) return {"no address space", "Restart it with one of these changes."};
-  if (lacks_files(*status.refusing)) return {"file limit", "Raise its limit of open files."};
-  if (says(std::strerror(ENOSPC)) && status.free_disk_bytes > Options().disk_reserve_bytes)
+  using detail::Cause;
+  const detail::Causes causes = detail::cause_of(*status.refusing);
+  for (const auto& [cause, role] :
+       {std::pair(Cause::low_memory, "low memory"), std::pair(Cause::no_address_space, "no address space"),
+        std::pair(Cause::file_limit, "file limit")}) {
+    if (causes.has(cause)) return {role, detail::row_of(cause).advice};
+  }
+  if (causes.has(Cause::no_disk_space) && status.free_disk_bytes > Options().disk_reserve_bytes)
     return {"disk full", "Make room on its disk. If it seems to have room, check its inodes with `df -i`."};
-  return {"disk full", "Make room on its disk."};
+  return {"disk full", detail::row_of(Cause::no_disk_space).advice};
 }
 
 /// Such a member still stores commands, but applies none. If it leads, no command completes.
@@ -108,15 +109,14 @@ inline bool are_copies(const Status& a, const Status& b) {
   return a.listen != b.listen || (is_listed(a) && is_listed(b) && own_address(a) != own_address(b));
 }
 
-/// Such an error has no code of its own, but it always names the option.
 inline bool refuses_the_secret(const MemberAnswer& answer) {
-  return !answer.status && answer.status.error().message().find("Options::secret_file") != std::string::npos;
+  return !answer.status && detail::cause_of(answer.status.error()).has(detail::Cause::credentials);
 }
 
 /// Whether the member knows that data differs, and that no majority has decided which is right.
 inline bool reports_dispute(const MemberHealth& member) {
   return member.status && member.status->diverged &&
-         member.status->diverged->message().find("no majority of the voters agrees") != std::string::npos;
+         detail::cause_of(*member.status->diverged).has(detail::Cause::dispute);
 }
 
 inline std::string count(std::uint64_t number, std::string_view singular, std::string_view plural) {
