@@ -115,7 +115,7 @@ struct ClusterOptions {
 class Cluster {
  public:
   /// Starts all members, and lets time pass until they have formed a cluster. Throws std::runtime_error if they cannot.
-  FLOTILLA_TAKES_OPTIONS explicit Cluster(const Commands& commands, ClusterOptions options = {});
+  explicit Cluster(const Commands& commands, ClusterOptions options = {});
   ~Cluster();
   Cluster(const Cluster&) = delete;
   Cluster& operator=(const Cluster&) = delete;

@@ -11,7 +11,6 @@
 
 #include "datadir/interruption.hpp"
 #include "datadir/skip.hpp"
-#include "db/options_1_0_0.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/doctor.hpp"
 #include "repair/stopped_member.hpp"
@@ -335,15 +334,6 @@ TEST_CASE("the copy of a compaction skips the same entries while it catches up")
   REQUIRE(store->compact_to(directory / "copy", 0));
   const auto copy = store->open_compacted(directory / "copy").value();
   CHECK_FALSE(copy->apply(entries).value().at(0).result);
-}
-
-TEST_CASE("a program that was compiled for 1.0.0 works with its shorter Options") {
-  const TempDir directory;
-  auto options = db::with_fields_of<db::ShorterOptions>(test_options(directory / "data"));
-  CHECK_FALSE(db::set_option_1_0_0(options, "skip_entries", "4711-9f3a01c26b7c"));
-  CHECK(db::set_option_1_0_0(options, "entry_bytes_max", "100"));
-  auto opened = db::open_1_0_0(options, test_commands());
-  CHECK(opened.value().command("put", {"k", std::string(100, 'v')}).get().error() == Errc::entry_too_large);
 }
 
 TEST_SUITE_END();

@@ -101,16 +101,6 @@ class Programs(unittest.TestCase):
         self.run_program(sys.executable, ROOT / 'tests/examples/asio.py', 'examples/chat', 'examples/web')
         self.check_catalog_and_worker()
 
-    def test_compiled_programs_of_1_0_0_run_while_the_library_has_their_name(self):
-        library = build / 'packaging/libflotilla.so.1.0'
-        if not library.exists():
-            self.skipTest('such programs do not load this library')
-        self.unpack('1.0.0')
-        self.run_program(sys.executable, '-m', 'tarfile', '-e', HERE / 'examples/1.0.0-headers.tar.xz', '.')
-        self.run_program(*compiler, '-std=c++20', '-O1', '-Iinclude', '-MD', '-c', 'examples/indexes.cpp')
-        self.run_program(*compiler, 'indexes.o', library, f'-Wl,-rpath,{library.parent}', '-o', 'indexes')
-        self.assertIn(f'$ indexes\n{self.run_program("./indexes")}```', (self.work / 'examples/README.md').read_text())
-
     def output_of_program(self, *flags):
         shutil.copy(HERE / '0.1.0/program.cpp', self.work / 'examples')
         self.build({'program': ['program']}, *flags)

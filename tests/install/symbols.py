@@ -48,8 +48,6 @@ if not shutil.which("clang++"):
     sys.exit(77)
 declared = readable(without_body(syntax_trees()))
 exported = defined("-D", *sys.argv[1:3])
-# Programs that were compiled for 1.0.0 call these functions without their tag: src/db/options_1_0_0.hpp.
-declared |= {name.replace("[abi:v3]", "") for name in declared if "testing::" not in name}
 problems = [f"declared, but not exported: {name}" for name in declared - exported - defined(sys.argv[3])]
 problems += [f"exported, but not declared: {name}" for name in exported - declared if "executor_of" not in name]
 print(f"{len(declared)} functions are declared, and the shared libraries export {len(exported)}")
