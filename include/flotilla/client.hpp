@@ -54,6 +54,11 @@ struct ClientOptions {
   std::chrono::milliseconds timeout{10'000};
   Dial dial = {};         ///< see Options::dial
   LogSink log_sink = {};  ///< see Options::log_sink
+  /// The client talks only to members of this cluster; see Status::cluster_id. Default: the first cluster that answers.
+  ClusterId cluster_id = {};
+  /// If this is set, the client connects only to this address, and the member there relays to the ones in `addresses`. It
+  /// does so only for members of its own cluster. Use it if you reach one member, for example through a forwarded port.
+  Address through = {};
 };
 
 /// Which pairs of a table to read: those with low <= key < high, in order.

@@ -205,6 +205,18 @@ struct Status {
   /// Why this member stopped itself, if it did. Repair the cause, then open the database again. Errc::removed and
   /// Errc::rolled_back need an empty directory.
   std::optional<Error> fault;
+  /// * Why this member cannot serve clients yet, or could not stand in for another one: for example, it is still catching
+  /// up. Empty if it is ready. `/readyz` answers with this. Stop the next member only while all others are ready.
+  std::string not_ready;
+  /// * Set if this member refuses commands, because a second cluster accepts them at an address where it expects one of its
+  /// own members. The message says how to decide between the two.
+  std::optional<Error> second_cluster;
+  /// * Why this member should not lead: its disk is far slower than the others, or its network drops large packets.
+  /// Empty if nothing is known against it.
+  std::string unfit_to_lead;
+  unsigned priority = 0;  ///< see Options::priority
+  /// A message if this member listens only on loopback, although the others seem to be on other machines. Otherwise empty.
+  std::string only_on_loopback;
 };
 
 /// The name of the enumerator, such as "leader".

@@ -17,6 +17,7 @@
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -79,6 +80,11 @@ struct ClusterId {
 
   friend constexpr auto operator<=>(const ClusterId&, const ClusterId&) = default;
   constexpr explicit operator bool() const { return high != 0 || low != 0; }
+
+  /// Returns 32 hexadecimal digits, as `flotilla status` shows them.
+  std::string text() const;
+  /// The reverse of text(), in either case. Returns nullopt for anything else.
+  static std::optional<ClusterId> parse(std::string_view text);
 };
 
 }  // namespace flotilla

@@ -113,6 +113,11 @@ void visit_fields(T& status, Visit&& visit) {
   visit("typed_commands", status.typed_commands);
   visit("no_leader", status.no_leader);
   visit("fault", status.fault);
+  visit("not_ready", status.not_ready);
+  visit("second_cluster", status.second_cluster);
+  visit("unfit_to_lead", status.unfit_to_lead);
+  visit("priority", status.priority);
+  visit("only_on_loopback", status.only_on_loopback);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -50,6 +50,12 @@ const char* parse_option(std::string_view text, Durability& value) {
   return value != Durability::every_commit || text == "every_commit" ? nullptr : "every_commit, interval or os";
 }
 
+const char* parse_option(std::string_view text, ClusterId& value) {
+  const auto id = text.empty() ? ClusterId() : ClusterId::parse(text);
+  value = id.value_or(ClusterId());
+  return id ? nullptr : "the 32 hexadecimal digits that `flotilla status` shows";
+}
+
 template <auto Field>
 const char* set_field(Options& options, std::string_view text) {
   std::remove_reference_t<decltype(options.*Field)> value{};
@@ -105,6 +111,10 @@ constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view
     {"connections_per_address_max", set_field<&Options::connections_per_address_max>},
     {"service_threads", set_field<&Options::service_threads>},
     {"skip_entries", set_field<&Options::skip_entries>},
+    {"cluster_id", set_field<&Options::cluster_id>},
+    {"priority", set_field<&Options::priority>},
+    {"replace_dead_voter_after_ms", set_field<&Options::replace_dead_voter_after>},
+    {"answer_probes_while_opening", set_field<&Options::answer_probes_while_opening>},
 };
 
 }  // namespace

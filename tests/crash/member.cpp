@@ -268,8 +268,8 @@ Result<void> CrashMember::checkpoint() {
     const bool copies = flotilla::Random(started().store().applied_index().value).next() % 2 == 0;
     const auto kind = copies ? flotilla::state::CheckpointKind::copy : flotilla::state::CheckpointKind::in_place;
     return started()
-        .store
-        ->finish_checkpoint(
+        .store()
+        .finish_checkpoint(
             *begun, [] { return true; }, kind)
         .map([](Index) {});
   }

@@ -17,6 +17,9 @@
 #include "support/copy_killed.hpp"
 #include "support/store_fixture.hpp"
 
+using namespace flotilla;
+using namespace flotilla::test;
+
 namespace {
 
 using Path = std::filesystem::path;

@@ -129,7 +129,7 @@ void cut_power_at_every_call(files::MemoryFileSystem& disk, Change change, Check
 std::pair<datadir::Identity, std::uint64_t> started_alone(files::FileSystem& files, const Path& directory) {
   const auto started = datadir::start(surroundings_of(files, 7), test_options(directory), test_commands());
   if (!started) FAIL(started.error().message());
-  CHECK(member::alone(*started));
+  CHECK(started->is_alone());
   return {started->identity(), state::Store::content_hash(started->store().read().value()).value()};
 }
 

@@ -391,7 +391,7 @@ Result<void> check_no_field_expires(RedisClient& source) {
 
 /// Checks that the target is a cluster of ours, so that exchanged addresses do no harm.
 Result<void> check_target(RedisClient& target, const std::string& address) {
-  const auto state = target.ask(std::vector{Words{"RAFTSTATE"}});
+  const auto state = target.ask(std::vector<Words>(1, {"RAFTSTATE"}));
   if (state && state->front().kind != RedisReply::error) return {};
   if (state && state->front().bytes.starts_with("NOAUTH"))  // the first word of a Redis error is its code
     return fail(Errc::invalid_argument, fmt::format("the member at {} needs --redis-password", address));

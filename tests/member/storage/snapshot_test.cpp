@@ -524,7 +524,7 @@ TEST_CASE("after an interrupted installation, the log accepts entries of any ter
   }
   const auto again = member.start();
   REQUIRE(again);
-  CHECK(again->restored.entries.size() == 1);
+  CHECK(again->restored().entries.size() == 1);
 }
 
 TEST_SUITE_END();
