@@ -238,7 +238,7 @@ class Commands {
 
   std::map<std::string, Versions, std::less<>> commands_;
   std::vector<std::string> replaced_;
-  /// All other fields. Programs that were compiled for 1.0.0 leave no room for them in the object itself.
+  /// All other fields, which can thus change without changing the size of this class.
   struct Rest;
   std::unique_ptr<Rest> rest_;  ///< nullptr until a command is added
 };

@@ -104,6 +104,25 @@ Result<bool> must_reset_log(const state::Applied& applied, log::Log& log) {
   return true;
 }
 
+bool is_unformed(const Identity& identity, const state::Applied& applied, Index last_index) {
+  if (!identity.cluster_id || !applied.index || last_index != applied.index) return false;
+  return !applied.configuration.contains(identity.node_id) &&
+         (identity.cluster_id.low == 0 || identity.cluster_id == own_cluster(identity));
+}
+
+Result<void> check_cluster_id(const Options& options, const Identity& identity, bool is_restored, const log::Log& log) {
+  if (!options.cluster_id || !log.last_index() || options.cluster_id == identity.cluster_id) return {};
+  const bool can_join = options.cluster.size() > 1 || !options.join.empty();
+  if (is_restored && can_join && options.cluster_id.high == identity.cluster_id.high) return {};
+  return fail(
+      Errc::wrong_cluster,
+      fmt::format("{} {}, but Options::cluster_id is {}. Nothing is lost. Use the right directory, or correct the id",
+                  options.data_dir.string(),
+                  is_restored ? "was restored from a backup, and begins a cluster with a new id"
+                              : "belongs to cluster " + identity.cluster_id.text(),
+                  options.cluster_id.text()));
+}
+
 Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir) {
   if (auto removable = state::Directory::check_removable(data_dir, files); !removable) return removable;
   const auto exists = files.exists(log_path(data_dir));

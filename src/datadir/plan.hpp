@@ -10,6 +10,7 @@
 #include <string_view>
 #include <vector>
 
+#include "datadir/identity.hpp"
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/options.hpp"
@@ -52,6 +53,17 @@ Result<void> check_against_log(const state::Applied& applied, log::Log& log);
 /// For a database that was installed from a snapshot and stands at `applied`: whether the log must be reset to continue
 /// after it. Returns `damaged` if this would remove committed entries.
 Result<bool> must_reset_log(const state::Applied& applied, log::Log& log);
+
+/// The id of the cluster that a member forms from the backup that it was restored from.
+inline ClusterId own_cluster(const Identity& identity) {
+  return {identity.cluster_id.high, identity.node_id.value};
+}
+/// Whether the member has the data of a backup, and has neither entered a cluster nor written the first entry of its own.
+/// The members in `applied` are then those of the cluster that the backup came from. Requires: it was not removed.
+bool is_unformed(const Identity& identity, const state::Applied& applied, Index last_index);
+
+/// Returns `wrong_cluster` if the member has data of another cluster than Options::cluster_id.
+Result<void> check_cluster_id(const Options& options, const Identity& identity, bool is_restored, const log::Log& log);
 
 /// For a directory without data/node. Returns `damaged` if it holds more than an interrupted first start leaves.
 Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir);

@@ -118,6 +118,13 @@ Result<Opened> start_new(const Surroundings& surroundings, const Options& option
   Random random(surroundings.random);
   const bool bootstraps =
       options.bootstrap || options.listen.empty() || (options.cluster.size() == 1 && !listens_first(options));
+  if (options.cluster_id && (bootstraps || (options.join.empty() && options.cluster.size() < 2))) {
+    return fail(
+        Errc::wrong_cluster,
+        fmt::format("{} holds no member of cluster {} (Options::cluster_id), and the options name no other member "
+                    "to join. Nothing was changed. Check that its disk is mounted. For a new cluster, leave the id out",
+                    options.data_dir.string(), options.cluster_id.text()));
+  }
   if (!bootstraps && options.join.empty() && options.cluster.empty()) {
     return fail(Errc::not_bootstrapped,
                 fmt::format("{} holds no member yet: set Options::cluster to the addresses of all "
@@ -169,6 +176,25 @@ Result<void> follow_snapshot(const Surroundings& surroundings, const Options& op
   return {};
 }
 
+bool is_unformed(const Opened& started) {
+  return !started.store->was_removed(started.identity.node_id) &&
+         datadir::is_unformed(started.identity, started.store->applied(), started.log->last_index());
+}
+
+/// Gives a member that was restored from a backup a cluster of its own, unless it can look for others with that backup.
+Result<void> form_after_restore(const Surroundings& surroundings, const Options& options, Opened& started) {
+  const state::Applied& applied = started.store->applied();
+  if (!is_unformed(started) || options.cluster.size() > 1 || !options.join.empty()) return {};
+  // The identity comes first, because an entry must not belong to an id that other restored members have too.
+  started.identity.cluster_id = own_cluster(started.identity);
+  if (auto written = write_identity(surroundings.files, identity_path(options.data_dir), started.identity); !written)
+    return written;
+  if (auto appended = append_only_voter(*started.log, started.identity.node_id, applied.time); !appended)
+    return appended;
+  started.log.reset();
+  return open_log(surroundings, options).map([&](auto log) { started.log = std::move(log); });
+}
+
 Result<Opened> start_again(const Surroundings& surroundings, const Options& options, const Commands& commands,
                            DirectoryLock lock, datadir::Identity identity) {
   files::FileSystem& files = surroundings.files;
@@ -199,6 +225,9 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
     if (auto followed = follow_snapshot(surroundings, options, started.store->applied(), started.log); !followed)
       return fail(followed.error());
   }
+  if (auto same = check_cluster_id(options, started.identity, is_unformed(started), *started.log); !same)
+    return fail(same.error());
+  if (auto formed = form_after_restore(surroundings, options, started); !formed) return fail(formed.error());
   // An interrupted compaction may have filled the disk. Otherwise, this waits until the start has succeeded.
   if (!check_room_to_start(options.data_dir) ||
       !files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes)) {
@@ -211,7 +240,9 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   return started;
 }
 
-Result<raft::Restored> restore(const state::Applied& applied, log::Log& log) {
+Result<raft::Restored> restore(const Opened& started) {
+  const state::Applied& applied = started.store->applied();
+  log::Log& log = *started.log;
   const auto& recovered = log.recovered();
   raft::Restored restored{
       .hard_state = recovered.hard_state,
@@ -225,6 +256,10 @@ Result<raft::Restored> restore(const state::Applied& applied, log::Log& log) {
       .first_index = recovered.first_index,
       .time = applied.time,
       .older_terms = log.terms_until(applied.index)};
+  if (is_unformed(started)) {
+    restored.configuration = {};
+    restored.configuration_index = {};
+  }
   for (Index next = applied.index.next(); next <= recovered.last_index;) {
     auto entries = log.read(next, restore_bytes);
     if (!entries) return fail(entries.error());
@@ -238,8 +273,9 @@ Result<raft::Restored> restore(const state::Applied& applied, log::Log& log) {
 
 }  // namespace
 
-Result<void> make_only_voter(const Surroundings& surroundings, const std::filesystem::path& data_dir, Identity identity,
-                             std::uint64_t time) {
+/// Opens the log of a member that does not run, so that it continues the database.
+static Result<std::unique_ptr<log::Log>> continue_log(const Surroundings& surroundings,
+                                                      const std::filesystem::path& data_dir) {
   Options options;
   options.data_dir = data_dir;
   const auto checkpoint = state::checkpoint_of(state_path(data_dir), surroundings.files);
@@ -251,8 +287,23 @@ Result<void> make_only_voter(const Surroundings& surroundings, const std::filesy
     const auto anew = must_reset_log(applied, **log);
     if (!anew) return fail(anew.error());
     if (auto followed = *anew ? follow_snapshot(surroundings, options, applied, *log) : Result<void>(); !followed)
-      return followed;
+      return fail(followed.error());
   }
+  return log;
+}
+
+Result<void> make_unformed(const Surroundings& surroundings, const std::filesystem::path& data_dir,
+                           std::uint64_t origin) {
+  if (const auto log = continue_log(surroundings, data_dir); !log) return fail(log.error());
+  Random random(surroundings.random);
+  const Identity identity{.cluster_id = {(origin | 0x100) >> 8, 0}, .node_id = NodeId{draw_id(random)}, .sessions = {}};
+  return write_identity(surroundings.files, identity_path(data_dir), identity);
+}
+
+Result<void> make_only_voter(const Surroundings& surroundings, const std::filesystem::path& data_dir, Identity identity,
+                             std::uint64_t time) {
+  const auto log = continue_log(surroundings, data_dir);
+  if (!log) return fail(log.error());
   Random random(surroundings.random);
   if (!identity.node_id) identity.node_id = NodeId{draw_id(random)};
   if (auto appended = append_only_voter(**log, identity.node_id, time); !appended) return appended;
@@ -268,7 +319,7 @@ Result<bool> fence_wrong_data(files::FileSystem& files, const Options& options, 
   const auto outvoted = files.exists(state::divergence_marker(started.directory->path()));
   if (!outvoted) return fail(outvoted.error());
   if (!damage && !*outvoted) return false;
-  auto restored = restore(started.store->applied(), *started.log);
+  auto restored = restore(started);
   if (!restored) return fail(restored.error());
   started.restored = std::move(*restored);
   if (started.store->was_removed(started.identity.node_id)) return fail(removed(options.data_dir));
@@ -354,7 +405,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
     if (!done && !needs_copy) return fail(done.error());
     if (started->store->was_removed(started->identity.node_id)) return fail(removed(options.data_dir));
-    auto restored = restore(started->store->applied(), *started->log);
+    auto restored = restore(*started);
     if (!restored) return fail(restored.error());
     started->restored = std::move(*restored);
     if (needs_copy) {

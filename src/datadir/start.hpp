@@ -30,6 +30,11 @@ struct Surroundings {
 /// the first start, the next one therefore starts from the beginning.
 Result<DataDir> start(const Surroundings& surroundings, const Options& options, const Commands& commands);
 
+/// Makes the database in `data_dir` that of a member which belongs to no cluster yet. At its first start, it joins a cluster
+/// with the same `origin`, or forms one. The origin is a hash of the data, and the first half of these clusters' ids.
+/// Requires: no member can start in the directory.
+Result<void> make_unformed(const Surroundings& surroundings, const std::filesystem::path& data_dir,
+                           std::uint64_t origin);
 /// Makes the member in `data_dir` the only voter of a new cluster, and keeps its data and log. First adds an entry with
 /// the time `time` to the log. Then writes `identity` with a new cluster id and, if it has none, a new node id.
 /// Requires: no member can start in the directory.

@@ -152,6 +152,9 @@ Result<void> check_combinations(const Options& options) {
   if (options.election_timeout < 3 * options.heartbeat_interval) {
     return invalid("Options::election_timeout must be at least three times Options::heartbeat_interval");
   }
+  if (options.replace_dead_voter_after != 0ms && options.replace_dead_voter_after < 10 * options.election_timeout) {
+    return invalid("Options::replace_dead_voter_after must be 0, or at least ten times Options::election_timeout");
+  }
   if (options.request_memory < 1s || options.request_memory > std::chrono::hours(24 * 365 * 10)) {
     return invalid("Options::request_memory must be 1 s to 10 years");
   }
@@ -176,6 +179,7 @@ Result<void> limit_numbers(Options& options) {
     if (value > most) return outside(name, std::to_string(value), "at most " + std::to_string(most));
     value = std::min(value, unlimited);
   }
+  options.replace_dead_voter_after = std::min(options.replace_dead_voter_after, never);
   if (options.service_threads == 0 || options.service_threads > service_threads_limit) {
     return outside("service_threads", std::to_string(options.service_threads),
                    fmt::format("1 to {}", service_threads_limit));

@@ -27,7 +27,7 @@ Assembly::Assembly(const Options& options, Platform platform, datadir::DataDir& 
                   .removed = [this](const Error& why) { faults_.removed(why); }}),
       storage_(context_, replication_, applying_, reporting_.announcer(),
                [this](const Applier::Report& progress) { installed(progress); }),
-      leading_(context_, driver_, applying_.agreement(), storage_.space()),
+      leading_(context_, driver_, applying_.agreement(), belonging_.second_cluster(), storage_.space()),
       requests_(context_,
                 {.driver = driver_, .calls = calls, .store = data_dir.store(), .leadership = leading_.leadership()}),
       faults_(context_, {replication_, applying_, reporting_, belonging_, storage_, leading_.leadership(), requests_},
@@ -100,7 +100,9 @@ bool Assembly::begin_turn() {
 
 void Assembly::take(raft::Ready ready) {
   applying_.queue().add(std::move(ready.committed));
-  for (const raft::ReadState& read : ready.reads) requests_.answer(read);
+  for (const raft::ReadState& read : ready.reads) {
+    if (!reporting_.readiness().answer(read)) requests_.answer(read);
+  }
   for (const raft::SnapshotSend& wanted : ready.snapshot_sends) storage_.snapshots().send(wanted.receiver);
   if (ready.snapshot_offer) storage_.snapshots().install(*ready.snapshot_offer);
   if (ready.configuration_changed) {
@@ -163,7 +165,7 @@ void Assembly::tick() {
   requests_.tick(belonging_.search().why_no_leader());
   belonging_.tick();
   applying_.tick();
-  leading_.tick();
+  leading_.tick(reporting_.readiness().has_caught_up());
   faults_.tick();  // before storage, so that wrong data gets no checkpoint
   if (driver_.has_stopped()) return;
   storage_.tick(faults_.trouble());

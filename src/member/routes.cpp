@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "services/administration.hpp"
+#include "services/echo.hpp"
 
 namespace flotilla::member {
 
@@ -68,7 +69,7 @@ void open_services(const Context& context, const Receivers& to) {
   };
   peers.services.open<services::Administration>(
       common, std::vector{services::join_request(join), services::change_request(change),
-                          services::presence_request(presence)});
+                          services::presence_request(presence), services::echo_request()});
 }
 
 }  // namespace flotilla::member

@@ -65,6 +65,7 @@ Core::State::State(const CoreOptions& wanted, Restored restored)
       delivered_index(restored.applied_index),
       applied_index(restored.applied_index),
       first_index(restored.first_index) {
+  if (restored.configuration.members.empty()) origin_index = restored.base_index;
   FLOTILLA_ASSERT(options.id);
   FLOTILLA_ASSERT(options.election_ticks > options.heartbeat_ticks);
   FLOTILLA_ASSERT(restored.configuration_index <= restored.base_index);
@@ -481,7 +482,7 @@ std::vector<Entry> Core::unapplied(EntryType type) const {
   return found;
 }
 bool Core::holds_entries() const {
-  return state_->last_index() > Index{} || state_->offer.has_value();
+  return state_->last_index() > state_->origin_index || state_->offer.has_value();
 }
 bool Core::caught_up(NodeId member) const {
   const Progress* progress = state_->progress_of(member);

@@ -96,8 +96,9 @@ class Core {
   /// committed an entry yet, or it has not heard lately from a majority of the voters of `wanted`. So add a new voter
   /// as a learner first.
   [[nodiscard]] Result<Position> propose_configuration(Configuration wanted, std::uint64_t time);
-  /// Writes the first entry of a new cluster, which holds its configuration. Requires: this member is in it, its log is
-  /// empty, and no other member ever writes the first entry of this cluster.
+  /// Writes the first entry of a new cluster, which holds its configuration. Requires: this member is in it, not
+  /// holds_entries(), and no other member ever writes the first entry of this cluster. The entry follows the data that the
+  /// member was restored with, if that has no configuration. All members that join must have the same data there, or none.
   void bootstrap(Configuration configuration, std::uint64_t time);
   /// Requests a read index. Any member can be asked. Ready::reads brings the answer under `id`, which must be unique in
   /// this run of the member.

@@ -32,16 +32,17 @@ std::vector<MemberInfo> voters_of(const std::vector<MemberInfo>& members) {
 
 }  // namespace
 
-/// The entry has term 1 although no member was elected in it. That is safe: no other member writes index 1 of this
-/// cluster, and none can be elected without the configuration in this entry.
+/// The entry has a term in which no member was elected. That is safe: no other member writes the first entry of this
+/// cluster, and none can be elected without the configuration in it.
 void Core::State::bootstrap(Configuration configuration, std::uint64_t time) {
-  FLOTILLA_ASSERT(!last_index() && !offer.has_value() && leading() == nullptr);
+  FLOTILLA_ASSERT(last_index() == origin_index && !offer.has_value() && leading() == nullptr);
   FLOTILLA_ASSERT(valid(configuration) && configuration.is_voter(options.id));
-  if (!term) become_follower(Term{1}, NodeId{});
-  Entry entry{Term{1}, Index{1}, EntryType::configuration, time, 0, SharedBytes(encode(configuration))};
+  const Term first_term = tail.term_at(origin_index).value_or(Term{}).next();
+  if (term < first_term) become_follower(first_term, NodeId{});
+  Entry entry{first_term, origin_index.next(), EntryType::configuration, time, 0, SharedBytes(encode(configuration))};
   seal(entry);
   tail.append(std::move(entry));
-  adopt(Index{1}, std::move(configuration));
+  adopt(origin_index.next(), std::move(configuration));
 }
 
 Result<Core::Position> Core::State::propose_configuration(Configuration wanted, std::uint64_t time) {

@@ -249,6 +249,8 @@ struct Core::State {
   unsigned votes_in_vain = 0;     ///< that this member has cast since it last knew a leader
   /// Whether the process of the leader has probably ended. It is false again if anything arrives from the leader.
   bool leader_ended = false;
+  Index
+      origin_index;  ///< where the data ends that this member had before it belonged to a cluster; see Core::bootstrap()
   bool reluctant = false;  ///< see Core::set_reluctant()
 
   /// The highest index at which the leader of this term has proved, in this run, that the logs match. What the leader

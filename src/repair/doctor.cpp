@@ -372,10 +372,13 @@ class Examiner {
     newest = std::move(*next);
   }
 
-  void finish(const raft::Configuration& newest) {
+  void finish(raft::Configuration newest) {
+    const NodeId id = found_.identity->node_id;
+    const bool is_unformed = found_.content && found_.last && !found_.content->removed.contains(id) &&
+                             datadir::is_unformed(*found_.identity, found_.content->applied, found_.last->index);
+    if (is_unformed) newest = {.members = {{id, Address(), true}}};
     found_.configuration = newest;
     if (found_.content) found_.content->applied.configuration = newest;  // the log may have changed it since
-    const NodeId id = found_.identity->node_id;
     if (removed_ || (found_.content && found_.content->removed.contains(id)))
       return problem("directory", datadir::removed(dir()));
     if (found_.has_old_identity()) {
@@ -390,6 +393,10 @@ class Examiner {
       if (const Address caller = datadir::read_expected(files_, dir()).value_or(""); !caller.empty()) {
         then("forms no cluster alone, because the cluster of {0} expects it. Start it with --join {0}", caller);
       }
+    } else if (is_unformed) {
+      then(
+          "becomes the leader of a new cluster, unless a member that its options name was restored from the same "
+          "backup");
     } else if (newest.ids() == std::vector<NodeId>{id}) {
       then("becomes the leader, because the cluster has no other member");
     } else {

@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
+#include <optional>
 #include <string_view>
 
 #include "datadir/start.hpp"
@@ -32,8 +33,10 @@ namespace flotilla::repair {
 using MakeDatabase = std::function<Result<std::uint64_t>(const std::filesystem::path& directory)>;
 
 /// Like restore(), but with any database. `verb` is the one of `flotilla` that repeats this after an interruption.
+/// With an `origin`, the member forms its cluster only when it starts; see datadir::make_unformed().
 [[nodiscard]] Result<void> make_cluster(const datadir::Surroundings& surroundings,
                                         const std::filesystem::path& data_dir, std::string_view verb,
-                                        const MakeDatabase& make_database);
+                                        const MakeDatabase& make_database,
+                                        std::optional<std::uint64_t> origin = std::nullopt);
 
 }  // namespace flotilla::repair

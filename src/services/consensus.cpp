@@ -13,12 +13,14 @@ namespace {
 
 constexpr std::ptrdiff_t unlisted_max = 16;
 // The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, the sender's
-// lack of space, and whether it is fenced. All other frames are Raft messages.
+// lack of space, whether it is fenced, and its Candidacy. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;
 constexpr std::uint8_t marks_frame = 65;
 constexpr std::uint8_t copy_frame = 66;
 constexpr std::uint8_t shortage_frame = 67;
 constexpr std::uint8_t fenced_frame = 68;
+constexpr std::uint8_t candidacy_frame = 69;
+constexpr std::uint16_t candidacy_since = 8;  ///< the protocol version
 
 net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
@@ -115,6 +117,7 @@ void Consensus::lost(net::LinkServer::ConnectionId connection) {
   if (at == accepted_.end()) return;
   const NodeId id = at->second.node_id;
   accepted_.erase(at);
+  if (!is_connected(id)) candidacies_.erase(id);
   const auto receiver = receivers_.find(id);
   if (receiver != receivers_.end() && receiver->second.unlisted && !is_connected(id)) receivers_.erase(receiver);
   // Other hosts may connect with any number of invented ids, so nothing is remembered about them.
@@ -124,12 +127,14 @@ void Consensus::lost(net::LinkServer::ConnectionId connection) {
 void Consensus::connect(const MemberInfo& member, bool unlisted) {
   const NodeId id = member.id;
   // The clock is sent first, so that a candidate knows it before it gets the vote of this member.
-  const auto up = [this, id](const net::Hello&) {
+  const auto up = [this, id](const net::Hello& hello) {
     Receiver& receiver = receivers_.at(id);
     receiver.asked = true;
     receiver.link->send(number_to_frame(clock_frame, options_.wall_clock()));
     receiver.link->send(number_to_frame(shortage_frame, shortage_));
     receiver.link->send(number_to_frame(fenced_frame, fenced_));
+    receiver.hears_candidacy = hello.version >= candidacy_since;
+    tell_candidacy(receiver);
   };
   net::Link::Events events{
       .up = up,
@@ -199,6 +204,24 @@ void Consensus::tell_condition(const std::optional<Error>& shortage, bool fenced
   if (fenced != std::exchange(fenced_, fenced)) tell_all(fenced_frame, fenced);
 }
 
+void Consensus::tell(const Candidacy& candidacy) {
+  FLOTILLA_ASSERT_ON(context_.loop);
+  if (std::exchange(candidacy_, candidacy) == candidacy) return;
+  for (const auto& [id, receiver] : receivers_) tell_candidacy(receiver);
+}
+
+void Consensus::tell_candidacy(const Receiver& receiver) const {
+  if (!receiver.hears_candidacy) return;  // it would take the frame for a malformed one, and disconnect
+  std::string body;
+  Encoder(body).u32(candidacy_.priority).u8(candidacy_.is_fit ? 1 : 0);
+  receiver.link->send(net::to_frame(candidacy_frame, std::move(body)));
+}
+
+Candidacy Consensus::candidacy_of(NodeId member) const {
+  const auto at = candidacies_.find(member);
+  return at == candidacies_.end() ? Candidacy{.is_fit = is_connected(member)} : at->second;
+}
+
 void Consensus::tell(const std::vector<DigestAt>& marks) {
   FLOTILLA_ASSERT_ON(context_.loop);
   if (marks.empty()) return;
@@ -252,8 +275,13 @@ void Consensus::dial_back(const net::Hello& hello) {
 }
 
 /// Handles what is no Raft message. Returns false if the frame is one, or is malformed.
-bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) const {
+bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
+  if (frame.type == candidacy_frame) {
+    const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1};
+    if (in.done()) candidacies_[from] = candidacy;
+    return in.done();
+  }
   if (frame.type == clock_frame || frame.type == copy_frame) {
     const std::uint64_t number = in.u64();
     if (!in.done()) return false;

@@ -27,6 +27,14 @@ bool follows(const net::Hello& member, const state::Run& known);
 /// The same for a `run` whose directory remembers these `earlier_sessions`, the newest first.
 bool follows(const state::Run& run, const std::vector<std::uint64_t>& earlier_sessions, const state::Run& known);
 
+/// What a member says about how well it could lead. Members before protocol version 8 say nothing.
+struct Candidacy {
+  std::uint32_t priority = 0;  ///< see Options::priority
+  bool is_fit = true;          ///< it has caught up, and knows of nothing that would make it a poor leader
+
+  friend bool operator==(const Candidacy&, const Candidacy&) = default;
+};
+
 /// Thread: loop.
 class Consensus final : public Service {
  public:
@@ -80,6 +88,10 @@ class Consensus final : public Service {
   /// Tells all other members why this one would refuse new commands if it led; nullopt: it would accept them. Also
   /// tells them whether it is fenced.
   void tell_condition(const std::optional<Error>& shortage, bool fenced);
+  /// Tells all other members, now and whenever they connect.
+  void tell(const Candidacy& candidacy);
+  /// Returns what the member has said last on a connection that is still open.
+  Candidacy candidacy_of(NodeId member) const;
   /// Tells all connected members what the commands of this member did.
   void tell(const std::vector<DigestAt>& marks);
   /// Asks a member for a copy of its database.
@@ -92,8 +104,9 @@ class Consensus final : public Service {
   struct Receiver {
     Address address;  ///< in the configuration; the member itself may have another one
     std::unique_ptr<net::Link> link;
-    bool unlisted = false;  ///< see set_members()
-    bool asked = false;     ///< it has accepted the hello, or could not be reached
+    bool unlisted = false;         ///< see set_members()
+    bool asked = false;            ///< it has accepted the hello, or could not be reached
+    bool hears_candidacy = false;  ///< its protocol version has that frame
   };
   void connect(const MemberInfo& member, bool unlisted);
   bool is_connected(NodeId id) const;
@@ -104,7 +117,8 @@ class Consensus final : public Service {
   Result<void> admit(net::LinkServer::ConnectionId connection, const net::Hello& hello);
   void receive(net::LinkServer::ConnectionId connection, net::ReceivedFrame frame);
   void tell_all(std::uint8_t type, std::uint64_t number);
-  bool receive_news(NodeId from, const net::ReceivedFrame& frame) const;
+  void tell_candidacy(const Receiver& receiver) const;
+  bool receive_news(NodeId from, const net::ReceivedFrame& frame);
   bool can_be_applied(const raft::Message& message);
 
   Context context_;
@@ -118,6 +132,8 @@ class Consensus final : public Service {
   bool rolled_back_ = false;
   std::uint64_t shortage_ = 0;  ///< what tell_condition() said last
   bool fenced_ = false;         ///< likewise
+  Candidacy candidacy_{.is_fit = false};
+  std::map<NodeId, Candidacy> candidacies_;  ///< of connected members
   /// The newest run of each member that has connected. The cluster also remembers it, but a moment later.
   std::map<NodeId, state::Run> newest_runs_;
   RareLine malformed_;

@@ -9,7 +9,6 @@
 namespace flotilla::services {
 namespace {
 
-constexpr Duration ask_interval = std::chrono::milliseconds(100);
 constexpr std::size_t hint_bytes_max = 512;
 
 }  // namespace
@@ -49,8 +48,8 @@ Request presence_request(std::function<Presence(const net::Hello& from)> presenc
 }
 
 RollCall::RollCall(const Context& context, const std::vector<Address>& addresses,
-                   std::function<void(const Answers&)> changed)
-    : loop_(context.loop), changed_(std::move(changed)) {
+                   std::function<void(const Answers&)> changed, Duration interval)
+    : loop_(context.loop), changed_(std::move(changed)), interval_(interval) {
   for (const Address& address : addresses) {
     if (answers_.try_emplace(address).second) links_[address] = connect(context, address);
   }
@@ -78,7 +77,7 @@ RollCall::~RollCall() {
 }
 
 void RollCall::ask_all() {
-  timer_ = loop_.after(ask_interval, [this] { ask_all(); });
+  timer_ = loop_.after(interval_, [this] { ask_all(); });
   for (const auto& [address, link] : links_) link->send({.type = ask_frame, .parts = {}});
   changed_(answers_);
 }
@@ -96,7 +95,7 @@ void RollCall::receive(const Address& address, NodeId id, const net::ReceivedFra
 }
 
 void RollCall::silent(const Address& address, const Error& why) {
-  answers_[address] = {std::nullopt, why.message()};
+  answers_[address] = {std::nullopt, why.message(), why};
 }
 
 }  // namespace flotilla::services

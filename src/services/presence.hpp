@@ -2,6 +2,7 @@
 // net/PROTOCOL.md#presence
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -38,16 +39,19 @@ std::optional<Presence> decode_presence(NodeId id, std::string_view body);
 /// Answers members of any cluster, and of none.
 Request presence_request(std::function<Presence(const net::Hello& from)> presence);
 
-/// Asks the members at some addresses for their presence, every 100 ms until it is destroyed. Thread: loop.
+/// Asks the members at some addresses for their presence, again and again until it is destroyed. Thread: loop.
 class RollCall {
  public:
   struct Answer {
     std::optional<Presence> presence;  ///< nullopt if the member does not answer now; `reason` says why
     std::string reason = "it has not answered yet";
+    std::optional<Error> failure =
+        {};  ///< of the last attempt; nullopt while the member answers, and before the first one
   };
   using Answers = std::map<Address, Answer>;
   /// Calls `changed` with all answers after each question and each answer.
-  RollCall(const Context& context, const std::vector<Address>& addresses, std::function<void(const Answers&)> changed);
+  RollCall(const Context& context, const std::vector<Address>& addresses, std::function<void(const Answers&)> changed,
+           Duration interval = std::chrono::milliseconds(100));
   ~RollCall();
   RollCall(const RollCall&) = delete;
   RollCall& operator=(const RollCall&) = delete;
@@ -67,6 +71,7 @@ class RollCall {
 
   Loop& loop_;
   std::function<void(const Answers&)> changed_;
+  const Duration interval_;
   Answers answers_;
   std::map<Address, std::unique_ptr<net::Link>> links_;
   Loop::TimerId timer_ = 0;

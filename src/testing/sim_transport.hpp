@@ -60,7 +60,11 @@ class SimNetwork {
   void heal_all() {
     blocked_.clear();
     stalled_.clear();
+    narrow_.clear();
   }
+  /// Simulates a wrong MTU: a connection of `host` gets stuck once more than a packet is sent on it at once.
+  void drop_large_packets(const std::string& host) { narrow_.insert(host); }
+  void pass_large_packets(const std::string& host) { narrow_.erase(host); }
   /// Simulates a host that hangs: no bytes move to or from it.
   void stall(const std::string& host) { stalled_.insert(host); }
   void unstall(const std::string& host) { stalled_.erase(host); }
@@ -95,6 +99,7 @@ class SimNetwork {
   SimScheduler& scheduler_;
   std::set<std::pair<std::string, std::string>> blocked_;
   std::set<std::string> stalled_;
+  std::set<std::string> narrow_;
   std::map<std::string, unsigned> failing_accepts_;
   std::map<Address, std::shared_ptr<Listening>> listening_;
   std::map<std::uint64_t, Socket*> sockets_;  // ordered by creation, so that runs can be repeated
@@ -131,7 +136,10 @@ class SimNetwork::Socket : public std::enable_shared_from_this<Socket> {
   }
   void send(std::vector<SharedBytes> parts) {
     if (dead_ || broken_ || finishing_) return;
+    constexpr std::size_t packet_bytes = 1400;
+    const std::size_t before = unsent_.size();
     for (const SharedBytes& part : parts) unsent_ += part.view();
+    has_large_packet_ = is_narrow() && (has_large_packet_ || unsent_.size() - before > packet_bytes);
     if (network_.tap) {
       for (const SharedBytes& part : parts) network_.tap(id_, part.view());
     }
@@ -176,6 +184,9 @@ class SimNetwork::Socket : public std::enable_shared_from_this<Socket> {
     Duration arrives;
   };
 
+  bool is_narrow() const {
+    return !network_.narrow_.empty() && (network_.narrow_.contains(host()) || network_.narrow_.contains(peer_host()));
+  }
   void fail(const std::string& why) {
     if (dead_ || broken_) return;
     broken_.emplace(Errc::io_error, why);
@@ -221,7 +232,8 @@ class SimNetwork::Socket : public std::enable_shared_from_this<Socket> {
   /// Delivers the first chunk, or sends it again later.
   void carry() {
     if (wire_.empty()) return;
-    if (network_.blocked(host(), peer_host()) || network_.blocked(peer_host(), host())) {
+    if (network_.blocked(host(), peer_host()) || network_.blocked(peer_host(), host()) ||
+        (has_large_packet_ && is_narrow())) {
       // A one-way block stops the stream in both directions, because acknowledgements are lost as well.
       const Duration now = network_.scheduler_.now();
       if (blocked_since_ == Duration::zero()) blocked_since_ = now;
@@ -298,6 +310,7 @@ class SimNetwork::Socket : public std::enable_shared_from_this<Socket> {
   Duration blocked_since_{};
   unsigned resends_ = 0;
   std::optional<Duration> user_timeout_;
+  bool has_large_packet_ = false;
   bool paused_ = false;
   bool transmitting_ = false;
   bool pumping_ = false;

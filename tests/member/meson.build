@@ -47,6 +47,10 @@ test('formation',
      executable('test_formation', 'cluster/formation_test.cpp', 'cluster/rolled_back_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
      suite: 'unit', timeout: 120, priority: 1)
+test('networks',
+     executable('test_networks', 'cluster/split_test.cpp', 'leader/placement_test.cpp', 'report/readiness_test.cpp',
+                objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
+     suite: 'unit', timeout: 120, priority: 1)
 test('agreement',
      executable('test_agreement', 'faults/agreement_test.cpp', '../datadir/replay_test.cpp', 'leader/versions_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),

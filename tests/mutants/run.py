@@ -106,6 +106,7 @@ def checks(seeds):
         Check("cli_text", "tests/cli/test_cli_text"),
         Check("feed", "tests/member/test_feed"),
         Check("formation", "tests/member/test_formation"),
+        Check("networks", "tests/member/test_networks"),
         Check("agreement", "tests/member/test_agreement"),
         Check("member", "tests/member/test_member", times=2),
         Check("members", "tests/member/test_members", times=2),

@@ -7,11 +7,11 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto restore_details =
-    R"(It first checks the backup as `flotilla verify` does. Run it on one machine only, because each
-restore makes a cluster of its own.
+    R"(It first checks the backup as `flotilla verify` does. Run it on one machine, or with the same
+backup on several. Members that were restored from one backup and list each other form one cluster.
 
-Start that member with DIR as its data directory. Then start the others with empty directories, and with a
---cluster list or --join that names it.
+Start each member with DIR as its data directory, and any others with empty directories. Give all the same
+--cluster list.
 
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
@@ -29,16 +29,20 @@ int run_restore(const RestoreWords& words) {
   if (!found) return refuse(found.error());
   const auto backup = repair::restore(surroundings(), file, directory, ReadProgress(found->bytes));
   if (!backup) return refuse(backup.error());
-  print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
-                            "If it replaces the old cluster, stop all old members now. Start this member first.\n{}",
-                            directory.string(), time_text(backup->time), backup->index.value, others_join));
+  print(stdout, fmt::format("{} holds the data of {} (entry {}), and begins a new cluster when it starts.\n"
+                            "If it replaces the old cluster, stop all old members now.\n"
+                            "Start the others with the same backup restored, or with empty directories. Give all the "
+                            "same --cluster list.\n"
+                            "With a list that does not name this member, they can form a second cluster.\n"
+                            "Take a new backup, because older ones belong to the previous cluster.\n",
+                            directory.string(), time_text(backup->time), backup->index.value));
   return Exit::done;
 }
 
 }  // namespace
 
 void add_restore(Program& program) {
-  auto [verb, words] = program.add<RestoreWords>("restore", "make a new cluster of one member from a backup",
+  auto [verb, words] = program.add<RestoreWords>("restore", "make a member of a new cluster from a backup",
                                                  restore_details, run_restore);
   add_path(verb, "FILE", words.file, "the backup");
   add_path(verb, "DIR", words.directory, "a new or empty directory for the member");

@@ -31,7 +31,10 @@ class Belonging {
     second_cluster_.stop();
   }
   bool is_idle() const { return second_cluster_.is_idle(); }
-  void report(Status& status) const { status.foreign_caller = second_cluster_.foreign_caller(); }
+  void report(Status& status) const {
+    status.foreign_caller = second_cluster_.foreign_caller();
+    status.second_cluster = second_cluster_.split();
+  }
 
  private:
   Runs runs_;

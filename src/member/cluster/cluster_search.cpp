@@ -7,6 +7,7 @@
 
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
+#include "datadir/plan.hpp"
 #include "member/driver/context.hpp"
 
 namespace flotilla::member {
@@ -32,6 +33,7 @@ void ClusterSearch::start() {
 void ClusterSearch::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = driver_.core();
+  listening_ -= std::min(listening_, tick_interval(context_.options));
   // Searches again, because this member may have been removed, or all others may have moved.
   ticks_without_leader_ = core.leader_id() ? 0 : ticks_without_leader_ + 1;
   if (ticks_without_leader_ >= 2 * election_ticks(context_.options)) {
@@ -80,9 +82,31 @@ void ClusterSearch::check_cluster_option() const {
       fmt::join(others, ", "));
 }
 
+/// Whether this member has the data of a backup, but belongs to no cluster yet.
+bool ClusterSearch::is_restored() const {
+  return driver_.core().last_index() && !driver_.core().holds_entries();
+}
+
+/// Returns the addresses of the options and of the configuration, except for that of this member.
+std::vector<Address> ClusterSearch::named_addresses() const {
+  std::vector<Address> addresses = context_.options.join;
+  addresses.insert(addresses.end(), context_.options.cluster.begin(), context_.options.cluster.end());
+  for (const MemberInfo& member : driver_.core().configuration().members) addresses.push_back(member.address);
+  std::sort(addresses.begin(), addresses.end());
+  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
+  std::erase(addresses, context_.address);
+  std::erase(addresses, Address());
+  return addresses;
+}
+
 void ClusterSearch::search() {
   if (context_.address.empty()) return;
-  if (!context_.options.cluster.empty() && !driver_.core().holds_entries()) {
+  if (is_restored() && !wanted_) {
+    roll_call_ = std::make_unique<RollCall>(context_.services(), named_addresses(),
+                                            [this](const auto& answers) { take_step_after_restore(answers); });
+    return;
+  }
+  if (!context_.options.cluster.empty() && !driver_.core().holds_entries() && !wanted_) {
     std::vector<Address> others = context_.options.cluster;
     std::erase(others, context_.address);
     if (context_.options.cluster.size() == 1) others.clear();  // with port 0, the list has another address
@@ -90,13 +114,7 @@ void ClusterSearch::search() {
         std::make_unique<RollCall>(context_.services(), others, [this](const auto& answers) { take_step(answers); });
     return;
   }
-  std::vector<Address> addresses = context_.options.join;
-  addresses.insert(addresses.end(), context_.options.cluster.begin(), context_.options.cluster.end());
-  for (const MemberInfo& member : driver_.core().configuration().members) addresses.push_back(member.address);
-  std::sort(addresses.begin(), addresses.end());
-  addresses.erase(std::unique(addresses.begin(), addresses.end()), addresses.end());
-  std::erase(addresses, context_.address);
-  if (!addresses.empty()) ask_for_admission(std::move(addresses));
+  if (auto addresses = named_addresses(); !addresses.empty()) ask_for_admission(std::move(addresses));
 }
 
 void ClusterSearch::take_step(const RollCall::Answers& others) {
@@ -119,16 +137,42 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
       // Once all are connected, the first election takes one round trip.
       context_.peers.consensus->set_members(step.configuration.members);
       if (!context_.peers.consensus->all_connected()) return explain("the members are connecting to each other");
-      log_line(context_.options.log_sink, LogLevel::info, "forming the new cluster {:016x}{:016x}: {}",
-               context_.identity.cluster_id.high, context_.identity.cluster_id.low,
-               others.empty() ? "this member holds no data, and its options name no other member"
-                              : "all members in Options::cluster answer, and none holds any data");
-      // This entry has no time, because the clock of this member has not been compared with the others yet.
-      core.bootstrap(std::move(step.configuration), 0);
-      ticks_without_leader_ = 0;
-      core.campaign();
-      driver_.schedule();
+      bootstrap(std::move(step.configuration), others.empty()
+                                                   ? "this member holds no data, and its options name no other member"
+                                                   : "all members in Options::cluster answer, and none holds any data");
   }
+}
+
+void ClusterSearch::take_step_after_restore(const RollCall::Answers& others) {
+  if (!is_restored() || joiner_) return;
+  if (wanted_) return ask_for_admission(named_addresses());
+  // A member closes its connections when it forms the cluster, so a short silence does not mean that it is gone.
+  for (const auto& [at, answer] : others) {
+    if (answer.presence && answer.presence->cluster_id.high == context_.identity.cluster_id.high &&
+        at < context_.address)
+      listening_ = restored_listening_time(context_);
+  }
+  FormationStep step = next_step_after_restore(presence(), context_.address, others, listening_ == Duration{});
+  if (step.kind == FormationStep::Kind::wait) return explain(std::move(step.reason));
+  if (step.kind == FormationStep::Kind::join) {
+    wanted_ = step.cluster_id;  // even if that cluster falls silent, this member forms no second one
+    return ask_for_admission(named_addresses());
+  }
+  const ClusterId own = datadir::own_cluster(context_.identity);
+  admitted(own);
+  if (context_.identity.cluster_id == own)
+    bootstrap(std::move(step.configuration),
+              "this member was restored from a backup, and no other one has formed a cluster from it");
+}
+
+void ClusterSearch::bootstrap(raft::Configuration configuration, std::string_view why) {
+  log_line(context_.options.log_sink, LogLevel::info, "forming the new cluster {}: {}",
+           context_.identity.cluster_id.text(), why);
+  // This entry takes no time from the clock, because that has not been compared with the others yet.
+  driver_.core().bootstrap(std::move(configuration), context_.data_dir.store().applied_time());
+  ticks_without_leader_ = 0;
+  driver_.core().campaign();
+  driver_.schedule();
 }
 
 Presence ClusterSearch::presence() const {
@@ -137,21 +181,26 @@ Presence ClusterSearch::presence() const {
   std::string commands;
   for (const std::string& label : context_.data_dir.store().command_labels()) commands.append(label).push_back('\0');
   return {.id = core.id(),
-          .cluster_id = context_.identity.cluster_id,
-          .holds_entries = core.holds_entries(),
+          .cluster_id = is_restored() ? ClusterId{context_.identity.cluster_id.high, 0} : context_.identity.cluster_id,
+          .holds_entries = core.holds_entries() || is_restored(),
           .leader = leader == nullptr ? Address() : leader->address,
           .commands = crc32c(commands),
           .cluster = context_.options.cluster};
 }
 
 void ClusterSearch::heard_from(const Address& address) {
-  if (roll_call_) roll_call_->heard_from(address);
+  if (!roll_call_) return;
+  roll_call_->heard_from(address);
+  // That member now counts on this one to wait for it, if it was restored too.
+  const auto answer = roll_call_->answers().find(address);
+  if (answer != roll_call_->answers().end() && !answer->second.presence && address < context_.address)
+    listening_ = restored_listening_time(context_);
 }
 
 void ClusterSearch::ask_for_admission(std::vector<Address> addresses) {
   net::Hello introduction = context_.hello();
   joins_empty_ = !driver_.core().holds_entries();
-  if (joins_empty_) introduction.cluster_id = {};  // without entries it may enter any cluster
+  if (joins_empty_) introduction.cluster_id = wanted_;  // members of other clusters refuse this hello
   joiner_ = std::make_unique<services::Joiner>(
       context_.services(std::move(introduction)),
       services::Joiner::Options{.as_learner = context_.options.join_as_learner, .addresses = std::move(addresses)},
@@ -164,11 +213,11 @@ void ClusterSearch::ask_for_admission(std::vector<Address> addresses) {
 
 void ClusterSearch::admitted(const ClusterId& cluster_id) {
   if (driver_.core().holds_entries() || context_.identity.cluster_id == cluster_id) return;
+  if (wanted_ && wanted_ != cluster_id) return;
   if (const auto kept = context_.data_dir.enter(cluster_id)) {
     context_.peers.services.set_local(context_.hello());
     events_.admitted(cluster_id);
-    log_line(context_.options.log_sink, LogLevel::info, "ready for cluster {:016x}{:016x}", cluster_id.high,
-             cluster_id.low);
+    log_line(context_.options.log_sink, LogLevel::info, "ready for cluster {}", cluster_id.text());
   } else {
     // This waits for the next turn, because the joiner that it destroys may be the caller.
     context_.platform.loop.post([this, error = kept.error()] {

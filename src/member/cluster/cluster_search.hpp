@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -49,7 +50,11 @@ class ClusterSearch {
  private:
   void check_cluster_option() const;
   void search();
+  bool is_restored() const;
+  std::vector<Address> named_addresses() const;
   void take_step(const RollCall::Answers& others);
+  void take_step_after_restore(const RollCall::Answers& others);
+  void bootstrap(raft::Configuration configuration, std::string_view why);
   void ask_for_admission(std::vector<Address> addresses);
   void admitted(const ClusterId& cluster_id);
   void explain(std::string reason);
@@ -62,6 +67,8 @@ class ClusterSearch {
   std::unique_ptr<services::Joiner> joiner_;
   bool joins_empty_ = false;             ///< joiner_ states no cluster id, so it cannot change a recorded address
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries
+  ClusterId wanted_ = context_.options.cluster_id;          ///< the only cluster that this member may join; 0: any
+  Duration listening_ = restored_listening_time(context_);  ///< what is left of it, counted in ticks
   unsigned ticks_without_leader_ = 0;
   std::string why_no_leader_;
   std::pair<LogLevel, std::string> logged_;  ///< the last reason that was logged, and its severity

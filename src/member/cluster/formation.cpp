@@ -9,10 +9,6 @@
 namespace flotilla::member {
 namespace {
 
-std::string name_of(const ClusterId& id) {
-  return fmt::format("{:016x}{:016x}", id.high, id.low);
-}
-
 FormationStep wait_for(std::string reason) {
   FormationStep step;
   step.reason = std::move(reason);
@@ -36,7 +32,7 @@ std::optional<FormationStep> enter_existing(const RollCall::Answers& others) {
       return wait_for(
           fmt::format("{} belongs to cluster {}, but {} belongs to cluster {}: Options::cluster must list "
                       "the members of one cluster. If one has replaced the other, stop the old one",
-                      step.addresses.front(), name_of(step.cluster_id), address, name_of(other.cluster_id)));
+                      step.addresses.front(), step.cluster_id.text(), address, other.cluster_id.text()));
     }
     step.cluster_id = other.cluster_id;
     step.addresses.push_back(address);
@@ -49,7 +45,7 @@ std::optional<FormationStep> enter_existing(const RollCall::Answers& others) {
         "The cluster needs a majority of the members that hold its data: start them. If they run with empty "
         "directories, check that their disks are mounted. Only if their data is gone for good, use "
         "`flotilla recover` on those that are left, and no older copy of a directory",
-        fmt::join(step.addresses, ", "), name_of(step.cluster_id),
+        fmt::join(step.addresses, ", "), step.cluster_id.text(),
         empty.empty() ? std::string() : fmt::format("; no data is at {} either", fmt::join(empty, ", "))));
   }
   std::erase(step.addresses, leader);
@@ -141,6 +137,38 @@ FormationStep next_step(const Presence& self, const Address& address, const Roll
   }
   std::sort(step.configuration.members.begin(), step.configuration.members.end(),
             [](const MemberInfo& left, const MemberInfo& right) { return left.id < right.id; });
+  return step;
+}
+
+// Members that were restored from one backup have the same data up to the same entry. So each can join a cluster that began
+// with that backup, and loses nothing. The first half of a cluster's id says which backup that was, and the second half is
+// 0 until the cluster is formed. The member with the lowest address forms it, alone. A member that does not answer may never
+// come, so nobody waits for it. If it was only cut off and forms a second cluster, SplitGuard stops the commands.
+FormationStep next_step_after_restore(const Presence& self, const Address& address, const RollCall::Answers& others,
+                                      bool has_listened) {
+  FormationStep step{.kind = FormationStep::Kind::join, .reason = {}, .cluster_id = {}, .configuration = {}};
+  std::string reason;
+  for (const auto& [at, answer] : others) {
+    if (!answer.presence && !has_listened)
+      reason = at + " may have been restored from the same backup, and does not answer yet";
+    if (!answer.presence || !answer.presence->holds_entries) continue;
+    const ClusterId id = answer.presence->cluster_id;
+    if (id.high != self.cluster_id.high) continue;
+    if (id.low == 0) {
+      if (at < address) reason = at + " was restored from the same backup, and is about to form the cluster";
+    } else if (step.cluster_id && step.cluster_id != id) {
+      return wait_for(fmt::format(
+          "{} and {} began two clusters from the backup that this member was restored from. Stop one of them",
+          step.addresses.front(), at));
+    } else {
+      step.cluster_id = id;
+      step.addresses.push_back(at);
+    }
+  }
+  if (step.cluster_id) return step;
+  if (!reason.empty()) return wait_for(std::move(reason));
+  step.kind = FormationStep::Kind::bootstrap;
+  step.configuration.members.push_back({self.id, address, true});
   return step;
 }
 

@@ -34,4 +34,9 @@ struct FormationStep {
 FormationStep next_step(const Presence& self, const Address& address, const RollCall::Answers& others,
                         std::uint64_t random);
 
+/// The same for a member that was restored from a backup, and belongs to no cluster yet. With `join`, `cluster_id` is the
+/// cluster to join. Until it `has_listened`, it waits for members that do not answer.
+FormationStep next_step_after_restore(const Presence& self, const Address& address, const RollCall::Answers& others,
+                                      bool has_listened);
+
 }  // namespace flotilla::member

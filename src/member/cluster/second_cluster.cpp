@@ -27,6 +27,10 @@ Duration listening_time(const Context& context) {
 
 }  // namespace
 
+Duration restored_listening_time(const Context& context) {
+  return call_time + net::redial_pause_max(context.address);
+}
+
 FormationGuard::FormationGuard(const Context& context) : context_(context), left_(listening_time(context)) {}
 
 void FormationGuard::tick(const Address& caller, bool holds_entries) {
@@ -59,18 +63,20 @@ std::string FormationGuard::objection() {
   return why;
 }
 
-AbsentMembers::AbsentMembers(const Context& context, const raft::Configuration& configuration)
+AbsentMembers::AbsentMembers(const Context& context, const raft::Core& core)
     : context_(context), until_(context.platform.loop.now() + calling_time) {
   if (context.address.empty()) return;
   for (const Address& address : context.data_dir.former_members()) calls_.try_emplace(address);
-  if (configuration.ids() != std::vector{context.identity.node_id} || context.options.cluster.size() == 1) return;
+  const bool is_restored = core.last_index() && !core.holds_entries();  // it may become the only member
+  const bool is_alone = is_restored || core.configuration().ids() == std::vector{context.identity.node_id};
+  if (!is_alone || context.options.cluster.size() == 1) return;
   for (const Address& address : context.options.cluster) calls_.try_emplace(address);
   for (const Address& address : context.options.join) calls_.try_emplace(address);
 }
 
 void AbsentMembers::tick(const raft::Configuration& configuration) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
-  if (calls_.empty()) return;
+  if (calls_.empty() || configuration.members.empty()) return;
   calls_.erase(context_.address);
   for (const MemberInfo& member : configuration.members) calls_.erase(member.address);
   const Duration now = context_.platform.loop.now();
@@ -114,9 +120,10 @@ Address AbsentMembers::in_another_cluster() const {
 
 void SecondCluster::tick() {
   caller_ = context_.peers.consensus ? context_.peers.consensus->foreign_caller() : Address();
-  guard_.tick(caller_, core_.holds_entries());
+  guard_.tick(caller_, core_.holds_entries() || core_.last_index());
   if (caller_.empty()) caller_ = context_.data_dir.expected_by();
   absent_.tick(core_.configuration());
+  split_guard_.tick(core_.configuration());
 }
 
 }  // namespace flotilla::member

@@ -8,10 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "member/cluster/split_guard.hpp"
 #include "member/driver/context.hpp"
 #include "raft/configuration.hpp"
 
 namespace flotilla::member {
+
+/// How long a member that was restored from a backup waits for others that do not answer.
+Duration restored_listening_time(const Context& context);
 
 /// Keeps members that have lost their disks from forming a second cluster. Their cluster may have grown beyond their
 /// Options::cluster, so no listed member has to hold data. But the others still call their addresses. After such a call, a
@@ -44,7 +48,7 @@ inline constexpr Duration former_member_pause = std::chrono::milliseconds(200);
 /// for something else. Then it forgets the former members. Thread: loop.
 class AbsentMembers {
  public:
-  AbsentMembers(const Context& context, const raft::Configuration& configuration);
+  AbsentMembers(const Context& context, const raft::Core& core);
 
   void tick(const raft::Configuration& configuration);
   void stop() { calls_.clear(); }
@@ -75,10 +79,13 @@ class AbsentMembers {
 class SecondCluster {
  public:
   SecondCluster(const Context& context, const raft::Core& core)
-      : context_(context), core_(core), guard_(context), absent_(context, core.configuration()) {}
+      : context_(context), core_(core), guard_(context), absent_(context, core), split_guard_(context) {}
 
   void tick();
-  void stop() { absent_.stop(); }
+  void stop() {
+    absent_.stop();
+    split_guard_.stop();
+  }
   bool is_idle() const { return !absent_.hurries(); }
   /// See FormationGuard::objection().
   std::string objection() { return guard_.objection(); }
@@ -86,6 +93,9 @@ class SecondCluster {
   const Address& caller() const { return caller_; }
   /// See Status::foreign_caller.
   Address foreign_caller() const { return caller_.empty() ? absent_.in_another_cluster() : caller_; }
+  /// See SplitGuard.
+  std::optional<Error> refusal() const { return split_guard_.refusal(core_.configuration()); }
+  const std::optional<Error>& split() const { return split_guard_.split(); }
   /// See AbsentMembers::rolled_back().
   const std::optional<Error>& rolled_back() const { return absent_.rolled_back(); }
 
@@ -94,6 +104,7 @@ class SecondCluster {
   const raft::Core& core_;
   FormationGuard guard_;
   AbsentMembers absent_;
+  SplitGuard split_guard_;
   Address caller_;
 };
 

@@ -156,6 +156,7 @@ void Faults::judge(const Applier::Report& progress) {
   for (const Result<Bytes>& outcome : progress.session_outcomes) {
     if (outcome) {
       parts_.requests.session_registered();
+      parts_.reporting.readiness().session_registered();
     } else if (!removed_) {
       if (const auto older = parts_.belonging.runs().refuse(context_.hello())) return rolled_back(*older);
       return fail_stop(Error(Errc::stopped, "the session of this member was refused: " + outcome.error().message()));

@@ -10,6 +10,8 @@
 
 #include "base/executor.hpp"
 #include "flotilla/options.hpp"
+#include "member/apply/agreement.hpp"
+#include "member/cluster/second_cluster.hpp"
 #include "member/driver/driver.hpp"
 #include "member/leader/command_sets.hpp"
 #include "member/leader/membership.hpp"
@@ -31,6 +33,7 @@ class Leadership {
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
+    const SecondCluster& second_cluster;
   };
   /// `advertised`: this member's address, once it is known.
   Leadership(Parts parts, const Options& options, const Address& advertised)

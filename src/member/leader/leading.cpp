@@ -4,15 +4,18 @@
 
 namespace flotilla::member {
 
-Leading::Leading(const Context& context, Driver& driver, const Agreement& agreement, Space& space)
+Leading::Leading(const Context& context, Driver& driver, const Agreement& agreement,
+                 const SecondCluster& second_cluster, Space& space)
     : context_(context),
+      space_(space),
       timekeeper_(context.platform.loop, driver.core(), context.platform.wall_clock, context.options.log_sink),
       leadership_({.loop = context.platform.loop,
                    .driver = driver,
                    .store = context.data_dir.store(),
                    .space = space,
                    .timekeeper = timekeeper_,
-                   .agreement = agreement},
+                   .agreement = agreement,
+                   .second_cluster = second_cluster},
                   context.options, context.address),
       timers_({.loop = context.platform.loop,
                .apply = context.platform.apply,
@@ -21,16 +24,23 @@ Leading::Leading(const Context& context, Driver& driver, const Agreement& agreem
                .timekeeper = timekeeper_,
                .leadership = leadership_},
               context.options),
-      join_requests_(context, driver, context.data_dir.store(), leadership_) {}
+      join_requests_(context, driver, context.data_dir.store(), leadership_),
+      fitness_(context, driver.core()),
+      placement_(context, driver.core(), leadership_) {}
 
-void Leading::tick() {
+void Leading::tick(bool has_caught_up) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
   timers_.advance();
+  fitness_.tick();
+  const bool is_fit = has_caught_up && fitness_.why_unfit().empty() && !space_.refusal();
+  if (context_.peers.consensus) context_.peers.consensus->tell(services::Candidacy{context_.options.priority, is_fit});
+  placement_.tick(fitness_.why_unfit());
 }
 
 void Leading::stop() {
   timers_.stop();
+  fitness_.stop();
   join_requests_.forget_addresses();
 }
 
@@ -38,6 +48,8 @@ void Leading::report(Status& status) {
   status.silent_voters = leadership_.silent_voters();
   status.commands_without_version = leadership_.commands_without_version();
   timekeeper_.report(status);
+  status.unfit_to_lead = fitness_.why_unfit();
+  status.priority = context_.options.priority;
   status.timers_overdue = std::min(timers_.overdue(), status.leader_known_for);
   for (MemberProgress& member : status.progress) member.lacks = leadership_.lacks(member.id);
 }

@@ -3,8 +3,10 @@
 
 #include "flotilla/status.hpp"
 #include "member/apply/agreement.hpp"
+#include "member/leader/fitness.hpp"
 #include "member/leader/join_requests.hpp"
 #include "member/leader/leadership.hpp"
+#include "member/leader/placement.hpp"
 #include "member/leader/timekeeper.hpp"
 #include "member/leader/timers.hpp"
 
@@ -13,14 +15,15 @@ namespace flotilla::member {
 /// Thread: loop.
 class Leading {
  public:
-  Leading(const Context& context, Driver& driver, const Agreement& agreement, Space& space);
+  Leading(const Context& context, Driver& driver, const Agreement& agreement, const SecondCluster& second_cluster,
+          Space& space);
 
   Timekeeper& timekeeper() { return timekeeper_; }
   Leadership& leadership() { return leadership_; }
   Timers& timers() { return timers_; }
   JoinRequests& join_requests() { return join_requests_; }
 
-  void tick();
+  void tick(bool has_caught_up);
   void stop();
   /// Whether no timer is due within `span`. Requires: this member leads.
   bool is_idle(Duration span) const { return !timers_.due_within(span); }
@@ -29,10 +32,13 @@ class Leading {
 
  private:
   const Context& context_;
+  const Space& space_;
   Timekeeper timekeeper_;
   Leadership leadership_;
   Timers timers_;
   JoinRequests join_requests_;
+  Fitness fitness_;
+  Placement placement_;
 };
 
 }  // namespace flotilla::member

@@ -5,13 +5,15 @@
 
 namespace flotilla::member {
 
-Reporting::Reporting(const Context& context, const Driver& driver)
+Reporting::Reporting(const Context& context, Driver& driver)
     : context_(context),
       driver_(driver),
       opened_at_(context.platform.loop.now()),
-      announcer_(context.platform.loop, context.platform.feed, context.options) {
+      announcer_(context.platform.loop, context.platform.feed, context.options),
+      readiness_(context, driver) {
+  const auto& applied = context.data_dir.store().applied().configuration.members;
   board_.begin(context.identity, context.platform.mux.address(),
-               context.data_dir.store().applied().configuration.members);
+               driver.core().holds_entries() ? applied : std::vector<MemberInfo>());
 }
 
 void Reporting::publish(const std::string& why_no_leader) {

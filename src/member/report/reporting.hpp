@@ -7,6 +7,7 @@
 #include "member/driver/context.hpp"
 #include "member/driver/driver.hpp"
 #include "member/report/announcer.hpp"
+#include "member/report/readiness.hpp"
 #include "member/report/recently.hpp"
 #include "member/report/status_board.hpp"
 
@@ -15,11 +16,12 @@ namespace flotilla::member {
 /// Thread: loop, unless a function says otherwise.
 class Reporting {
  public:
-  Reporting(const Context& context, const Driver& driver);
+  Reporting(const Context& context, Driver& driver);
 
   Announcer& announcer() { return announcer_; }
   StatusBoard& board() { return board_; }
   const StatusBoard& board() const { return board_; }
+  Readiness& readiness() { return readiness_; }
   const Recently& recently() const { return recently_; }
 
   /// To be called after each step of the core.
@@ -28,11 +30,13 @@ class Reporting {
   /// their Recently::Totals.
   template <class Add, class Totals>
   void tick(Add add, Totals totals) {
+    readiness_.tick();
     const StreamMuxStats port = context_.platform.mux.stats();
     board_.publish_slowly(driver_.core(), tick_interval(context_.options), [&](Status& status) {
       announcer_.report(status);
       status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
       add(status);
+      status.not_ready = readiness_.why_not(status);
     });
     const Duration now = context_.platform.loop.now();
     if (recently_.due(now)) recently_.add(now, totals());
@@ -48,6 +52,7 @@ class Reporting {
   StatusBoard board_;
   Announcer announcer_;
   Recently recently_;
+  Readiness readiness_;
 };
 
 }  // namespace flotilla::member

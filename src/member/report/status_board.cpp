@@ -49,6 +49,7 @@ bool StatusBoard::publish(const raft::Core& core, const std::string& why_no_lead
     return has_changed;
   }
   status_.leader.reset();
+  if (status_.not_ready.empty()) status_.not_ready = "this member knows no leader";
   if (!why_no_leader.empty() && (!status_.no_leader || status_.no_leader->message() != why_no_leader)) {
     status_.no_leader = Error(Errc::no_leader, why_no_leader);
   }
@@ -87,6 +88,7 @@ void StatusBoard::end(const std::optional<Error>& fault) {
   is_leader_.store(false, std::memory_order_release);
   const std::lock_guard lock(mutex_);
   status_.compacting = false;
+  status_.not_ready = "this member has stopped";
   status_.snapshots.clear();
   if (!fault) return;
   status_.fault = fault;

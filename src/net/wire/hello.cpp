@@ -17,10 +17,10 @@ constexpr std::size_t text_bytes_max = 512;
 constexpr std::size_t length_at = 8;
 constexpr std::size_t crc_at = 12;
 
-std::string seal_block(std::string_view body) {
+std::string seal_block(std::string_view body, std::uint16_t version) {
   std::string block;
   Encoder out(block);
-  out.raw(magic).u16(protocol_version_min).u16(protocol_version_max).u32(static_cast<std::uint32_t>(body.size()));
+  out.raw(magic).u16(protocol_version_min).u16(version).u32(static_cast<std::uint32_t>(body.size()));
   out.u32(crc32c(body, crc32c(block))).raw(body);
   return block;
 }
@@ -58,7 +58,7 @@ std::string encode_hello(const Hello& hello) {
       .u64(hello.session)
       .u32(static_cast<std::uint32_t>(hello.earlier_sessions.size()));
   for (const std::uint64_t session : hello.earlier_sessions) Encoder(body).u64(session);
-  return seal_block(body);
+  return seal_block(body, hello.version);
 }
 
 std::string encode_refusal(const Error& error) {
@@ -68,7 +68,7 @@ std::string encode_refusal(const Error& error) {
       .u8(kind_refusal)
       .u16(static_cast<std::uint16_t>(ours ? error.code().value() : static_cast<int>(Errc::closed)))
       .bytes(std::string_view(error.message()).substr(0, text_bytes_max));
-  return seal_block(body);
+  return seal_block(body, protocol_version_max);
 }
 
 HelloReader::State HelloReader::feed(std::string_view& bytes) {
@@ -118,6 +118,7 @@ HelloReader::State HelloReader::parse() {
                      fmt::format("the other side speaks protocol versions {} to {}, and this member speaks {} to {}",
                                  least, most, protocol_version_min, protocol_version_max));
   }
+  hello_.version = most;
   hello_.cluster_id.high = in.u64();
   hello_.cluster_id.low = in.u64();
   hello_.node_id.value = in.u64();

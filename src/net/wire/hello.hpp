@@ -12,7 +12,7 @@
 namespace flotilla::net {
 
 inline constexpr std::uint16_t protocol_version_min = 7;
-inline constexpr std::uint16_t protocol_version_max = 7;
+inline constexpr std::uint16_t protocol_version_max = 8;
 inline constexpr std::size_t hello_header_bytes = 4 + 2 + 2 + 4 + 4;
 inline constexpr std::size_t hello_body_bytes_max = 2048;
 
@@ -25,7 +25,8 @@ struct Hello {
   /// A new random number at each start. Two runs with the same incarnation but different sessions use copies of the
   /// same directory.
   std::uint64_t session = 0;
-  std::vector<std::uint64_t> earlier_sessions;  ///< of the starts before this one, the newest first
+  std::vector<std::uint64_t> earlier_sessions;   ///< of the starts before this one, the newest first
+  std::uint16_t version = protocol_version_max;  ///< the newest one that the member speaks
 
   friend bool operator==(const Hello&, const Hello&) = default;
 };

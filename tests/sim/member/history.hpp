@@ -61,8 +61,12 @@ class History {
   std::size_t count(Errc code) const;
   std::size_t succeeded() const;
   std::size_t reads() const { return reads_.size(); }
+  /// The clocks of a majority were ahead by so many microseconds, so the time of the log may be too.
+  void allow_time_ahead(std::uint64_t error) { time_ahead_max_ = error; }
+  std::uint64_t time_ahead_max() const { return time_ahead_max_; }
 
  private:
+  std::uint64_t time_ahead_max_ = 0;
   struct Operation {
     Session session = 0;
     std::string key;

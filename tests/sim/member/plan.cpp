@@ -10,10 +10,11 @@ namespace flotilla::sim {
 namespace {
 
 constexpr std::array<std::string_view, families> names = {
-    "crash",        "crash_many",   "kill",      "torn",      "torn_start", "close",     "partition",  "one_way",
-    "reset",        "slow_network", "slow_disk", "disk_hang", "io_error",   "disk_full", "slow_apply", "pause",
-    "drift",        "bit_rot",      "set_back",  "wipe",      "removal",    "demotion",  "growth",     "transfer",
-    "torn_install", "compaction",   "stall",     "misapply",  "program"};
+    "crash",      "crash_many", "kill",         "torn",         "torn_start",    "close",    "partition",
+    "one_way",    "reset",      "slow_network", "slow_disk",    "disk_hang",     "io_error", "disk_full",
+    "slow_apply", "pause",      "drift",        "bit_rot",      "set_back",      "wipe",     "removal",
+    "demotion",   "growth",     "transfer",     "torn_install", "compaction",    "stall",    "misapply",
+    "program",    "stray",      "wrong_clocks", "lame_disk",    "large_packets", "placement"};
 
 }  // namespace
 
@@ -58,6 +59,7 @@ Plan draw_plan(std::uint64_t seed) {
   const bool changes = plan.members > 2 && !plan.families[position(Family::removal)];
   plan.families[position(Family::program)] =
       changes && !plan.families[position(Family::demotion)] && chance.chance(0.5);
+  for (std::size_t i = position(Family::program) + 1; i < families; ++i) plan.families[i] = chance.chance(0.4);
   return plan;
 }
 

@@ -31,7 +31,7 @@ World::World(Plan plan, const std::filesystem::path& directory, bool verbose)
   for (std::size_t i = 0; i < families; ++i) {
     const auto family = static_cast<Family>(i);
     const bool lasting = family == Family::slow_network || family == Family::slow_disk || family == Family::drift ||
-                         family == Family::torn_install;
+                         family == Family::torn_install || family == Family::stray || family == Family::placement;
     if (!lasting && has(family)) sudden_.push_back(family);
   }
   if (has(Family::slow_network)) {
@@ -44,6 +44,8 @@ World::World(Plan plan, const std::filesystem::path& directory, bool verbose)
   }
   if (has(Family::slow_disk)) fired(Family::slow_disk);
   if (has(Family::drift)) fired(Family::drift);
+  if (has(Family::placement)) fired(Family::placement);
+  if (has(Family::stray)) start_stray();
   trailing_ = below(3) == 0 ? 100000 : below(40);
   checkpoint_interval_ = 20ms * (1 << below(10));
 
@@ -75,6 +77,7 @@ std::string World::run() {
   }
   count();
   members_.clear();
+  stray_.reset();
   trace_ = (scheduler_.steps() * 1000003 + static_cast<std::uint64_t>(scheduler_.now().count())) ^ scheduler_.random();
   return history_.first_broken().value_or("");
 }
@@ -113,7 +116,10 @@ void World::note(std::string_view what, const SimMember& member) const {
 }
 
 void World::form_cluster() {
-  for (const auto& member : members_) bring_up(*member);
+  for (const auto& member : members_) {
+    bring_up(*member);
+    if (member->running() && member->options().bootstrap) cluster_id_ = member->status().cluster_id;
+  }
   if (history_.first_broken()) return;
   // Waits until every member has committed that all are voters. Before that, losing one member could end the cluster.
   const auto formed = [this] {
@@ -198,9 +204,9 @@ void World::watch() {
   }
 }
 
-void World::run_until_healed(const char* what, const std::function<bool()>& done) {
+void World::run_until_healed(const char* what, const std::function<bool()>& done, Duration longer) {
   if (history_.first_broken()) return;
-  const Duration end = scheduler_.now() + healed_limit;
+  const Duration end = scheduler_.now() + healed_limit + longer;
   while (!done()) {
     if (scheduler_.now() >= end || !scheduler_.step()) {
       return broken(fmt::format("in a healed cluster, {}: {}", what, describe()));
@@ -244,6 +250,10 @@ void World::check_end() {
   run_until_healed("a member still has other data", [this] {
     return std::all_of(members_.begin(), members_.end(), [](const auto& member) { return !member->status().diverged; });
   });
+  run_until_healed("a member does not become ready", [this] {
+    return std::ranges::all_of(members_, [](const auto& member) { return member->status().not_ready.empty(); });
+  });
+  if (has(Family::placement)) check_placement();
   // Every member can write again.
   const std::size_t before = history_.succeeded();
   for (const auto& member : members_) member->append("list 0", false, 30s);
@@ -251,6 +261,7 @@ void World::check_end() {
   run_until_healed("a subscriber of the change feed has old data", [this] {
     return std::all_of(members_.begin(), members_.end(), [](const auto& member) { return member->copy_is_equal(); });
   });
+  run_until_healed("timers of a few seconds do not run", [this] { return !members_[0]->has_timers(); });
   // Last, because timers still run commands: the contents are compared in this moment.
   run_until_healed("the members do not reach the same index", [this] {
     const Index index = members_[0]->content().second;

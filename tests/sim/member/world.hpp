@@ -76,7 +76,7 @@ class World {
   void watch();
   void overhear(const raft::Message& message);
   const raft::Core* core_of(NodeId id) const;
-  void run_until_healed(const char* what, const std::function<bool()>& done);
+  void run_until_healed(const char* what, const std::function<bool()>& done, Duration longer = {});
   std::string describe() const;
   void check_end();
   void check_effort();
@@ -87,6 +87,8 @@ class World {
   // world_members.cpp
   bool change_members(Family family, SimMember& asked);
   SimMember& add_member(bool found, std::vector<Address> join);
+  void start_stray();
+  void check_placement();
   void tend_members();
   std::optional<services::Change> repair(const raft::Configuration& configuration);
   bool is_whole(const SimMember& member) const;
@@ -98,6 +100,8 @@ class World {
   void fault();
   bool strike(Family family, SimMember& member);
   void partition();
+  void start_with_wrong_clocks();
+  void slow_down_disk(SimMember& member, Duration until);
   void fall_behind(SimMember& member);
   bool break_files(Family family, SimMember& member);
   void watch_files(SimMember& member);
@@ -124,6 +128,8 @@ class World {
   Oracle oracle_;
   Wiretap wiretap_;
   std::vector<std::unique_ptr<SimMember>> members_;
+  std::unique_ptr<testing::Machine> stray_;
+  ClusterId cluster_id_;
   const SimMember* unasked_ = nullptr;     ///< no client calls this member, so it applies entries late
   const SimMember* misapplied_ = nullptr;  ///< the only member that applies commands wrongly
   const SimMember* outdated_ = nullptr;    ///< the only member with the old program, if any

@@ -1,0 +1,71 @@
+#include "member/report/readiness.hpp"
+
+#include <algorithm>
+#include <chrono>
+
+namespace flotilla::member {
+
+namespace {
+
+/// The ids of linearizable reads are smaller.
+constexpr std::uint64_t first_probe = std::uint64_t{3} << 62;
+/// A disk or a command that needs this long makes calls time out.
+constexpr std::chrono::seconds stall_max{10};
+
+}  // namespace
+
+Readiness::Readiness(const Context& context, Driver& driver)
+    : context_(context),
+      driver_(driver),
+      // An idle follower applies 20 intervals at once (Options::apply_interval).
+      lag_max_(context.options.election_timeout +
+               20 * std::min<Duration>(context.options.apply_interval, std::chrono::hours(1))),
+      // A late answer to an earlier run must not count.
+      last_id_(first_probe + (context.platform.seed >> 3)) {}
+
+bool Readiness::is_alone() const {
+  return driver_.core().role() == Role::leader && driver_.core().configuration().members.size() == 1;
+}
+
+bool Readiness::answer(const raft::ReadState& read) {
+  if (read.id < first_probe) return false;
+  const auto probe = std::ranges::find(probes_, read.id, &Probe::id);
+  if (probe != probes_.end()) probe->commit_index = read.read_index;
+  return true;
+}
+
+void Readiness::tick() {
+  const Duration now = context_.platform.loop.now();
+  if (is_alone()) current_as_of_ = now;
+  const Index applied = context_.data_dir.store().applied_index();
+  const Duration allowed = current_as_of_ ? 3 * lag_max_ : lag_max_;
+  std::erase_if(probes_, [&](const Probe& probe) {
+    if (now - probe.asked > allowed) return true;
+    if (!probe.commit_index || *probe.commit_index > applied) return false;
+    current_as_of_ = std::max(current_as_of_.value_or(probe.asked), probe.asked);
+    return true;
+  });
+  if (current_as_of_ && now - *current_as_of_ > 3 * lag_max_) current_as_of_.reset();
+  if (now < next_probe_ || is_alone() || !driver_.core().leader_id()) return;
+  next_probe_ = now + (current_as_of_ ? context_.options.election_timeout : context_.options.heartbeat_interval);
+  probes_.push_back({++last_id_, now, std::nullopt});
+  driver_.core().request_read(last_id_);
+}
+
+std::string Readiness::why_not(const Status& status) const {
+  if (status.fenced) return status.diverged->message();
+  if (status.second_cluster) return status.second_cluster->message();
+  if (status.cannot_forward) return status.cannot_forward->message();
+  // Such a member applies nothing, so its calls and linearizable reads time out.
+  if (status.unwritten != Unwritten::nothing) return status.refusing->message();
+  if (status.command_running >= stall_max) return "commands on this member take too long";
+  if (status.log_waiting >= stall_max) return "the disk of this member does not finish a write";
+  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
+  if (own == status.members.end() || own->joining) return "this member has not finished joining its cluster";
+  if (!driver_.core().leader_id()) return "this member knows no leader";
+  if (!current_as_of_ && !is_alone()) return "this member has not caught up with the leader";
+  if (!is_registered_) return "the cluster has not recorded the start of this member yet";
+  return {};
+}
+
+}  // namespace flotilla::member

@@ -1,0 +1,68 @@
+#include "services/consensus.hpp"
+
+#include <doctest/doctest.h>
+
+#include "net/support.hpp"
+#include "services/support.hpp"
+
+namespace consensus_test {
+
+using namespace flotilla;
+using namespace flotilla::services;
+using namespace flotilla::test;
+using namespace std::chrono_literals;
+
+class Member {
+ public:
+  Member(testing::SimNetwork& network, testing::SimScheduler& scheduler, std::uint64_t id, std::uint16_t version)
+      : host_(network, scheduler, "host" + std::to_string(id)),
+        mux_(host_.loop, host_.transport, {}),
+        hello_{.cluster_id = {1, 2},
+               .node_id = NodeId{id},
+               .incarnation = 1,
+               .address = "host" + std::to_string(id) + ":1",
+               .earlier_sessions = {},
+               .version = version},
+        consensus(context_of(host_, mux_, hello_), {.wall_clock = [] { return 1u; }},
+                  {.message = [](const raft::Message&) {},
+                   .clock = [](NodeId, std::uint64_t) {},
+                   .mark = [](NodeId, const DigestAt&) {},
+                   .copy_wanted = [](NodeId, Index) {},
+                   .shortage = [](NodeId, std::optional<Errc>) {},
+                   .fenced = [](NodeId, bool) {},
+                   .unreachable = [](NodeId, bool) {},
+                   .refuse = [](const net::Hello&) { return std::nullopt; },
+                   .rolled_back = [](const Error&) {}}) {
+    REQUIRE(mux_.listen(hello_.address));
+  }
+  MemberInfo info() const { return {hello_.node_id, hello_.address, true}; }
+
+ private:
+  Host host_;
+  net::Mux mux_;
+  net::Hello hello_;
+
+ public:
+  Consensus consensus;
+};
+
+TEST_SUITE_BEGIN("services.consensus");
+
+TEST_CASE("a member tells its candidacy only to members whose protocol has that frame") {
+  testing::SimScheduler scheduler;
+  testing::SimNetwork network{scheduler};
+  Member sender(network, scheduler, 1, 8);
+  Member old(network, scheduler, 2, 7);
+  Member current(network, scheduler, 3, 8);
+  sender.consensus.set_members({sender.info(), old.info(), current.info()});
+  scheduler.run_for(1s);
+  const Candidacy candidacy{.priority = 5, .is_fit = false};
+  sender.consensus.tell(candidacy);
+  scheduler.run_for(1s);
+  CHECK(current.consensus.candidacy_of(NodeId{1}) == candidacy);
+  CHECK(old.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 0, .is_fit = true});
+}
+
+TEST_SUITE_END();
+
+}  // namespace consensus_test
