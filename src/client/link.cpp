@@ -7,13 +7,18 @@
 
 #include "client/record.hpp"
 #include "net/links/mux.hpp"
+#include "net/port/stream_mux.hpp"
+#include "net/wire/known_hosts.hpp"
 
 namespace flotilla::client {
 namespace {
 
 using std::chrono::milliseconds;
 
-constexpr milliseconds dial_timeout{1000};
+constexpr milliseconds head_start{500};      ///< of an attempt, before the next address is tried as well
+constexpr milliseconds redial_after{1000};   ///< an address is tried again, because an attempt may hang after a failure
+constexpr std::size_t attempts_max = 4;      ///< at one address
+constexpr milliseconds attempt_max{60'000};  ///< only frees the socket; calls end at their own deadlines
 constexpr milliseconds greeting_interval{300};       ///< how often a client asks whether the member still answers
 constexpr milliseconds silence_max{1500};            ///< after this, the member counts as lost
 constexpr milliseconds busy_max{30'000};             ///< the limit instead, if another member would have to begin again
@@ -25,17 +30,28 @@ constexpr std::size_t frame_bytes_max = UINT32_MAX;  ///< members are trusted, a
 
 }  // namespace
 
+Link::Dropped::~Dropped() {
+  for (const Attempt& attempt : attempts) {
+    if (attempt.frames) {
+      attempt.frames->close();
+    } else if (attempt.cancel_dial) {
+      attempt.cancel_dial();
+    }
+  }
+}
+
 Link::Link(StreamMux& mux, Options options, Events events)
     : mux_(mux), options_(std::move(options)), events_(std::move(events)), addresses_(options_.addresses) {}
 
 void Link::tick(Clock::time_point now) {
+  Dropped dropped;
   std::unique_lock lock(mutex_);
-  if (state_ == State::idle && now >= not_before_) return dial(lock);
-  if (state_ != State::greeting && state_ != State::up) return;
+  if (state_ == State::connecting && now >= not_before_) return dial(lock, dropped);
+  if (state_ != State::up) return;
   if (now - asked_ > 3 * greeting_interval) heard_ = now;  // nobody has asked the member lately
   // On a slow line, a long request or answer takes its time.
-  const milliseconds allowed = stays_ && state_ == State::up ? busy_max : silence_max;
-  const milliseconds patience = allowed + milliseconds((sent_ - arrived_) / slowest_line);
+  const milliseconds allowed = stays_ ? busy_max : silence_max;
+  const auto patience = allowed + 2 * round_trip_ + milliseconds((sent_ - arrived_) / slowest_line);
   const bool is_silent = now - std::max(heard_, frames_->heard()) > patience;
   if (!is_silent) silent_turns_ = 0;
   if (silent_turns_ >= silent_turns_max) {
@@ -65,7 +81,7 @@ void Link::count_turn(Clock::time_point posted) {
 void Link::greet(FrameStream& frames) {
   {
     const std::lock_guard lock(mutex_);
-    greeted_after_.push_back(sent_);
+    greeted_after_.emplace_back(sent_, Clock::now());
   }
   frames.send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}));
 }
@@ -90,9 +106,11 @@ void Link::leave(const Error& why) {
 }
 
 void Link::close() {
+  Dropped dropped;
   std::unique_lock lock(mutex_);
   state_ = State::closed;
-  ++attempt_;
+  attempt_ = 0;
+  drop_attempts(dropped);
   const Events events = std::exchange(events_, {});
   const auto frames = std::exchange(frames_, nullptr);
   lock.unlock();
@@ -127,38 +145,94 @@ bool Link::has_leader() const {
 
 Link::Options Link::known() const {
   const std::lock_guard lock(mutex_);
-  return {addresses_, options_.only_these, true, cluster_id_};
+  return {.addresses = addresses_,
+          .only_these = options_.only_these,
+          .cluster_id = cluster_id_,
+          .has_learned_cluster = options_.has_learned_cluster || !options_.cluster_id};
 }
 
 Address Link::address() const {
   const std::lock_guard lock(mutex_);
-  return addresses_[next_];
+  return addresses_[present_];
 }
 
 std::string Link::reasons() const {
   const std::lock_guard lock(mutex_);
   std::string text;
-  for (const Address& address : addresses_) {
-    const auto found = reasons_.find(address);
-    const bool present = frames_ && address == addresses_[next_];
-    text +=
-        fmt::format("{}{}: {}", text.empty() ? "" : "; ", address,
-                    present && state_ == State::up && !has_leader_ ? "it has accepted the connection, but " + obstacle_
-                    : present                                      ? "it has accepted the connection, but is silent"
-                    : found == reasons_.end()                      ? "not tried yet"
-                                                                   : found->second);
+  for (std::size_t i = 0; i < addresses_.size(); ++i) {
+    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", addresses_[i], reason_of(i));
   }
   return text;
 }
 
-void Link::dial(std::unique_lock<std::mutex>& lock) {
-  state_ = State::dialing;
-  const std::uint64_t attempt = ++attempt_;
-  const Address address = addresses_[next_];
+std::string Link::reason_of(std::size_t address) const {
+  constexpr const char* silent = "it has accepted the connection, but is silent";
+  if (state_ == State::up && address == present_) {
+    return has_leader_ ? silent : "it has accepted the connection, but " + obstacle_;
+  }
+  const auto failure = reasons_.find(addresses_[address]);
+  const auto oldest = std::ranges::find(attempts_, address, [](const auto& one) { return one.second.address; });
+  if (oldest == attempts_.end()) return failure == reasons_.end() ? "not tried yet" : failure->second;
+  if (failure != reasons_.end() && Clock::now() - oldest->second.begun < redial_after) return failure->second;
+  if (oldest->second.frames) return silent;
+  return net::awaits_lookup(addresses_[address]) ? "no answer in time from the name servers" : "no answer in time";
+}
+
+void Link::dial(std::unique_lock<std::mutex>& lock, Dropped& dropped) {
+  const auto now = Clock::now();
+  if (tried_ >= addresses_.size()) end_round(now);
+  while (true) {
+    if (tried_ >= addresses_.size()) {
+      end_round(now);
+      return lock.unlock();
+    }
+    ++tried_;
+    const std::size_t candidate = next_ % addresses_.size();
+    next_ = candidate + 1;
+    if (make_room(candidate, now, dropped)) break;
+  }
+  present_ = next_ - 1;
+  not_before_ = now + head_start;
+  const std::uint64_t attempt = ++last_attempt_;
+  attempts_[attempt] = {.address = present_, .begun = now};
+  const Address address = addresses_[present_];
   lock.unlock();
-  mux_.async_dial(address, net::clients_tag, dial_timeout, [self = shared_from_this(), attempt](Result<Stream> stream) {
-    self->dialed(attempt, std::move(stream));
-  });
+  auto cancel = mux_.impl()->dial(
+      address, net::clients_tag, attempt_max,
+      [self = shared_from_this(), attempt](Result<Stream> stream) { self->dialed(attempt, std::move(stream)); });
+  lock.lock();
+  const auto running = attempts_.find(attempt);
+  Attempt& owner = running == attempts_.end() ? dropped.attempts.emplace_back() : running->second;
+  owner.cancel_dial = std::move(cancel);
+  lock.unlock();
+}
+
+/// Returns whether another attempt at this address is due. If there are too many, the oldest stays, because it is the one
+/// that a slow path completes first.
+bool Link::make_room(std::size_t address, Clock::time_point now, Dropped& dropped) {
+  std::vector<std::uint64_t> running;
+  for (const auto& [id, attempt] : attempts_) {
+    if (attempt.address == address) running.push_back(id);
+  }
+  if (running.empty()) return true;
+  const Attempt& newest = attempts_.at(running.back());
+  if (now - newest.begun < redial_after) return false;
+  if (newest.frames) net::note_useless(addresses_[address], newest.frames->remote());
+  if (running.size() < attempts_max) return true;
+  const bool has_expired = now - attempts_.at(running.front()).begun > attempt_max;
+  dropped.attempts.push_back(std::move(attempts_.extract(running[has_expired ? 0 : 1]).mapped()));
+  return true;
+}
+
+void Link::end_round(Clock::time_point now) {
+  tried_ = 0;
+  accept_any_ = true;
+  not_before_ = now + round_pause;
+}
+
+void Link::drop_attempts(Dropped& dropped) {
+  for (auto& [id, attempt] : attempts_) dropped.attempts.push_back(std::move(attempt));
+  attempts_.clear();
 }
 
 void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
@@ -170,17 +244,15 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
        .closed = [self = shared_from_this(), attempt](const Error& error) { self->lost(attempt, error); }});
   {
     std::unique_lock lock(mutex_);
-    if (attempt != attempt_) {
+    const auto running = attempts_.find(attempt);
+    if (running == attempts_.end()) {
       lock.unlock();  // close() may call lost()
       return frames->close();
     }
-    state_ = State::greeting;
-    heard_ = asked_ = Clock::now();
-    frames_ = frames;
-    sent_ = arrived_ = 0;
-    greeted_after_.clear();
+    running->second.frames = frames;
+    running->second.greeted = Clock::now();
   }
-  greet(*frames);
+  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}));
 }
 
 void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
@@ -201,62 +273,114 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   in.u64();
   const auto greeting = in.u32() == 0 ? decode_record<Greeting>(in.rest()) : std::nullopt;
   if (!greeting) return lost(attempt, Error(Errc::version_unsupported, "does not understand this client"));
+  Dropped dropped;
   std::unique_lock lock(mutex_);
-  if (attempt != attempt_) return;
-  if (cluster_id_ && greeting->cluster_id != cluster_id_) {
+  const bool is_new = attempts_.contains(attempt);
+  if (!is_new && attempt != attempt_) return;
+  const auto give_up = [&](std::uint64_t which, const Error& why) {
     lock.unlock();
-    return lost(attempt, Error(Errc::wrong_cluster,
-                               "is not in the cluster that this client has reached first. It may have lost its disk, "
-                               "or there may be two clusters: see `flotilla status`. After a recovery or a restore, "
-                               "stop the old members and open a new client"));
-  }
+    lost(which, why);
+  };
+  if (cluster_id_ && greeting->cluster_id != cluster_id_) return give_up(attempt, wrong_cluster(greeting->cluster_id));
   if (greeting->has_leader || greeting->is_formed)
     cluster_id_ = greeting->cluster_id;  // it may change while a cluster forms
+  learn(*greeting);
+  const std::string obstacle = greeting->obstacle.empty() ? "knows no leader" : "reports: " + greeting->obstacle;
+  const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
+  if (is_new && !serves && (!accept_any_ || state_ == State::up))
+    return give_up(attempt, Error(Errc::no_leader, obstacle));
+  if (is_new && state_ == State::up) {
+    // The present member was only faster to answer. It knows no leader, and this one does.
+    if (stays_) return give_up(attempt, Error(Errc::closed, "was not needed"));
+    give_up(attempt_, Error(Errc::no_leader, obstacle_));
+    return greeted(attempt, frame);
+  }
+  if (is_new) adopt(attempt);
   heard_ = Clock::now();
   if (!greeted_after_.empty()) {
-    arrived_ = greeted_after_.front();
+    arrived_ = greeted_after_.front().first;
+    round_trip_ = std::min(round_trip_, heard_ - greeted_after_.front().second);
     greeted_after_.pop_front();
   }
   request_bytes_max_ = greeting->request_bytes_max;
   log_time_ = {greeting->time, heard_};
   has_leader_ = greeting->has_leader;
-  const std::string obstacle = greeting->obstacle.empty() ? "knows no leader" : "reports: " + greeting->obstacle;
   obstacle_ = obstacle;
-  learn(*greeting);
-  const bool serves = greeting->has_leader || !options_.needs_leader || addresses_.size() == 1;
-  const bool is_new = state_ != State::up;
-  if (!serves && (is_new ? !accept_any_ : !stays_ && heard_ - served_ > options_.leaderless_max)) {
-    accept_any_ = false;
-    lock.unlock();
-    return lost(attempt, Error(Errc::no_leader, obstacle));
-  }
-  if (serves) accept_any_ = false;
   if (serves || is_new) served_ = heard_;
+  if (!serves && !stays_ && heard_ - served_ > options_.leaderless_max) {
+    accept_any_ = false;
+    return give_up(attempt, Error(Errc::no_leader, obstacle));
+  }
+  if (serves) {
+    accept_any_ = false;
+    drop_attempts(dropped);
+  }
   if (!is_new) return;
-  state_ = State::up;
-  tried_ = 0;
   const auto up = events_.up;
   lock.unlock();
   up();
 }
 
+void Link::adopt(std::uint64_t attempt) {
+  Attempt adopted = std::move(attempts_.extract(attempt).mapped());
+  state_ = State::up;
+  attempt_ = attempt;
+  frames_ = std::move(adopted.frames);
+  present_ = adopted.address;
+  next_ = present_ + 1;
+  tried_ = 1;
+  asked_ = adopted.greeted;
+  sent_ = arrived_ = 0;
+  silent_turns_ = 0;
+  greeted_after_.clear();
+  round_trip_ = Clock::now() - adopted.greeted;
+  net::note_useful(addresses_[present_], frames_->remote());
+  net::note_round_trip(addresses_[present_], round_trip_);
+}
+
+Error Link::wrong_cluster(const ClusterId& found) const {
+  const std::string is = found ? "is in the cluster " + found.text() : "is in no cluster yet";
+  if (options_.cluster_id && !options_.has_learned_cluster) {
+    return Error(Errc::wrong_cluster,
+                 fmt::format("{}, but ClientOptions::cluster_id asks for {}. Check the address and the "
+                             "id. A recovery or a restore gives a cluster a new id",
+                             is, cluster_id_.text()));
+  }
+  return Error(
+      Errc::wrong_cluster,
+      fmt::format("{}, but this client has reached the cluster {} first. The member may have lost its disk, or "
+                  "there may be two clusters: see `flotilla status`. After a recovery or a restore, stop the "
+                  "old members and open a new client",
+                  is, cluster_id_.text()));
+}
+
 void Link::lost(std::uint64_t attempt, const Error& error) {
+  Dropped dropped;
   std::unique_lock lock(mutex_);
-  if (attempt != attempt_ || state_ == State::closed) return;
-  const auto down = std::exchange(state_, State::idle) == State::up ? events_.down : nullptr;
-  const auto ended = std::exchange(frames_, nullptr);
-  ++attempt_;
-  reasons_[addresses_[next_]] = error.message();
-  next_ = (next_ + 1) % addresses_.size();
-  if (++tried_ < addresses_.size()) {
-    dial(lock);
+  std::function<void(const Error&)> down;
+  Attempt ended;
+  if (attempt == attempt_) {
+    state_ = State::connecting;
+    attempt_ = 0;
+    ended.address = present_;
+    ended.frames = std::exchange(frames_, nullptr);
+    down = events_.down;
+  } else if (auto running = attempts_.extract(attempt)) {
+    ended = std::move(running.mapped());
   } else {
-    tried_ = 0;
-    accept_any_ = true;
-    not_before_ = Clock::now() + round_pause;
+    return;
+  }
+  reasons_[addresses_[ended.address]] = error.message();
+  if (ended.frames) net::note_useless(addresses_[ended.address], ended.frames->remote());
+  if (state_ == State::up) {
+    lock.unlock();
+  } else if (tried_ < addresses_.size()) {
+    dial(lock, dropped);
+  } else {
+    end_round(Clock::now());
     lock.unlock();
   }
-  if (ended) ended->close();
+  if (ended.frames) ended.frames->close();
   if (down) down(error);
 }
 

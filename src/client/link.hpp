@@ -21,9 +21,10 @@
 
 namespace flotilla::client {
 
-/// Dials one address after the other until a member answers. While it is wanted(), it makes sure that the member still
-/// answers and knows a leader, and otherwise goes on to the next one. Thread: any, where a function does not say
-/// otherwise. No event runs while the caller of a function waits.
+/// Dials one address after the other until a member answers. It does not give up an attempt when it begins the next, so a
+/// dead address costs little time, and a slow one may take as long as the calls can wait. While it gets ticks, it makes sure
+/// that the member still answers and knows a leader, and otherwise goes on to the next one. Thread: any, where a function
+/// does not say otherwise. No event runs while the caller of a function waits.
 class Link : public std::enable_shared_from_this<Link> {
  public:
   struct Events {
@@ -40,6 +41,7 @@ class Link : public std::enable_shared_from_this<Link> {
     ClusterId cluster_id = {};  ///< zero: that of the first member that knows a leader
     /// How long to stay with a member that has lost its leader. Most elections are shorter.
     std::chrono::milliseconds leaderless_max{500};
+    bool has_learned_cluster = false;  ///< `cluster_id` comes from another link, not from the user
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -72,16 +74,36 @@ class Link : public std::enable_shared_from_this<Link> {
 
  private:
   using Clock = std::chrono::steady_clock;
-  enum class State : std::uint8_t { idle, dialing, greeting, up, closed };
+  enum class State : std::uint8_t { connecting, up, closed };
+  /// A connection whose member has not answered the first greeting yet.
+  struct Attempt {
+    std::size_t address = 0;  ///< of addresses_
+    Clock::time_point begun;
+    std::function<void()> cancel_dial = {};
+    std::shared_ptr<FrameStream> frames = {};  ///< once the dial has succeeded
+    Clock::time_point greeted = {};
+  };
+  /// Ends attempts in its destructor. That may call lost(), so it must be declared before the lock.
+  struct Dropped {
+    ~Dropped();
+    std::vector<Attempt> attempts;
+  };
 
-  void dial(std::unique_lock<std::mutex>& lock);  ///< unlocks it
+  void dial(std::unique_lock<std::mutex>& lock, Dropped& dropped);  ///< unlocks it
   void dialed(std::uint64_t attempt, Result<Stream> stream);
   void receive(std::uint64_t attempt, net::ReceivedFrame frame);
   void greeted(std::uint64_t attempt, const net::ReceivedFrame& frame);
   void lost(std::uint64_t attempt, const Error& error);
   void count_turn(Clock::time_point posted);
   void greet(FrameStream& frames);
-  void learn(const Greeting& greeting);  ///< requires: mutex_ is held
+  // These require that mutex_ is held.
+  bool make_room(std::size_t address, Clock::time_point now, Dropped& dropped);
+  void end_round(Clock::time_point now);
+  void drop_attempts(Dropped& dropped);
+  void adopt(std::uint64_t attempt);
+  Error wrong_cluster(const ClusterId& found) const;
+  std::string reason_of(std::size_t address) const;
+  void learn(const Greeting& greeting);
 
   StreamMux& mux_;
   const Options options_;
@@ -89,25 +111,29 @@ class Link : public std::enable_shared_from_this<Link> {
 
   mutable std::mutex mutex_;
   Events events_;
-  State state_ = State::idle;
-  std::uint64_t attempt_ = 0;  ///< events of earlier connections are ignored
+  State state_ = State::connecting;
+  std::map<std::uint64_t, Attempt> attempts_;  ///< oldest first
+  std::uint64_t last_attempt_ = 0;
+  std::uint64_t attempt_ = 0;  ///< the one that is up, or 0; events of connections that have ended are ignored
   std::shared_ptr<FrameStream> frames_;
   std::vector<Address> addresses_;
   ClusterId cluster_id_ = options_.cluster_id;
-  std::size_t next_ = 0;   ///< of addresses_
-  std::size_t tried_ = 0;  ///< addresses since the last one that served, or since the last pause
+  std::size_t present_ = 0;  ///< of addresses_: the one that is up, or was dialled last
+  std::size_t next_ = 0;     ///< of addresses_, modulo their number
+  std::size_t tried_ = 0;    ///< addresses since the last one that served, or since the last pause
   bool has_leader_ = false;
-  std::string obstacle_;     ///< completes "the member ...", if has_leader_ is false
-  bool accept_any_ = false;  ///< no member knows a leader, so one without is better than none
-  Clock::time_point not_before_{};
-  Clock::time_point heard_{};   ///< when the member last sent something
-  Clock::time_point asked_{};   ///< when it was last greeted
-  Clock::time_point served_{};  ///< when it last knew a leader, or was accepted without one
-  unsigned silent_turns_ = 0;   ///< see count_turn()
+  std::string obstacle_;            ///< completes "the member ...", if has_leader_ is false
+  bool accept_any_ = false;         ///< no member knows a leader, so one without is better than none
+  Clock::time_point not_before_{};  ///< of the next dial
+  Clock::time_point heard_{};       ///< when the member last sent something
+  Clock::time_point asked_{};       ///< when it was last greeted
+  Clock::time_point served_{};      ///< when it last knew a leader, or was accepted without one
+  unsigned silent_turns_ = 0;       ///< see count_turn()
   bool awaits_turn_ = false;
+  Clock::duration round_trip_{};  ///< the shortest of a greeting on this connection
   // Bytes that were sent on this connection: all, those before each hello without an answer, and those that have arrived.
   std::uint64_t sent_ = 0;
-  std::deque<std::uint64_t> greeted_after_;
+  std::deque<std::pair<std::uint64_t, Clock::time_point>> greeted_after_;  ///< with the time of the hello
   std::uint64_t arrived_ = 0;
   std::uint64_t request_bytes_max_ = UINT64_MAX;          ///< of the present member
   std::pair<std::uint64_t, Clock::time_point> log_time_;  ///< from the last greeting, and when that arrived

@@ -1,6 +1,7 @@
 #include "net/links/link.hpp"
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
 #include <unordered_map>
@@ -14,6 +15,7 @@
 #include "base/rare_line.hpp"
 #include "net/links/channel.hpp"
 #include "net/wire/address.hpp"
+#include "net/wire/known_hosts.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -82,6 +84,7 @@ class Link::Impl final : public ChannelOwner {
     options_.address = address;
     const bool was_up = std::exchange(up_, false);
     channel_.reset();
+    dials_.clear();
     attempts_ = 0;
     if (was_up) {
       loop_.post([weak = std::weak_ptr<const Events>(events_)] {
@@ -96,15 +99,28 @@ class Link::Impl final : public ChannelOwner {
   void dial() {
     if (timer_ != 0) loop_.cancel(std::exchange(timer_, 0));
     dialled_at_ = loop_.now();
-    dialling_ =
-        transport_.dial(options_.address, options_.dial_timeout, [this](Result<std::unique_ptr<Connection>> result) {
-          if (!result) return attempt_failed(result.error());
-          greet(std::move(*result));
-        });
+    // A dial that began during a network failure may hang, so a new one is worth it. But the oldest goes on, because over a
+    // long distance, each dial would otherwise be replaced before it can end.
+    if (dials_.size() > 1) dials_.erase(last_dial_);
+    const std::uint64_t id = ++last_dial_;
+    dials_[id] = transport_.dial(options_.address, options_.dial_timeout,
+                                 [this, id](Result<std::unique_ptr<Connection>> result) {
+                                   if (result) return greet(std::move(*result));
+                                   dial_failed(id, result.error());
+                                 });
+  }
+
+  void dial_failed(std::uint64_t id, const Error& why) {
+    // The newest dial knows best, unless Options::dial is still busy with the oldest.
+    if (id == last_dial_ && why != Errc::overloaded) dials_.clear();
+    dials_.erase(id);
+    if (dials_.empty()) attempt_failed(why);
   }
 
   void greet(std::unique_ptr<Connection> connection) {
-    dialling_.reset();
+    dials_.clear();
+    if (timer_ != 0) loop_.cancel(std::exchange(timer_, 0));
+    remote_ = connection->remote();
     connection->give_up_after(options_.limits.unacknowledged_max);
     channel_ = std::make_unique<Channel>(loop_, *this, 0, std::move(connection), options_.limits);
     channel_->greet(options_.tag, options_.local);
@@ -113,6 +129,7 @@ class Link::Impl final : public ChannelOwner {
 
   void on_hello(Channel&, const Hello& remote) override {
     if (auto wrong = check(remote)) return attempt_failed(*wrong);
+    note_useful(options_.address, remote_);
     channel_->open();
     up_ = true;
     up_since_ = loop_.now();
@@ -147,7 +164,8 @@ class Link::Impl final : public ChannelOwner {
 
   void attempt_failed(const Error& why) {
     const Error error = why;  // a copy, because `why` may belong to the channel
-    dialling_.reset();
+    dials_.clear();
+    if (channel_ && !up_) note_useless(options_.address, remote_);
     channel_.reset();
     if (std::exchange(up_, false) && loop_.now() - up_since_ >= stable_after) attempts_ = 0;
     log_line(options_.log_sink, LogLevel::debug, "link to {}: {}", options_.address, error.message());
@@ -177,7 +195,9 @@ class Link::Impl final : public ChannelOwner {
   Random random_;
   unsigned attempts_ = 0;
   Duration dialled_at_{};
-  std::shared_ptr<void> dialling_;
+  std::map<std::uint64_t, std::shared_ptr<void>> dials_;  // at most two, oldest first
+  std::uint64_t last_dial_ = 0;
+  Address remote_;  // of channel_
   std::unique_ptr<Channel> channel_;
   Loop::TimerId timer_ = 0;
   bool up_ = false;

@@ -153,12 +153,23 @@ void StreamMuxImpl::remove(Tag tag) {
   });
 }
 
-void StreamMuxImpl::dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
-                         CompletionOf<Stream> done) {
-  port_->loop().post(
-      [self = shared_from_this(), address, tag, deadline, shared = std::make_shared<DialDone>(port_, std::move(done))] {
-        self->dial_now(address, tag, deadline, shared);
-      });
+std::function<void()> StreamMuxImpl::dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
+                                          CompletionOf<Stream> done) {
+  const std::uint64_t id = ++last_dial_;
+  port_->loop().post([self = shared_from_this(), id, address, tag, deadline,
+                      shared = std::make_shared<DialDone>(port_, std::move(done))] {
+    self->dial_now(id, address, tag, deadline, shared);
+  });
+  return [weak = weak_from_this(), id] {
+    if (const auto self = weak.lock()) self->port_->loop().post([self, id] { self->cancel_dial(id); });
+  };
+}
+
+void StreamMuxImpl::cancel_dial(std::uint64_t id) {
+  auto dial = dials_.extract(id);
+  if (!dial) return;
+  dial.mapped().handle.reset();
+  dial.mapped().done->fail(Error(Errc::closed, "the dial was cancelled"));
 }
 
 Result<Stream> StreamMuxImpl::dial_and_wait(const Address& address, Tag tag, std::chrono::milliseconds deadline) {
@@ -270,13 +281,12 @@ std::shared_ptr<StreamImpl> StreamMuxImpl::make_stream(const std::shared_ptr<net
   return impl;
 }
 
-void StreamMuxImpl::dial_now(const Address& address, Tag tag, std::chrono::milliseconds deadline,
+void StreamMuxImpl::dial_now(std::uint64_t id, const Address& address, Tag tag, std::chrono::milliseconds deadline,
                              const std::shared_ptr<DialDone>& done) {
   {
     const std::lock_guard lock(mutex_);
     if (closed_) return done->fail(Error(Errc::closed, "the mux is closed"));
   }
-  const std::uint64_t id = ++last_dial_;
   Dial& dial = dials_[id];
   dial.done = done;
   dial.handle = port_->transport().dial(address, std::clamp(deadline, std::chrono::milliseconds(0), net::deadline_max),

@@ -50,7 +50,9 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   ClientMemory& client_memory() const { return *client_memory_; }
   Result<StreamListener> listen(Tag tag, std::size_t backlog);
   void remove(Tag tag);
-  void dial(const Address& address, Tag tag, std::chrono::milliseconds deadline, CompletionOf<Stream> done);
+  /// Returns a function that ends the dial with `closed`, unless it has ended. That function may outlive the mux.
+  std::function<void()> dial(const Address& address, Tag tag, std::chrono::milliseconds deadline,
+                             CompletionOf<Stream> done);
   Result<Stream> dial_and_wait(const Address& address, Tag tag, std::chrono::milliseconds deadline);
   Address address();
   StreamMuxStats stats();
@@ -75,7 +77,8 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
                                           std::unique_ptr<net::Connection> connection, std::string initial);
   // Thread: loop.
   void hand_over(std::unique_ptr<net::Connection> connection, std::string initial, Serve serve);
-  void dial_now(const Address& address, Tag tag, std::chrono::milliseconds deadline,
+  void cancel_dial(std::uint64_t id);
+  void dial_now(std::uint64_t id, const Address& address, Tag tag, std::chrono::milliseconds deadline,
                 const std::shared_ptr<DialDone>& done);
 
   const std::shared_ptr<net::Port> port_;
@@ -86,7 +89,6 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   // Thread: loop.
   std::vector<Tag> claimed_;
   std::unordered_map<std::uint64_t, Dial> dials_;
-  std::uint64_t last_dial_ = 0;
 
   std::mutex mutex_;
   std::vector<std::weak_ptr<StreamImpl>> streams_;
@@ -95,6 +97,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   StreamMuxStats last_stats_;
   bool closed_ = false;
   std::atomic<std::uint64_t> backlog_full_{0};
+  std::atomic<std::uint64_t> last_dial_{0};
 };
 
 }  // namespace flotilla::detail

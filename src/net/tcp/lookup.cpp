@@ -1,10 +1,12 @@
 #include "net/tcp/lookup.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <chrono>
 #include <cstring>
 #include <map>
 #include <mutex>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -13,6 +15,7 @@
 #include <sys/un.h>
 
 #include "flotilla/thread.hpp"
+#include "net/tcp/socket.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -20,6 +23,11 @@ namespace {
 /// Largest number of names that the process looks up at the same time. Their threads only wait.
 constexpr std::size_t lookups_max = 64;
 constexpr Duration ask_again = std::chrono::milliseconds(20);
+#ifdef EAI_NODATA
+constexpr int name_without_address = EAI_NODATA;
+#else
+constexpr int name_without_address = EAI_NONAME;  // older versions of musl
+#endif
 
 struct Lookups {
   struct Waiter {
@@ -29,10 +37,12 @@ struct Lookups {
   std::mutex mutex;
   std::map<Address, std::vector<Waiter>> running;  // guarded by mutex
 
-  void finish(const Address& name, const std::vector<SocketAddress>& found, const std::string& why) {
+  void finish(const Address& name, std::optional<std::vector<HostAddress>> answer, const std::string& why) {
     std::vector<Waiter> waiters;
+    std::vector<HostAddress> found;
     {
       const std::lock_guard lock(mutex);
+      found = note_lookup_ended(name, std::move(answer));
       waiters = std::move(running.extract(name).mapped());
     }
     for (Waiter& waiter : waiters) {
@@ -46,6 +56,46 @@ struct Lookups {
 const std::shared_ptr<Lookups>& lookups() {
   static const auto& all =
       *new auto(std::make_shared<Lookups>());  // never destroyed, because threads may outlive static objects
+  return all;
+}
+
+/// Returns the result of getaddrinfo(). Each address is added once, even if /etc/hosts repeats it.
+int ask_resolver(const HostPort& wanted, int flags, std::vector<SocketAddress>& addresses, std::string& why) {
+  addrinfo hints{};
+  hints.ai_family = AF_UNSPEC;
+  hints.ai_socktype = SOCK_STREAM;
+  hints.ai_flags = flags | AI_NUMERICSERV;
+  addrinfo* found = nullptr;
+  const std::string port = std::to_string(wanted.port);
+  const int error = getaddrinfo(wanted.host.empty() ? nullptr : wanted.host.c_str(), port.c_str(), &hints, &found);
+  if (error != 0) {
+    why = error == EAI_SYSTEM ? std::generic_category().message(errno) : gai_strerror(error);
+    return error;
+  }
+  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
+    if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
+    SocketAddress address;
+    std::memcpy(&address.storage, at->ai_addr, at->ai_addrlen);
+    address.size = at->ai_addrlen;
+    if (std::ranges::count(addresses, to_address(address), to_address) == 0) addresses.push_back(address);
+  }
+  freeaddrinfo(found);
+  return 0;
+}
+
+/// Alternates between the families, so that a broken one delays a dial only once (RFC 8305, section 4). Within each, the
+/// order of getaddrinfo() stays.
+std::vector<HostAddress> interleaved(const std::vector<SocketAddress>& found) {
+  std::vector<HostAddress> first;
+  std::vector<HostAddress> second;
+  for (const SocketAddress& one : found) {
+    (one.family() == found.front().family() ? first : second).push_back(to_host_address(one));
+  }
+  std::vector<HostAddress> all;
+  for (std::size_t i = 0; all.size() < found.size(); ++i) {
+    if (i < first.size()) all.push_back(first[i]);
+    if (i < second.size()) all.push_back(second[i]);
+  }
   return all;
 }
 
@@ -67,26 +117,20 @@ Result<SocketAddress> unix_address(std::string_view path) {
 }
 
 std::vector<SocketAddress> look_up(const HostPort& wanted, bool numeric, bool passive, std::string& why) {
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  hints.ai_flags = (numeric ? AI_NUMERICHOST : 0) | (passive ? AI_PASSIVE : 0) | AI_NUMERICSERV;
-  addrinfo* found = nullptr;
-  const std::string port = std::to_string(wanted.port);
-  const int error = getaddrinfo(wanted.host.empty() ? nullptr : wanted.host.c_str(), port.c_str(), &hints, &found);
   std::vector<SocketAddress> addresses;
-  if (error != 0) {
-    why = error == EAI_SYSTEM ? std::generic_category().message(errno) : gai_strerror(error);
-    return addresses;
-  }
-  for (const addrinfo* at = found; at != nullptr; at = at->ai_next) {
-    if (at->ai_addrlen > sizeof(sockaddr_storage)) continue;
-    SocketAddress& address = addresses.emplace_back();
-    std::memcpy(&address.storage, at->ai_addr, at->ai_addrlen);
-    address.size = at->ai_addrlen;
-  }
-  freeaddrinfo(found);
+  ask_resolver(wanted, (numeric ? AI_NUMERICHOST : 0) | (passive ? AI_PASSIVE : 0), addresses, why);
   return addresses;
+}
+
+HostAddress to_host_address(const SocketAddress& address) {
+  return {to_address(address), std::string(reinterpret_cast<const char*>(address.get()), address.size)};
+}
+
+SocketAddress to_socket_address(const HostAddress& address) {
+  SocketAddress result;
+  result.size =
+      static_cast<socklen_t>(address.socket_address.copy(reinterpret_cast<char*>(result.get()), sizeof result.storage));
+  return result;
 }
 
 void look_up_later(const std::shared_ptr<AsioLoop>& loop, const HostPort& wanted, LookedUp done) {
@@ -106,15 +150,19 @@ void look_up_later(const std::shared_ptr<AsioLoop>& loop, const HostPort& wanted
       return;
     }
     all->running[name].push_back({loop, std::move(done)});
+    note_lookup_begun(name);
   }
   try {
     detail::Thread("flotilla-lookup", [all, name, wanted] {
       std::string why;
-      const std::vector<SocketAddress> found = look_up(wanted, false, false, why);
-      all->finish(name, found, why);
+      std::vector<SocketAddress> found;
+      const int error = ask_resolver(wanted, 0, found, why);
+      // The addresses of a name that was deleted may soon belong to somebody else.
+      const bool is_answer = error == 0 || error == EAI_NONAME || error == name_without_address;
+      all->finish(name, is_answer ? std::optional(interleaved(found)) : std::nullopt, why);
     }).detach();
   } catch (const std::system_error& error) {
-    all->finish(name, {}, error.what());
+    all->finish(name, std::nullopt, error.what());
   }
 }
 

@@ -10,6 +10,7 @@
 
 #include "net/tcp/asio_loop.hpp"
 #include "net/wire/address.hpp"
+#include "net/wire/known_hosts.hpp"
 
 namespace flotilla::net {
 
@@ -29,7 +30,12 @@ Result<SocketAddress> unix_address(std::string_view path);
 /// Blocks, unless `numeric` is set, which accepts no names. If it finds nothing, the result is empty and `why` is set.
 std::vector<SocketAddress> look_up(const HostPort& wanted, bool numeric, bool passive, std::string& why);
 
-using LookedUp = std::function<void(std::vector<SocketAddress>, std::string why)>;
+HostAddress to_host_address(const SocketAddress& address);
+SocketAddress to_socket_address(const HostAddress& address);
+
+/// Gets the addresses in the order in which to try them. If the lookup has failed, `why` is set. The addresses are then the
+/// last good ones, unless the name servers say that the name does not exist.
+using LookedUp = std::function<void(const std::vector<HostAddress>&, const std::string& why)>;
 
 /// Looks a name up without blocking, and calls `done` later, on the loop. Thread: loop.
 ///

@@ -21,12 +21,12 @@ class TcpTransport final : public Transport {
   explicit TcpTransport(std::shared_ptr<AsioLoop> loop, Dial dial = {})
       : loop_(std::move(loop)), dial_(dial ? std::make_shared<DialFunction>(std::move(dial)) : nullptr) {}
 
-  /// Blocks while it looks up a name. An address with numbers does not block. Errors: address_in_use, invalid_argument,
-  /// io_error.
+  /// Listens at all addresses of a name that this machine has, and fails if one of them is in use. Blocks while it looks up
+  /// a name. An address with numbers does not block. Errors: address_in_use, invalid_argument, io_error.
   [[nodiscard]] Result<std::unique_ptr<Listener>> listen(const Address& address, AcceptEvents events) override {
     return listen_tcp(loop_, address, std::move(events));
   }
-  /// Looks names up on another thread. If a name has several addresses, tries one after the other.
+  /// Looks names up on another thread. If a name has several addresses, they race; see wire/known_hosts.hpp.
   [[nodiscard]] std::shared_ptr<void> dial(const Address& address, Duration timeout, DialDone done) override {
     return dial_tcp(loop_, dial_, address, timeout, std::move(done));
   }

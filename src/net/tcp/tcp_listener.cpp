@@ -1,5 +1,6 @@
 #include "net/tcp/tcp_listener.hpp"
 
+#include <algorithm>
 #include <cerrno>
 #include <charconv>
 #include <string>
@@ -8,6 +9,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <netinet/in.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
@@ -21,6 +23,7 @@ namespace {
 
 constexpr int accepts_per_turn = 4;  // few, so that a flood of new connections does not delay the open ones
 constexpr int accept_queue = 1024;
+constexpr int port_choices_max = 16;
 constexpr Duration accept_back_off = std::chrono::milliseconds(100);
 
 class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<TcpAcceptor> {
@@ -106,14 +109,20 @@ class TcpAcceptor final : public Endpoint, public std::enable_shared_from_this<T
 
 class TcpListener final : public Listener {
  public:
-  explicit TcpListener(std::shared_ptr<TcpAcceptor> acceptor)
-      : acceptor_(std::move(acceptor)), address_(acceptor_->address()) {}
-  ~TcpListener() override { acceptor_->drop(); }
+  ~TcpListener() override {
+    for (const auto& acceptor : acceptors_) acceptor->drop();
+  }
+  void add(std::shared_ptr<TcpAcceptor> acceptor) {
+    const Address address = acceptor->address();
+    if (acceptors_.empty() || (is_loopback(address_) && !is_loopback(address))) address_ = address;
+    acceptors_.push_back(std::move(acceptor));
+  }
+  /// It is a loopback address only if all are.
   Address address() const override { return address_; }
 
  private:
-  const std::shared_ptr<TcpAcceptor> acceptor_;
-  const Address address_;
+  std::vector<std::shared_ptr<TcpAcceptor>> acceptors_;
+  Address address_;
 };
 
 /// Removes the file of a Unix socket that nobody listens on any more.
@@ -160,16 +169,52 @@ Result<std::vector<SocketAddress>> addresses_of(const Address& address) {
   return found;
 }
 
-Result<std::unique_ptr<Listener>> accept_from(const std::shared_ptr<AsioLoop>& loop, Descriptor fd,
-                                              AcceptEvents events) {
-  Tcp::acceptor acceptor(loop->io());
-  ErrorCode refused;
-  acceptor.assign(Tcp::v4(), fd.get(), refused);  // the protocol would only matter for a new socket
-  if (refused) return fail(socket_error("listening", refused.value()));
-  fd.release();
-  auto listening = std::make_shared<TcpAcceptor>(loop, std::move(acceptor), std::move(events));
-  listening->wait();
-  return std::make_unique<TcpListener>(std::move(listening));
+in_port_t& port_of(SocketAddress& address) {
+  return address.family() == AF_INET6 ? reinterpret_cast<sockaddr_in6&>(address.storage).sin6_port
+                                      : reinterpret_cast<sockaddr_in&>(address.storage).sin_port;
+}
+
+/// Binds all addresses that this machine has. If it left one to another process, both would answer to the name. Returns 0 or
+/// an errno.
+int bind_all(const Address& name, std::vector<SocketAddress> addresses, std::vector<Descriptor>& bound) {
+  int error = 0;
+  SocketAddress first;
+  for (SocketAddress& at : addresses) {
+    if (!bound.empty()) {
+      // A member without a secret may listen at "localhost", which must not open it to other machines.
+      if (is_loopback(name) && !is_loopback(to_address(at))) continue;
+      port_of(at) = port_of(first);
+    }
+    Descriptor fd(bind_and_listen(at));
+    if (fd.get() < 0) {
+      error = errno;
+      const bool is_not_ours = error == EADDRNOTAVAIL || error == EAFNOSUPPORT || error == EINVAL;
+      if (!is_not_ours) return error;
+      continue;
+    }
+    first.size = sizeof first.storage;
+    if (::getsockname(fd.get(), first.get(), &first.size) != 0) return errno;
+    bound.push_back(std::move(fd));
+    const Address numeric = to_address(at);
+    if (host_of(numeric) == "0.0.0.0" || host_of(numeric) == "[::]") break;  // the others would conflict with it
+  }
+  return bound.empty() ? error : 0;
+}
+
+Result<std::unique_ptr<Listener>> accept_from(const std::shared_ptr<AsioLoop>& loop, std::vector<Descriptor> bound,
+                                              const AcceptEvents& events) {
+  auto listener = std::make_unique<TcpListener>();
+  for (Descriptor& fd : bound) {
+    Tcp::acceptor acceptor(loop->io());
+    ErrorCode refused;
+    acceptor.assign(Tcp::v4(), fd.get(), refused);  // the protocol would only matter for a new socket
+    if (refused) return fail(socket_error("listening", refused.value()));
+    fd.release();
+    auto listening = std::make_shared<TcpAcceptor>(loop, std::move(acceptor), events);
+    listening->wait();
+    listener->add(std::move(listening));
+  }
+  return listener;
 }
 
 /// Uses a listening socket of the application, which keeps its own descriptor.
@@ -186,7 +231,9 @@ Result<std::unique_ptr<Listener>> take_over(const std::shared_ptr<AsioLoop>& loo
   }
   Descriptor fd(::fcntl(theirs, F_DUPFD_CLOEXEC, 0));
   if (fd.get() < 0 || ::fcntl(fd.get(), F_SETFL, O_NONBLOCK) != 0) return fail(socket_error("listening", errno));
-  return accept_from(loop, std::move(fd), std::move(events));
+  std::vector<Descriptor> bound;
+  bound.push_back(std::move(fd));
+  return accept_from(loop, std::move(bound), events);
 }
 
 }  // namespace
@@ -197,13 +244,13 @@ Result<std::unique_ptr<Listener>> listen_tcp(const std::shared_ptr<AsioLoop>& lo
   if (address.starts_with(descriptor_prefix)) return take_over(loop, address, std::move(events));
   const auto addresses = addresses_of(address);
   if (!addresses) return fail(addresses.error());
-  int error = 0;
-  for (const SocketAddress& at : *addresses) {
-    Descriptor fd(bind_and_listen(at));
-    if (fd.get() >= 0) return accept_from(loop, std::move(fd), std::move(events));
-    error = errno;
+  // With port 0, the system chooses a port for the first address. It may be in use at another one.
+  for (int choices = address.ends_with(":0") ? port_choices_max : 1;;) {
+    std::vector<Descriptor> bound;
+    const int error = bind_all(address, *addresses, bound);
+    if (error == 0) return accept_from(loop, std::move(bound), events);
+    if (error != EADDRINUSE || --choices == 0) return fail(listen_error(address, error));
   }
-  return fail(listen_error(address, error));
 }
 
 }  // namespace flotilla::net

@@ -1,1 +1,1 @@
-net_sources += files('address.cpp', 'frame.cpp', 'hello.cpp')
+net_sources += files('address.cpp', 'frame.cpp', 'hello.cpp', 'known_hosts.cpp')

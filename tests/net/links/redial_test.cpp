@@ -97,6 +97,35 @@ TEST_CASE("a link connects immediately when a member that was away for long is h
   CHECK(far.ups.size() == 1);
 }
 
+TEST_CASE("a link connects over a long distance, however often it is told to dial soon") {
+  // Each dial begins 600 ms late.
+  struct Distant final : Transport {
+    explicit Distant(Host& the_host) : host(the_host) {}
+    Result<std::unique_ptr<Listener>> listen(const Address& address, AcceptEvents events) override {
+      return host.transport.listen(address, std::move(events));
+    }
+    std::shared_ptr<void> dial(const Address& address, Duration timeout, DialDone done) override {
+      const auto handle = std::make_shared<std::shared_ptr<void>>();
+      host.loop.after(600ms, [this, weak = std::weak_ptr(handle), address, timeout, done] {
+        if (const auto wanted = weak.lock()) *wanted = host.transport.dial(address, timeout, done);
+      });
+      return handle;
+    }
+    Host& host;
+  };
+  World world;
+  Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
+  Distant distant(world.near);
+  Link link(world.near.loop, distant, {.address = "far:1", .local = hello_of(1)},
+            {.up = [](const Hello&) {}, .frame = [](ReceivedFrame) {}, .down = [](const Error&) {}});
+  for (int i = 0; i < 20; ++i) {
+    link.dial_soon();
+    world.scheduler.run_for(100ms);
+  }
+  CHECK(link.up());
+  CHECK(far.ups.size() == 1);
+}
+
 TEST_CASE("a dial that has waited through a network failure starts again when the member is heard of") {
   World world;
   Listening far(world.network, world.scheduler, "far", {.local = hello_of(2)});
