@@ -225,6 +225,10 @@ def compare(options):
                     print(f'  {error}', file=sys.stderr)
     results = {key: systems for key, systems in results.items() if systems}
     report(results, options)
+    if 3 in options.members and not options.rows and (not options.systems or 'flotilla' in options.systems):
+        print(flush=True)
+        distance = [os.path.join(options.bin, 'distance'), str(options.seconds)]
+        failures += subprocess.run(distance, env={**os.environ, 'TMPDIR': options.directory}).returncode != 0
     if options.plot:
         plot(results, options.plot)
     studies.save(options, [{'members': members, 'row': key, 'system': name, 'runs': figures}

@@ -1,5 +1,6 @@
 bench_restart = executable('restart', 'restart.cpp', dependencies: standard_dep)
 bench_checkpoints = executable('checkpoints', 'checkpoints.cpp', dependencies: standard_dep)
+executable('distance', 'distance.cpp', dependencies: standard_dep)
 executable('timers', 'timers.cpp', dependencies: standard_dep)
 executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 

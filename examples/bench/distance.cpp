@@ -1,0 +1,139 @@
+// What a durable write costs one caller of three members that are far apart.
+//
+//   distance [SECONDS per row]
+//
+// A write needs one round trip and one sync at least. Both are measured in the same run: the round trip over the same kind of
+// delayed connection that the members use, and the sync on their disk, which TMPDIR selects.
+#include <algorithm>
+#include <chrono>
+#include <cstdlib>
+#include <exception>
+#include <filesystem>
+#include <stdexcept>
+#include <string>
+#include <thread>
+#include <vector>
+
+#include <fcntl.h>
+#include <fmt/format.h>
+
+#include <flotilla/flotilla.hpp>
+#include <flotilla/standard.hpp>
+#include "delay_line.hpp"
+#include "measure.hpp"
+
+namespace {
+
+using namespace std::chrono_literals;
+using namespace flotilla;
+using namespace flotilla::bench;
+using std::chrono::milliseconds;
+using std::chrono::nanoseconds;
+
+void require(bool holds, const char* what) {
+  if (!holds) throw std::runtime_error(what);
+}
+
+template <class Step>
+nanoseconds median_of(int count, const Step& step) {
+  Latencies all;
+  for (int i = 0; i < count; ++i) {
+    const Clock::time_point begin = Clock::now();
+    step();
+    all.push_back(Clock::now() - begin);
+  }
+  std::sort(all.begin(), all.end());
+  return percentile(all, 0.5);
+}
+
+nanoseconds measure_round_trip(const Dial& dial) {
+  constexpr Tag tag = 0x80;
+  StreamMux mux = StreamMux::open({.listen = "127.0.0.1:0", .dial = dial}).value();
+  StreamListener listener = mux.listen(tag).value();
+  Stream near = mux.dial(mux.address(), tag).value();
+  Stream far = listener.accept().value();
+  return median_of(15, [&] {
+    require(near.write("x") && far.read(1) && far.write("x") && near.read(1), "the delayed connection broke");
+  });
+}
+
+/// Overwrites a block, as the log does.
+nanoseconds measure_sync(const std::filesystem::path& path) {
+  const int file = ::open(path.c_str(), O_CREAT | O_WRONLY | O_CLOEXEC, 0600);
+  const std::string block(4096, 'x');
+  const nanoseconds time = median_of(51, [&] {
+    require(::pwrite(file, block.data(), block.size(), 0) > 0 && ::fdatasync(file) == 0, "cannot sync a file");
+  });
+  ::close(file);
+  return time;
+}
+
+std::vector<DB> form_cluster(const std::filesystem::path& directory, const Dial& dial) {
+  std::vector<DB> members;
+  for (int i = 0; i < 3; ++i) {
+    Options options;
+    options.data_dir = directory / std::to_string(i);
+    options.listen = "127.0.0.1:0";
+    options.dial = dial;
+    options.bootstrap = i == 0;
+    if (i > 0) options.join = {members.front().status().listen};
+    members.push_back(DB::open(options, standard_commands()).value());
+  }
+  const auto is_formed = [](const DB& db) {
+    const Status status = db.status();
+    return status.leader && status.next_members.empty() &&
+           std::ranges::count(status.members, true, &MemberInfo::voter) == 3;
+  };
+  for (const auto end = Clock::now() + 60s; !std::ranges::all_of(members, is_formed);
+       std::this_thread::sleep_for(10ms)) {
+    require(Clock::now() < end, "the members did not form a cluster");
+  }
+  return members;
+}
+
+void measure(const std::filesystem::path& directory, milliseconds distance, milliseconds time) {
+  const Dial dial = [distance](const Address& address) { return dial_far(address, distance); };
+  std::filesystem::create_directory(directory);
+  std::vector<DB> members = form_cluster(directory, dial);
+  const auto leader = std::ranges::find_if(members, &DB::is_leader);
+  require(leader != members.end(), "the cluster has lost its leader");
+  const auto in_ms = [](nanoseconds duration) { return microseconds(duration) / 1000; };
+  const double round_trip = in_ms(measure_round_trip(dial));
+  const double sync = in_ms(measure_sync(directory / "sync"));
+  const Latencies puts = call(*leader, 1, std::string(100, 'v'), time).value();
+  const double median = in_ms(percentile(puts, 0.5));
+  fmt::print("{:>8}{:>12.2f}{:>8.2f}{:>8}{:>10.2f}{:>10.2f}{:>8.2f}\n", distance.count(), round_trip, sync, puts.size(),
+             median, in_ms(percentile(puts, 0.99)), median / (round_trip + sync));
+}
+
+}  // namespace
+
+int main(int count, char** words) {
+  char* end = nullptr;
+  const double seconds = count > 1 ? std::strtod(words[1], &end) : 5;
+  if (count > 2 || (end != nullptr && *end != '\0') || !(seconds >= 0.1 && seconds <= 3600)) {
+    fmt::print(stderr, "usage: distance [SECONDS per row, 0.1 to 3600]\n");
+    return 2;
+  }
+  std::string directory = std::filesystem::temp_directory_path() / "flotilla-distance-XXXXXX";
+  if (::mkdtemp(directory.data()) == nullptr) {
+    fmt::print(stderr, "distance: cannot create {}\n", directory);
+    return 1;
+  }
+  int code = 0;
+  try {
+    fmt::print(
+        "3 members far apart, 1 caller of the leader, put. Times: milliseconds. Ratio: p50 / (round trip + sync).\n");
+    fmt::print("{:>8}{:>12}{:>8}{:>8}{:>10}{:>10}{:>8}\n", "delay", "round trip", "sync", "puts", "p50", "p99",
+               "ratio");
+    for (const milliseconds distance : {20ms, 80ms}) {
+      measure(std::filesystem::path(directory) / std::to_string(distance.count()), distance,
+              milliseconds(static_cast<std::int64_t>(seconds * 1000)));
+    }
+  } catch (const std::exception& thrown) {
+    fmt::print(stderr, "distance: {}\n", thrown.what());
+    code = 1;
+  }
+  std::filesystem::remove_all(directory);
+  return code;
+}
