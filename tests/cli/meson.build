@@ -7,6 +7,7 @@ test('cli_text', executable('test_cli_text', 'quorum_test.cpp', 'text_test.cpp',
   include_directories: lib_include, dependencies: [db_dep, test_dep]), suite: 'unit')
 test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
+test('cli_cluster', find_program('cluster_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
 # Sanitizers need more address space than these tests allow.
 other_lmdb = shared_module('other_lmdb', 'other_lmdb.cpp', build_by_default: false,
