@@ -11,10 +11,10 @@
 
 #include <fmt/format.h>
 
+#include "base/output.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/serve/config_file.hpp"
-#include "cli/serve/member_output.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/redis.hpp"

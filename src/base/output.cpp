@@ -1,4 +1,4 @@
-#include "cli/serve/member_output.hpp"
+#include "base/output.hpp"
 
 #include <unistd.h>
 
@@ -13,7 +13,7 @@
 
 #include "base/detached.hpp"
 
-namespace flotilla::cli {
+namespace flotilla {
 namespace {
 
 constexpr std::size_t waiting_bytes_max = 1u << 20;
@@ -88,4 +88,4 @@ void finish_printing(std::FILE* to) {
   Output::of(to).finish();
 }
 
-}  // namespace flotilla::cli
+}  // namespace flotilla

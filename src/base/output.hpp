@@ -4,7 +4,7 @@
 #include <cstdio>
 #include <string_view>
 
-namespace flotilla::cli {
+namespace flotilla {
 
 /// Lets another thread write `text` to stdout or stderr, and waits for that unless it takes long. Drops it if too much is waiting. Thread: any.
 void print_without_blocking(std::FILE* to, std::string_view text);
@@ -12,4 +12,4 @@ void print_without_blocking(std::FILE* to, std::string_view text);
 void finish_printing();
 void finish_printing(std::FILE* to);
 
-}  // namespace flotilla::cli
+}  // namespace flotilla
