@@ -152,6 +152,18 @@ void Leadership::sweep() {
   parts_.driver.schedule();
 }
 
+/// While the log's time is ahead, no clock shows it. Followers, clients and the next leader know it only from the newest
+/// entry, so that one must not get old.
+void Leadership::record_time() {
+  constexpr std::chrono::microseconds interval = std::chrono::seconds(1);
+  raft::Core& core = parts_.driver.core();
+  if (parts_.timekeeper.ahead() <= interval || core.commit_index() != core.last_index()) return;
+  const std::uint64_t now = parts_.timekeeper.log_time();
+  if (now < core.last_time() + static_cast<std::uint64_t>(interval.count()) || parts_.space.shortage().disk) return;
+  static_cast<void>(core.propose(raft::EntryType::noop, {}, now));
+  parts_.driver.schedule();
+}
+
 void Leadership::tick() {
   FLOTILLA_ASSERT_ON(parts_.loop);
   raft::Core& core = parts_.driver.core();
@@ -162,6 +174,7 @@ void Leadership::tick() {
     static_cast<void>(core.propose_configuration(std::move(*wanted), parts_.timekeeper.log_time()));
   }
   sweep();
+  record_time();
   if (silent_voters_.update(core, tick_interval(options_), parts_.timekeeper.wall_clock())) {
     log_line(options_.log_sink, LogLevel::warning, "{}", silent_voters_.description());
   }

@@ -67,6 +67,7 @@ class Leadership {
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
   void update_command_sets();
   void sweep();
+  void record_time();
   Index probe_voters();
 
   const Parts parts_;
