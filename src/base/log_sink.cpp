@@ -2,6 +2,7 @@
 
 #include <cstdio>
 
+#include "base/output.hpp"
 #include "base/printable.hpp"
 
 namespace flotilla {
@@ -11,7 +12,7 @@ LogSink log_sink_or_default(LogSink sink) {
   return [](LogLevel level, std::string_view line) {
     if (level < LogLevel::warning) return;
     const std::string text = fmt::format("flotilla: {}: {}\n", level == LogLevel::error ? "error" : "warning", line);
-    std::fputs(text.c_str(), stderr);  // fmt::print() would throw if standard error is closed or full
+    print_without_blocking(stderr, text);
   };
 }
 
