@@ -67,21 +67,9 @@ spec:
         fsGroup: 7481
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
-      initContainers:
-        # Kubernetes lets the group read a Secret, and a member refuses such a file. So it gets a private copy.
-        - name: secret
-          image: &image registry.example/flotilla
-          command: [install, -m, "600", /given/cluster, /given/token, /secret]
-          securityContext: &restricted
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
-          volumeMounts:
-            - {name: given, mountPath: /given}
-            - {name: secret, mountPath: /secret}
       containers:
         - name: flotilla
-          image: *image
+          image: registry.example/flotilla
           # The image runs `flotilla serve /data/member` with these options.
           args:
             - --listen=0.0.0.0:7481
@@ -100,13 +88,15 @@ spec:
             periodSeconds: 5
           resources:
             requests: {cpu: 500m, memory: 512Mi}
-          securityContext: *restricted
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
           volumeMounts:
             - {name: data, mountPath: /data}
             - {name: secret, mountPath: /secret, readOnly: true}
       volumes:
-        - {name: given, secret: {secretName: flotilla}}
-        - {name: secret, emptyDir: {medium: Memory}}
+        - {name: secret, secret: {secretName: flotilla, defaultMode: 0440}}
   volumeClaimTemplates:
     - metadata:
         name: data

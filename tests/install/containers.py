@@ -151,21 +151,20 @@ def kubernetes():
     # Without these, the members would wait for each other forever.
     assert spec["podManagementPolicy"] == "Parallel"
     assert objects["Service", spec["serviceName"]]["publishNotReadyAddresses"]
-    (first,), (main,) = spec["template"]["spec"]["initContainers"], spec["template"]["spec"]["containers"]
+    (main,), (volume,) = spec["template"]["spec"]["containers"], spec["template"]["spec"]["volumes"]
     given = work / "given"
     given.mkdir()
     for name in "cluster", "token":
         run("flotilla", "secret", given / name)
-        (given / name).chmod(0o644)
+        (given / name).chmod(volume["secret"]["defaultMode"])
 
     members = []
     for pod in [f"flotilla-{number}" for number in range(spec["replicas"])]:
         def container(description):
-            volumes = {mount["mountPath"]: given if mount["name"] == "given" else work / pod / mount["name"]
+            volumes = {mount["mountPath"]: given if mount["name"] == volume["name"] else work / pod / mount["name"]
                        for mount in description["volumeMounts"]}
             return Container(volumes, {one["name"]: one.get("value", pod) for one in description.get("env", [])})
 
-        container(first).run(*first["command"])
         member = container(main)
         words = [re.sub(r"\$\((\w+)\)", lambda name: member.variables[name[1]], word) for word in main["args"]]
         member.serve(f"{pod}.{spec['serviceName']}", entrypoint + words)

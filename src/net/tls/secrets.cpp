@@ -17,6 +17,7 @@
 #include <openssl/rand.h>
 
 #include "base/assert.hpp"
+#include "base/file_access.hpp"
 #include "base/log_sink.hpp"
 #include "flotilla/thread.hpp"
 #include "net/tls/tls_connection.hpp"
@@ -62,6 +63,7 @@ std::string name_of(const std::string& key) {
 /// Reading a pipe or a device might never end.
 Result<void> check_small_file(const std::filesystem::path& path) {
   constexpr std::uintmax_t bytes_max = 1u << 20;
+  if (const std::string why = why_unreadable(path); !why.empty()) return fail(Errc::invalid_argument, why);
   std::error_code error;
   const bool small =
       std::filesystem::is_regular_file(path, error) && std::filesystem::file_size(path, error) <= bytes_max;
@@ -70,16 +72,10 @@ Result<void> check_small_file(const std::filesystem::path& path) {
   return {};
 }
 
-/// Reads a file that nobody but its owner may read.
+/// Reads a file that must be secret.
 Result<std::string> read_private(const std::filesystem::path& path) {
   if (const auto small = check_small_file(path); !small) return fail(small.error());
-  std::error_code error;
-  const auto permissions = std::filesystem::status(path, error).permissions();
-  if (error) return fail(Errc::invalid_argument, error.message());
-  constexpr auto others = std::filesystem::perms::group_all | std::filesystem::perms::others_all;
-  if ((permissions & others) != std::filesystem::perms::none) {
-    return fail(Errc::invalid_argument, "other users may read or change it, so it is not secret (chmod 600)");
-  }
+  if (const std::string why = why_exposed(path); !why.empty()) return fail(Errc::invalid_argument, why);
   std::ifstream in(path, std::ios::binary);
   std::string text;
   for (char letter = 0; in.get(letter);) text += letter;  // an istreambuf_iterator would throw after a failed read

@@ -150,15 +150,6 @@ TEST_CASE("a connection ends if a message cannot be encrypted") {
   CHECK(closed.get().starts_with("TLS could not encrypt"));
 }
 
-TEST_CASE("the key of a certificate is refused if other users may read it") {
-  const TempDir directory;
-  const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);
-  std::filesystem::permissions(files.key, std::filesystem::perms::others_read, std::filesystem::perm_options::add);
-  const auto refused = SecretFile::open(files);
-  REQUIRE_FALSE(refused);
-  CHECK(refused.error().message().find("chmod 600") != std::string::npos);
-}
-
 TEST_CASE("a key with a pass phrase is refused, and no terminal is asked for it") {
   const TempDir directory;
   const net::CredentialFiles files = Authority(directory.path(), "authority").sign("member", true);

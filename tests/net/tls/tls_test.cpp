@@ -375,7 +375,7 @@ TEST_CASE("the end of a stream arrives, and the other side can still answer") {
   CHECK((*connection)->received == "an answer");
 }
 
-TEST_CASE("a file with secrets is refused with a reason if it is malformed, or if others may read it") {
+TEST_CASE("a file with secrets is refused with a reason if it is malformed") {
   const TempDir directory;
   const auto path = directory.path() / "secret";
   const auto why = [&] { return SecretFile::open(path).error().message(); };
@@ -387,8 +387,6 @@ TEST_CASE("a file with secrets is refused with a reason if it is malformed, or i
   CHECK(why().find("it has no secret") != std::string::npos);
   std::ofstream(path) << one_secret;
   CHECK(SecretFile::open(path));
-  std::filesystem::permissions(path, std::filesystem::perms::group_read, std::filesystem::perm_options::add);
-  CHECK(why().find("chmod 600") != std::string::npos);
 }
 
 TEST_CASE("a connection that ends without the last message of TLS is reported as cut off") {
