@@ -10,6 +10,7 @@
 
 #include <fmt/format.h>
 
+#include "base/file_access.hpp"
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
@@ -160,6 +161,8 @@ int refuse(const Error& error) {
 }
 
 Result<std::string> read_small_file(const std::string& path) {
+  // Such a path is no secret that was given instead of a file, so the error may show it.
+  if (const std::string why = why_unreadable(path); !why.empty()) return fail(Errc::io_error, why);
   std::ifstream file(path);
   std::string text((1u << 20) + 1, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));

@@ -8,7 +8,9 @@ import resource
 import signal
 import socket
 import subprocess
+import pathlib
 import sys
+import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -43,14 +45,18 @@ class Usage(ProgramCase):
             self.assertIn('the secret of the cluster', self.refusal('serve', self.files / 'data', '--secret', secret, option, copy,
                                                                     '--listen', '0.0.0.0:1'))
 
-    def test_serve_warns_if_all_users_can_read_a_token(self):
-        for name, mode in ('token', 0o644), ('password', 0o640):
-            (self.files / name).write_text('sesame')
-            (self.files / name).chmod(mode)
-        printed = self.refusal('serve', self.files / 'data', '--http-token', self.files / 'token',
-                               '--redis-password', self.files / 'password', '--listen', '0.0.0.0:1')
-        self.assertIn(f'chmod o-rw {self.files / "token"}', printed)
+    def test_serve_warns_of_a_token_and_refuses_a_secret_or_key_that_all_users_can_read(self):
+        public = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(dir='/tmp')))
+        public.chmod(0o755)
+        for name, mode in ('token', 0o644), ('password', 0o600):
+            (public / name).write_text('sesame')
+            (public / name).chmod(mode)
+        printed = self.refusal('serve', self.files / 'data', '--http-token', public / 'token',
+                               '--redis-password', public / 'password', '--listen', '0.0.0.0:1')
+        self.assertIn(f'chmod 600 {public / "token"}', printed)
         self.assertEqual(printed.count('chmod'), 1)
+        for options in ['--secret', public / 'token'], ['--certificate', public / 'token', '--key', public / 'token']:
+            self.assertIn('other users may read it', self.refusal('serve', self.files / 'data', *options))
 
     def test_a_member_without_credentials_says_that_a_client_wants_tls(self):
         member = self.member('data')

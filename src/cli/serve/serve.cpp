@@ -7,10 +7,10 @@
 #include <vector>
 
 #include <sys/resource.h>
-#include <sys/stat.h>
 
 #include <fmt/format.h>
 
+#include "base/file_access.hpp"
 #include "base/output.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
@@ -198,11 +198,8 @@ Result<std::string> read_client_secret(const ServeWords& words, const std::strin
                             "Make a separate {}, for example with `flotilla secret FILE`",
                             path, kind));
   }
-  struct stat file {};
-  if (::stat(path.c_str(), &file) == 0 && (file.st_mode & (S_IROTH | S_IWOTH)) != 0) {
-    log_to_stderr(LogLevel::warning,
-                  fmt::format("other users may read or change the {}. To prevent that: chmod o-rw {}", kind, path));
-  }
+  if (const std::string why = why_exposed(path); !why.empty())
+    log_to_stderr(LogLevel::warning, fmt::format("the {} in {} is not secret: {}", kind, path, why));
   return secret;
 }
 
