@@ -13,17 +13,24 @@
 
 #include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
+#include "datadir/lock_holder.hpp"
+#include "files/ownership.hpp"
 #include "state/checkpoints/directory.hpp"
 
 namespace flotilla::datadir {
 namespace {
 
-Error in_use(const std::filesystem::path& data_dir) {
-  const pid_t holder = DirectoryLock::holder(data_dir);
-  const bool ours = holder == ::getpid();
-  std::string user = "another process";  // if data/LOCK was deleted
-  if (holder != 0) user = ours ? "another DB of this process" : fmt::format("process {}", holder);
-  return {Errc::in_use, fmt::format("{} is in use by {}; nothing was changed", data_dir.string(), user)};
+static_assert(lock_name == files::lock_file_name);
+
+/// Explains the errno of a lock that was refused.
+Error not_locked(const std::filesystem::path& data_dir) {
+  if (const int reason = errno; reason != EWOULDBLOCK) {
+    return {Errc::io_error,
+            fmt::format("{} cannot be locked: {}. Nothing was changed. Use a file system that has locks",
+                        data_dir.string(), std::generic_category().message(reason))};
+  }
+  return {Errc::in_use,
+          fmt::format("{} is in use by {}; nothing was changed", data_dir.string(), describe_holder(data_dir))};
 }
 
 std::vector<std::filesystem::path> paths_in(const std::filesystem::path& directory) {
@@ -97,7 +104,7 @@ Result<DirectoryLock> DirectoryLock::share(const std::filesystem::path& data_dir
   if (auto real = check_not_linked(data_dir); !real) return fail(real.error());
   files::FileSystem& files = files::posix_file_system();
   auto lock = open(files, data_dir, files.open(lock_path(data_dir), files::FileSystem::Mode::read));
-  if (lock && !lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
+  if (lock && !lock->try_lock(LOCK_SH)) return fail(not_locked(data_dir));
   return lock;
 }
 
@@ -107,14 +114,11 @@ Result<DirectoryLock> DirectoryLock::take(const std::filesystem::path& data_dir,
   if (!lock) return lock;
   if (!lock->try_lock(LOCK_EX)) {
     // A member takes an exclusive lock. Tools that only examine the directory share theirs.
-    if (!lock->try_lock(LOCK_SH)) return fail(in_use(data_dir));
+    if (!lock->try_lock(LOCK_SH)) return fail(not_locked(data_dir));
     return fail(Errc::in_use, fmt::format("`flotilla doctor` is examining {}. Start the member again when it has ended",
                                           data_dir.string()));
   }
-  // The line end separates the number from the remaining digits of a longer one that was there before.
-  if (auto written = lock->file_->write_at(0, std::to_string(::getpid()) + "\n"); !written) {
-    return fail(written.error());
-  }
+  if (auto written = lock->file_->write_at(0, holder_lines()); !written) return fail(written.error());
   return lock;
 }
 

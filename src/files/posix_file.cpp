@@ -18,12 +18,15 @@
 #include "base/assert.hpp"
 #include "base/shortage.hpp"
 #include "files/file.hpp"
+#include "files/ownership.hpp"
 
 namespace flotilla::files {
 namespace {
 
 Error failure(Errc code, std::string_view call, const std::string& path, int number) {
-  return Error(code, fmt::format("{} {}: {}", call, path, std::generic_category().message(number)));
+  const std::string why = number == EACCES ? why_denied(path) : "";
+  return Error(code, fmt::format("{} {}: {}{}{}", call, path, std::generic_category().message(number),
+                                 why.empty() ? "" : ". ", why));
 }
 
 Error failure(std::string_view call, const std::string& path, int number) {
@@ -164,6 +167,7 @@ class PosixFileSystem final : public FileSystem {
     }
     if (descriptor < 0) return fail(failure("open", path, errno));
     auto file = std::make_unique<PosixFile>(descriptor, path, mode == Mode::directory, mode == Mode::read_once);
+    if (mode == Mode::create) give_to_owner(path);
     struct stat found {};
     if (mode == Mode::read && ::fstat(descriptor, &found) == 0 && !S_ISREG(found.st_mode)) {
       return fail(Errc::invalid_argument, path + " is not a file");
@@ -192,7 +196,10 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Result<void> make_directory(const std::string& path) override {
-    if (::mkdir(path.c_str(), 0700) == 0) return {};
+    if (::mkdir(path.c_str(), 0700) == 0) {
+      give_to_owner(path);
+      return {};
+    }
     const int reason = errno;
     struct stat status;
     if (reason == EEXIST && ::stat(path.c_str(), &status) == 0 && S_ISDIR(status.st_mode)) return {};
@@ -201,6 +208,7 @@ class PosixFileSystem final : public FileSystem {
 
   Result<void> make_link(const std::string& target, const std::string& path) override {
     if (::symlink(target.c_str(), path.c_str()) != 0) return fail(failure("symlink", path, errno));
+    give_to_owner(path);
     return {};
   }
 

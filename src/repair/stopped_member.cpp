@@ -1,11 +1,5 @@
 #include "repair/stopped_member.hpp"
 
-#include <sys/stat.h>
-#include <unistd.h>
-
-#include <cerrno>
-#include <system_error>
-
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
@@ -17,18 +11,6 @@
 #include "state/values/payload.hpp"
 
 namespace flotilla::repair {
-namespace {
-
-/// The member could not read a file that root has made for it.
-Result<void> give_to_owner(const std::filesystem::path& data_dir, const std::string& path) {
-  struct stat directory {};
-  if (::stat(data_dir.c_str(), &directory) != 0 || ::geteuid() != 0 || directory.st_uid == 0) return {};
-  if (::lchown(path.c_str(), directory.st_uid, directory.st_gid) == 0) return {};
-  return fail(Errc::io_error, fmt::format("{} was written, but could not be given to the owner of its directory: {}",
-                                          path, std::generic_category().message(errno)));
-}
-
-}  // namespace
 
 Result<StoppedMember> StoppedMember::open(const std::filesystem::path& data_dir) {
   files::FileSystem& files = files::posix_file_system();
@@ -74,8 +56,7 @@ Result<void> StoppedMember::check(const state::EntryId& id) {
 
 Result<void> StoppedMember::skip(const state::EntryId& id) {
   skipped_.insert(id);
-  if (auto written = datadir::write_skipped(files::posix_file_system(), directory_, skipped_); !written) return written;
-  return give_to_owner(directory_, datadir::skipped_path(directory_));
+  return datadir::write_skipped(files::posix_file_system(), directory_, skipped_);
 }
 
 }  // namespace flotilla::repair

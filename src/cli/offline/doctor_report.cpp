@@ -7,6 +7,8 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "datadir/identity.hpp"
+#include "datadir/lock_holder.hpp"
+#include "files/ownership.hpp"
 #include "log/format.hpp"
 
 namespace flotilla::cli {
@@ -124,9 +126,11 @@ std::string doctor_text(const repair::Examination& found) {
   Lines lines;
   lines.add("directory", "{}", found.directory.string());
   if (found.live) {
-    lines.add("live", "process {} has the directory open; this shows the member at one moment, and nothing is verified",
-              found.holder);
+    lines.add("live", "{} has the directory open; this shows the member at one moment, and nothing is verified",
+              datadir::describe_holder(found.directory));
   }
+  if (const std::string foreign = found.identity ? files::find_foreign_file(found.directory) : ""; !foreign.empty())
+    lines.add("owner", "{}", foreign);
   if (found.identity) {
     lines.add("member id", "{}, incarnation {}", hex(found.identity->node_id), found.identity->incarnation);
     lines.add("cluster id", "{}", found.identity->cluster_id ? hex(found.identity->cluster_id) : "none yet");

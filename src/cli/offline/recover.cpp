@@ -1,6 +1,5 @@
 #include "repair/recover.hpp"
 
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -13,6 +12,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/plan.hpp"
+#include "files/ownership.hpp"
 #include "flotilla/stream.hpp"
 #include "repair/doctor.hpp"
 #include "repair/salvage.hpp"
@@ -266,10 +266,7 @@ int run_recover(const RecoverWords& words) {
   }
   if (auto done = repair::recover(surroundings(), survivors, *chosen); !done) return refuse(done.error());
   print(stdout, fmt::format("Done. Start the member of {} first.\n{}", directory, others_join));
-  if (struct stat info{}; ::stat(directory.c_str(), &info) == 0 && info.st_uid != ::geteuid()) {
-    print(stdout, fmt::format("Before that, give the new files to the owner of the directory: chown -R {}:{} {}/.\n",
-                              info.st_uid, info.st_gid, directory));
-  }
+  if (const std::string foreign = files::find_foreign_file(directory); !foreign.empty()) print(stdout, foreign + "\n");
   return Exit::done;
 }
 

@@ -6,6 +6,8 @@
 
 #include <fmt/format.h>
 
+#include "files/ownership.hpp"
+
 #include "base/assert.hpp"
 #include "base/shortage.hpp"
 
@@ -66,6 +68,8 @@ Result<void> check_library() {
 int open(MDB_env* env, const std::filesystem::path& path, unsigned flags, mdb_mode_t mode) {
   int descriptor = -1;
   int code = mdb_env_open(env, path.c_str(), flags, mode);
+  // LMDB creates a missing lock file even for a reader.
+  if ((flags & (MDB_NOLOCK | MDB_NOSUBDIR)) == 0) files::give_to_owner(path / "lock.mdb");
   if (code == 0) code = mdb_env_get_fd(env, &descriptor);
   if (code == 0 && ::fcntl(descriptor, F_SETFD, FD_CLOEXEC) != 0) code = errno;
   return code;
