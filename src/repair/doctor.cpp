@@ -238,7 +238,8 @@ class Examiner {
     const auto holder = state::lock_holder(database() / "lock.mdb");
     if (!holder) return problem("database", holder.error());
     if (*holder == 0) return;
-    then("waits 2 s for process {} to close the database, and fails if it does not", *holder);
+    then("waits 2 s for {} to close the database, and fails if it does not",
+         *holder > 0 ? fmt::format("process {}", *holder) : "a process of another container");
   }
 
   void look_at_content() {

@@ -13,6 +13,7 @@
 #include "datadir/directory_lock.hpp"
 #include "datadir/identity.hpp"
 #include "datadir/layout.hpp"
+#include "datadir/lock_holder.hpp"
 #include "flotilla/cause.hpp"
 #include "log/synced_position.hpp"
 #include "raft/quorum.hpp"
@@ -106,9 +107,8 @@ Result<void> check_survivor(const Examination& found, const std::vector<Examinat
   const bool has_others = survivors.size() > 1;
   const std::string directory = found.directory.string();
   if (found.live) {
-    return fail(Errc::in_use,
-                fmt::format("process {} runs the member of {}; nothing was changed. Stop all members first",
-                            found.holder, directory));
+    return fail(Errc::in_use, fmt::format("{} runs the member of {}; nothing was changed. Stop all members first",
+                                          datadir::describe_holder(found.directory), directory));
   }
   if (!is_usable(found)) {
     const Error& error = found.problems.front().error;
