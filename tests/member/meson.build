@@ -43,6 +43,10 @@ test('durability',
                 'storage/late_threads_test.cpp', '../services/links_test.cpp', 'leader/log_time_test.cpp', '../services/protocol_test.cpp', 'cluster/removal_test.cpp', '../services/secret_test.cpp', 'leader/timers_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),
      suite: 'unit', timeout: 120, priority: 1)
+test('time_ahead',
+     executable('test_time_ahead', 'leader/time_ahead_test.cpp', dependencies: [sim_member_dep, test_dep],
+                objects: simulator, include_directories: include_directories('..')),
+     suite: 'unit', timeout: 120, priority: 1)
 test('formation',
      executable('test_formation', 'cluster/formation_test.cpp', 'cluster/rolled_back_test.cpp',
                 objects: simulated_member, dependencies: [sim_member_dep, test_dep], include_directories: include_directories('..')),

@@ -9,6 +9,7 @@
 #include <fmt/format.h>
 
 #include "common/sha.hpp"
+#include "flotilla/applied_time.hpp"
 #include "redis/keyspace/messages.hpp"
 #include "redis/resp/limit.hpp"
 #include "redis/resp/text.hpp"
@@ -83,7 +84,10 @@ std::int64_t local_time() {
       .count();
 }
 
-Space::Space(const ReadTxn& txn, unsigned database) : read_(&txn), now_(local_time()) {
+Space::Space(const ReadTxn& txn, unsigned database)
+    : read_(&txn),
+      now_(std::max<std::int64_t>(
+          local_time(), flotilla::detail::applied_time(txn).time_since_epoch() / std::chrono::milliseconds(1))) {
   select(database);
 }
 

@@ -11,7 +11,8 @@ namespace {
 
 using Microseconds = std::chrono::microseconds;
 
-constexpr std::int64_t creep = 1000;
+/// The speed of the log's time while it is ahead, in tenths. Timers then take 11 % longer, and an hour is made up in ten.
+constexpr std::int64_t slow_tenths = 9;
 /// Clocks are adjusted all the time, so only a larger difference than this counts as a jump.
 constexpr Duration jump = std::chrono::seconds(1);
 /// The end of the year 2200.
@@ -26,9 +27,9 @@ Duration difference(std::uint64_t left, std::uint64_t right) {
 
 }  // namespace
 
-std::uint64_t LogClock::Reading::after(Duration now, std::int64_t slowness) const {
+std::uint64_t LogClock::Reading::after(Duration now, std::int64_t tenths) const {
   const Duration passed = std::max(now - at, Duration{});
-  return time + static_cast<std::uint64_t>(std::chrono::duration_cast<Microseconds>(passed / slowness).count());
+  return time + static_cast<std::uint64_t>(passed / Microseconds(1) * tenths / 10);
 }
 
 std::uint64_t LogClock::plausible(std::uint64_t time) {
@@ -75,7 +76,7 @@ void LogClock::follow(Duration now) {
 }
 
 std::uint64_t LogClock::time(Duration now) const {
-  return std::max(clock_.after(now), floor_.after(now, creep));
+  return std::max(clock_.after(now), floor_.after(now, slow_tenths));
 }
 
 Duration LogClock::ahead(Duration now) const {

@@ -1,6 +1,6 @@
 // The time that a leader writes into its entries. Commands see it as WriteTxn::time().
 //
-// The time of the log never decreases, so a time far in the future could never be taken back. One wrong clock must not
+// The time of the log never decreases, so only a restore can take back a time far in the future. One wrong clock must not
 // cause that:
 // - The members tell each other their clocks, and the median counts. If their number is even, either of the two
 //   clocks in the middle may be the right one. The log's time then runs on as long as it is between them. If it is behind
@@ -10,7 +10,8 @@
 //   is wrong for a short time.
 // - If the two clocks in the middle disagree when a term begins, the leader reads the clocks again as soon as a missing
 //   member arrives. That happens when members start one after another.
-// - While the log's time is ahead of the clocks, it advances at a thousandth of its normal speed until they catch up.
+// - While the log's time is ahead of the clocks, it advances at nine tenths of its normal speed until they catch up.
+//   Only the leader knows that time, so it appends an entry each second (Leadership::record_time()).
 //
 // A database with one member has only its own clock, and follows it whenever a term begins.
 #pragma once
@@ -60,7 +61,7 @@ class LogClock {
   struct Reading {
     std::uint64_t time = 0;
     Duration at{};
-    std::uint64_t after(Duration now, std::int64_t slowness = 1) const;
+    std::uint64_t after(Duration now, std::int64_t tenths = 10) const;
   };
   /// Returns the median that is closest to `preferred`.
   std::uint64_t clocks(Duration now, std::uint64_t preferred = 0) const;

@@ -90,8 +90,9 @@ bool Timekeeper::tick() {
   if (const Duration ahead = clock_.ahead(now); begins(time_is_ahead_, ahead)) {
     log_line(log_sink_, LogLevel::warning,
              "the time that commands see is {} s ahead of the members' clocks, because a clock was wrong before. It "
-             "advances at a thousandth of its normal speed until the clocks have caught up",
-             ahead / std::chrono::seconds(1));
+             "advances at nine tenths of its normal speed until the clocks have caught up, in {} s. To set it back "
+             "at once, see docs/disasters.md#clocks-were-wrong",
+             ahead / std::chrono::seconds(1), 10 * (ahead / std::chrono::seconds(1)));
   }
   return true;
 }

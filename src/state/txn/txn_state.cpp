@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "flotilla/applied_time.hpp"
 #include "state/lmdb/page.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
@@ -128,8 +129,18 @@ DigestAt ReadTxnState::applied() {
     state::AppliedRow row;
     const state::StoredRow stored{state::applied_key, get(reserved_, state::applied_key).value_or("")};
     if (stored.is_intact() && state::decode_applied(stored.value(), row)) applied_ = DigestAt{row.index, row.digest};
+    applied_time_ = applied_ ? row.time : 0;
   }
   return applied_.value_or(DigestAt());
+}
+
+std::uint64_t ReadTxnState::applied_time() {
+  applied();
+  return applied_time_;
+}
+
+LogTime applied_time(const ReadTxn& txn) {
+  return LogTime(std::chrono::microseconds(ReadTxnState::of(txn).applied_time()));
 }
 
 void ReadTxnState::will_search(MDB_dbi dbi, std::string_view name) noexcept {

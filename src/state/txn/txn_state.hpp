@@ -119,6 +119,8 @@ class ReadTxnState final : public TxnState {
 
   /// The last log entry that the data includes.
   DigestAt applied();
+  /// The log time of that entry.
+  std::uint64_t applied_time();
 
   /// Lets find() search this table. `name` must stay valid until the transaction ends.
   void will_search(MDB_dbi dbi, std::string_view name) noexcept;
@@ -146,6 +148,7 @@ class ReadTxnState final : public TxnState {
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;
   std::optional<DigestAt> applied_;
+  std::uint64_t applied_time_ = 0;    ///< valid with applied_
   std::array<Searched, 8> searched_;  ///< by the handle's remainder; LMDB searches a table that has lost its place
   // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
   std::size_t stripe_ = 0;

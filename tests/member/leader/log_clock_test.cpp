@@ -101,17 +101,17 @@ TEST_CASE("if one of two clocks agrees with the log, a slow one does not stop it
   }
 }
 
-TEST_CASE("while the log is ahead of the clocks, its time advances at a thousandth of the normal speed") {
+TEST_CASE("while the log is ahead of the clocks, its time advances at nine tenths of the normal speed") {
   LogClock clock;
   clock.heard(self, today, 0s);
   clock.begin_term(today + 10 * second_us, 0s);
   CHECK(clock.time(0s) == today + 10 * second_us);
   CHECK(clock.ahead(0s) == 10s);
-  CHECK(clock.time(5s) == today + 10 * second_us + 5'000);
-  CHECK(clock.ahead(5s) == 5s + 5ms);
+  CHECK(clock.time(5s) == today + 10 * second_us + 4'500'000);
+  CHECK(clock.ahead(5s) == 9500ms);
   // By now the clock has caught up.
-  CHECK(clock.time(11s) == today + 11 * second_us);
-  CHECK(clock.ahead(11s) == 0s);
+  CHECK(clock.time(101s) == today + 101 * second_us);
+  CHECK(clock.ahead(101s) == 0s);
 }
 
 TEST_CASE("the log's time follows a jump of the clocks only if the jump lasts for a minute") {
@@ -138,13 +138,13 @@ TEST_CASE("when the clocks are set back, the log's time advances slowly and neve
   clock.heard(self, today, 0s);
   clock.begin_term(0, 0s);
   std::uint64_t before = clock.time(0s);
-  for (Duration now = 1s; now <= 300s; now += 1s) {
+  for (Duration now = 1s; now <= 1200s; now += 1s) {
     clock.heard(self, today - 100 * second_us + static_cast<std::uint64_t>(now / 1us), now);
     clock.follow(now);
     CHECK(clock.time(now) > before);
     before = clock.time(now);
   }
-  CHECK(clock.time(300s) == today + 200 * second_us);
+  CHECK(clock.time(1200s) == today + 1100 * second_us);
 }
 
 TEST_CASE("a leader that was paused does not follow its own wrong clock before it hears the others again") {
