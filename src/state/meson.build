@@ -1,4 +1,4 @@
-state_sources = files('store.cpp')
+state_sources = files('store.cpp', 'time_reset.cpp')
 foreach folder : ['values', 'lmdb', 'rows', 'copies', 'txn', 'apply', 'checkpoints']
   subdir(folder)
 endforeach

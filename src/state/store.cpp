@@ -22,6 +22,7 @@
 #include "state/lmdb/writes.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/timers.hpp"
+#include "state/txn/change_rows.hpp"
 #include "state/txn/databases.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/txn/txn_state.hpp"
@@ -76,20 +77,6 @@ Result<void> copy_open_file(const Environment& env, const std::filesystem::path&
     offset += bytes.size();
   }
   return env.check_nothing_lost().and_then([&] { return (*copy)->sync(); });
-}
-
-/// Changes rows of the reserved table in a transaction of their own. `write` returns LMDB's code.
-Result<void> change_rows(const Environment& env, std::string_view doing, const std::function<int(const Rows&)>& write) {
-  constexpr unsigned refusals_max = 8;
-  for (unsigned refusals = 0; refusals < refusals_max; ++refusals) {
-    auto txn = lmdb::Txn::begin_write(env.handle());
-    if (!txn) return fail(txn.error());
-    if (const int code = write(Rows(txn->get(), env.reserved())); code != 0) return fail(lmdb::error_of(code, doing));
-    const auto committed = commit_writes(*txn, env.reserved(), refusals);
-    if (!committed) return fail(committed.error());
-    if (*committed) return {};
-  }
-  return fail(lmdb::error_of(MDB_PAGE_FULL, doing));
 }
 
 /// Copies the newest transaction, without unused pages, to a new file.

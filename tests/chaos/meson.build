@@ -17,4 +17,6 @@ test('chaos_weakened', chaos, args: [meson.project_build_root(), '--weakened'], 
   timeout: 60, priority: 1)
 if not sanitized  # a sanitizer must be the first library of a process
   test('redis_wrong_clock', find_program('../redis/wrong_clock.py'), args: [flotilla_program, chaos_clock], suite: 'release', timeout: 120)
+  test('cli_time_ahead', find_program('../cli/time_ahead_test.py'), args: fatal_commands, depends: chaos_clock, suite: 'process',
+    env: {'PYTHONDONTWRITEBYTECODE': '1'}, timeout: 180)
 endif

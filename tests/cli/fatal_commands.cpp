@@ -45,5 +45,14 @@ int main(int count, char** words) {
     txn.schedule(txn.time(), "crash", {"first"});
     return txn.schedule(txn.time(), "crash", {"second"});
   });
+  // These two are harmless.
+  commands.add("remind_in_an_hour", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    const Bytes timer = txn.schedule(txn.time() + std::chrono::hours(1), "put", {"t", "reminded", "yes"});
+    return txn.table("t").put("timer", timer).map([] { return Bytes("started"); });
+  });
+  commands.add("forget_reminder", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
+    if (!txn.cancel(txn.table("t").get("timer").value_or(""))) return Bytes("too late");
+    return txn.table("t").put("cancelled", "yes").map([] { return Bytes("cancelled"); });
+  });
   return run_command_line(count, words, commands);
 }

@@ -1,1 +1,1 @@
-redis_sources += files('elements.cpp', 'messages.cpp', 'settings.cpp', 'space.cpp')
+redis_sources += files('elements.cpp', 'messages.cpp', 'settings.cpp', 'space.cpp', 'time_reset.cpp')

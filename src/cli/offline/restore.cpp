@@ -1,7 +1,12 @@
 #include "repair/restore.hpp"
 
+#include <chrono>
+
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/backup_cluster.hpp"
+#include "flotilla/redis_time.hpp"
+#include "repair/time_reset.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -15,18 +20,53 @@ Start that member with DIR as its data directory. Then start the others with emp
 
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
+--reset-time is for a cluster whose time is far ahead, because a clock was wrong. Use it on one machine only, whose
+clock is right. Request ids and Redis keys keep the time that they had left. Times that the application has stored
+do not change. See docs/disasters.md#clocks-were-wrong.
+
 Exit status: 0 restored; 1 refused or damaged, and nothing was restored; 64 wrong usage.)";
 
 struct RestoreWords {
   std::string file;
   std::string directory;
+  ClusterId cluster_id;
+  bool reset_time = false;
+  std::string timers;
 };
+
+int restore_at_present(const RestoreWords& words, const state::Backup& backup, std::chrono::microseconds ahead) {
+  const repair::TimeReset reset{.span = static_cast<std::uint64_t>(ahead.count()),
+                                .moves_timer = [&](std::string_view command) -> std::optional<bool> {
+                                  if (flotilla::detail::is_redis_timer(command)) return true;
+                                  return words.timers.empty() ? std::nullopt : std::optional(words.timers == "move");
+                                },
+                                .move_stored_times =
+                                    [ahead](WriteTxn& txn, std::string_view from) {
+                                      return flotilla::detail::move_redis_expiries(txn, ahead, from);
+                                    }};
+  const auto done =
+      repair::restore_earlier(surroundings(), words.file, backup, words.directory, reset, ReadProgress(backup.bytes));
+  if (!done) return refuse(done.error());
+  print(stdout, fmt::format("{} holds a new cluster of one member, with the data of entry {}.\n"
+                            "Its time was set back from {} to {}, by {} microseconds.\n"
+                            "Subtract that from the log times that the application has stored.\n"
+                            "Stop all old members now. Start this member first.\n{}",
+                            words.directory, backup.index.value, time_text(backup.time),
+                            time_text(backup.time - reset.span), reset.span, others_join));
+  return Exit::done;
+}
 
 int run_restore(const RestoreWords& words) {
   const std::filesystem::path file = words.file;
   const std::filesystem::path directory = words.directory;
-  const auto found = state::read_backup(files::posix_file_system(), file);
+  const auto found = read_backup_of(words.cluster_id, file);
   if (!found) return refuse(found.error());
+  if (words.reset_time) {
+    const auto now = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+    const auto ahead = std::chrono::microseconds(found->time) - now.time_since_epoch();
+    if (ahead.count() > 0) return restore_at_present(words, *found, ahead);
+    print(stdout, "The time of the backup is not ahead of this machine's clock, so it needs no reset.\n");
+  }
   const auto backup = repair::restore(surroundings(), file, directory, ReadProgress(found->bytes));
   if (!backup) return refuse(backup.error());
   print(stdout, fmt::format("{} holds a new cluster of one member, with the data of {} (entry {}).\n"
@@ -42,6 +82,15 @@ void add_restore(Program& program) {
                                                  restore_details, run_restore);
   add_path(verb, "FILE", words.file, "the backup");
   add_path(verb, "DIR", words.directory, "a new or empty directory for the member");
+  add_backup_cluster(verb, words.cluster_id);
+  auto* const reset =
+      verb.add_flag("--reset-time", words.reset_time, "begin at the present time, if that of the backup is ahead");
+  verb.add_option("--timers", words.timers,
+                  "with --reset-time, for timers of the application: move them, which changes their ids, or keep them, "
+                  "which makes them late")
+      ->option_text("move|keep")
+      ->check(CLI::IsMember({"move", "keep"}))
+      ->needs(reset);
 }
 
 }  // namespace flotilla::cli

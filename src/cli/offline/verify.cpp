@@ -1,5 +1,6 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/backup_cluster.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
@@ -15,6 +16,7 @@ Exit status: 0 sound; 1 do not use this backup; 64 wrong usage.)";
 
 struct VerifyWords {
   std::string file;
+  ClusterId cluster_id;
   bool json = false;
 };
 
@@ -29,7 +31,7 @@ int run_verify(const VerifyWords& words) {
             "\n");
     return int{Exit::refused};
   };
-  const auto backup = state::read_backup(files, path);
+  const auto backup = read_backup_of(words.cluster_id, path);
   if (!backup) return refused(backup.error());
   const auto content = state::verify_backup(files, path, *backup, ReadProgress(backup->bytes));
   if (!content) return refused(content.error());
@@ -62,6 +64,7 @@ void add_verify(Program& program) {
       program.add<VerifyWords>("verify", "read a whole backup, and check its hash and every page of the database in it",
                                verify_details, run_verify);
   add_path(verb, "FILE", words.file, "the backup");
+  add_backup_cluster(verb, words.cluster_id);
   verb.add_flag("--json", words.json, "print one JSON object");
 }
 

@@ -1,0 +1,30 @@
+// The flag --cluster-id of the verbs that read a backup.
+#pragma once
+
+#include <filesystem>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "cli/common/verb.hpp"
+#include "state/copies/backup.hpp"
+
+namespace flotilla::cli {
+
+inline void add_backup_cluster(CLI::App& verb, ClusterId& wanted) {
+  const auto set = [&wanted](const std::string& text) {
+    wanted = ClusterId::parse(text).value_or(ClusterId());
+    if (!wanted) throw CLI::ValidationError("--cluster-id", "it must be the 32 digits that `flotilla status` shows");
+  };
+  verb.add_option_function<std::string>("--cluster-id", set, "refuse a backup of any other cluster")->option_text("ID");
+}
+
+/// Like state::read_backup(). If `wanted` is set, a backup of another cluster fails with wrong_cluster.
+inline Result<state::Backup> read_backup_of(const ClusterId& wanted, const std::filesystem::path& file) {
+  auto backup = state::read_backup(files::posix_file_system(), file);
+  if (!backup || !wanted || backup->cluster_id == wanted) return backup;
+  return fail(Errc::wrong_cluster, fmt::format("{} is a backup of the cluster {}, not of {}; nothing was changed",
+                                               file.string(), backup->cluster_id.text(), wanted.text()));
+}
+
+}  // namespace flotilla::cli
