@@ -150,7 +150,7 @@ struct Status {
   Index checkpoint_index;  ///< * a restart applies the entries after this one again
 
   /// * On the leader: how far WriteTxn::time() is ahead of the members' clocks, because a leader's clock was
-  /// ahead earlier. Until the clocks have caught up, WriteTxn::time() advances at a thousandth of its normal speed.
+  /// ahead earlier. Until the clocks have caught up, WriteTxn::time() advances at nine tenths of its normal speed.
   std::chrono::milliseconds time_ahead{0};
   /// * How far the clock of this machine is ahead of the median of the members' clocks. Negative if it is behind.
   std::chrono::milliseconds clock_ahead{0};

@@ -71,7 +71,7 @@ inline constexpr std::size_t timer_bytes_max = std::size_t{1} << 20;
 inline constexpr std::size_t command_write_bytes_max = std::size_t{1} << 30;
 
 /// The time that commands see. The leader sets it for each command, so it is the same on all members, and it never
-/// decreases from one command to the next.
+/// decreases within one cluster.
 using LogTime = std::chrono::time_point<std::chrono::system_clock, std::chrono::microseconds>;
 
 enum class TableKind : std::uint8_t {

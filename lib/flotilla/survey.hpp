@@ -31,7 +31,8 @@ class Survey {
     Health health;
     std::map<Address, Metrics> metrics;  ///< of the members that have answered
   };
-  /// Takes up to two seconds if a member does not answer.
+  /// Takes up to two seconds if a member does not answer. Slow lookups and long round trips extend that, up to
+  /// ClientOptions::timeout for each address.
   Result ask();
 
  private:

@@ -390,7 +390,8 @@ Finding time_is_ahead(const Assessment&, const MemberHealth&, const Status& stat
   if (leads(status) && status.time_ahead > time_ahead_max) {
     return Problem{fmt::format("The time that commands see is {} s ahead, because a clock is or was wrong.",
                                std::chrono::duration_cast<seconds>(status.time_ahead).count()),
-                   "Check the clocks of all members. The time is right again when the clocks have caught up."};
+                   "Check the clocks of all members. Timers take 11 % longer until the clocks have caught up, which "
+                   "takes ten times that long. `flotilla restore --reset-time` sets the time back at once."};
   }
   return std::nullopt;
 }

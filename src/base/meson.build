@@ -1,6 +1,6 @@
 base_sources = files('assert.cpp', 'command.cpp', 'command_label.cpp', 'crc32c.cpp', 'detached.cpp', 'error.cpp',
-  'file_access.cpp', 'fork.cpp', 'histogram.cpp', 'log_sink.cpp', 'not_inherited.cpp',
-  'output.cpp', 'thread.cpp', 'types.cpp')
+  'file_access.cpp', 'fork.cpp', 'histogram.cpp', 'log_sink.cpp', 'not_inherited.cpp', 'output.cpp', 'thread.cpp',
+  'types.cpp')
 base_lib = static_library('base', base_sources, override_options: large_units[base_sources.length()],
   dependencies: [common_dep, boost_dep])
 base_dep = declare_dependency(link_with: base_lib, dependencies: [common_dep, boost_dep])

@@ -59,7 +59,7 @@ struct CredentialFiles {
   bool only_dials = false;  ///< the certificate need not be valid for a server
 };
 
-/// Only the owner may read the files with secrets and keys. Thread: any, because the two loops of a Client share one.
+/// Refuses files with secrets and keys that other users can read. Thread: any, because the two loops of a Client share one.
 class SecretFile {
  public:
   /// Reads the files. Error: invalid_argument, with the path and what to do.
