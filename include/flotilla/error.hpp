@@ -102,8 +102,8 @@ enum class Errc {
   address_in_use = 34,
   /// The directory is new, and Options has neither `cluster` nor `join` nor `bootstrap`.
   not_bootstrapped = 35,
-  /// The member at the other end belongs to another cluster, or is not the expected one. Only members report this, to
-  /// each other.
+  /// The member at the other end belongs to another cluster, or is not the expected one; see Options::cluster_id. A
+  /// command also fails with this, and has no effect, while there are two clusters; see Status::second_cluster.
   wrong_cluster = 36,
   /// A file or another member has a format that this version of the library does not know.
   version_unsupported = 37,

@@ -11,9 +11,10 @@ namespace flotilla::client {
 
 /// Whether a command that ends with this error has not run on this member.
 inline bool was_refused(const Error& error) {
-  for (const Errc code : {Errc::unknown_command, Errc::entry_too_large, Errc::overloaded, Errc::disk_full,
-                          Errc::map_full, Errc::no_leader, Errc::timeout, Errc::shutting_down, Errc::stopped,
-                          Errc::proposal_dropped, Errc::session_full, Errc::diverged, Errc::closed}) {
+  for (const Errc code :
+       {Errc::unknown_command, Errc::entry_too_large, Errc::overloaded, Errc::disk_full, Errc::map_full,
+        Errc::no_leader, Errc::timeout, Errc::shutting_down, Errc::stopped, Errc::proposal_dropped, Errc::session_full,
+        Errc::diverged, Errc::closed, Errc::wrong_cluster}) {
     if (error == code) return true;
   }
   return false;
