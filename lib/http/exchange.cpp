@@ -7,8 +7,11 @@
 #include <fmt/format.h>
 
 #include "flotilla/cause.hpp"
+#include "flotilla/long_jobs.hpp"
 
 namespace flotilla::http {
+
+constexpr std::string_view answer_begin = "HTTP/1.1 ";
 
 Reply make_reply(beast::status status, std::string_view type, std::string body) {
   Reply reply(status, 11);
@@ -108,19 +111,33 @@ void Exchange::end_write() {
   watchdog.relax();
 }
 
+/// Beast would pass each field on its own, which takes longer than everything else here.
+std::string Exchange::head_of(const Reply& reply) const {
+  std::string head =
+      fmt::format("{}{} {}\r\n", answer_begin.substr(probed_bytes), reply.result_int(), std::string(reply.reason()));
+  for (const auto& field : reply) {
+    head.append(field.name_string().data(), field.name_string().size()).append(": ");
+    head.append(field.value().data(), field.value().size()).append("\r\n");
+  }
+  head += "\r\n";
+  return head;
+}
+
+asio::awaitable<void> Exchange::probe() {
+  if (probed_bytes == answer_begin.size()) co_return;
+  const std::string_view next = answer_begin.substr(probed_bytes++, 1);
+  begin_write(0);
+  co_await asio::async_write(client, asio::buffer(next), use_awaitable);
+  end_write();
+}
+
 asio::awaitable<void> Exchange::send(Reply reply) {
   reply.keep_alive(keep_alive);
   reply.prepare_payload();
   // These have no body, so they have no size either (RFC 9110, 8.6).
   const bool bodyless = reply.result() == beast::status::no_content || reply.result() == beast::status::not_modified;
   if (bodyless) reply.erase(beast::field::content_length);
-  // Beast would pass each field on its own, which takes longer than everything else here.
-  std::string head = fmt::format("HTTP/1.1 {} {}\r\n", reply.result_int(), std::string(reply.reason()));
-  for (const auto& field : reply) {
-    head.append(field.name_string().data(), field.name_string().size()).append(": ");
-    head.append(field.value().data(), field.value().size()).append("\r\n");
-  }
-  head += "\r\n";
+  const std::string head = head_of(reply);
   std::array<asio::const_buffer, 2> parts = {asio::buffer(head), asio::buffer(reply.body())};
   if (request.method() == beast::verb::head) parts[1] = asio::const_buffer();
   answer_begun = true;
@@ -161,13 +178,13 @@ void Exchange::set_index(Reply& reply) const {
 }
 
 asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
-  beast::response<beast::empty_body> head(make_reply(beast::status::ok, type, {}).base());
-  head.keep_alive(keep_alive);
-  head.chunked(true);
-  beast::response_serializer<beast::empty_body> serializer(head);
+  Reply reply = make_reply(beast::status::ok, type, {});
+  reply.keep_alive(keep_alive);
+  reply.chunked(true);
+  const std::string head = head_of(reply);
   answer_begun = true;
   begin_write(0);
-  co_await beast::async_write_header(client, serializer, use_awaitable);
+  co_await asio::async_write(client, asio::buffer(head), use_awaitable);
   end_write();
 }
 
@@ -212,6 +229,14 @@ asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view 
     co_return fail(Errc::invalid_argument, "consistency is local, linearizable or at_least:INDEX");
   }
   co_return Result<ReadTxn>(exchange.db.read());
+}
+
+asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()>& work) {
+  return detail::initiate<Result<void>>(
+      [&db, &work](auto done) {
+        detail::run_long_read(db, work, [done](Result<void> result) { done(std::move(result)); });
+      },
+      use_awaitable);
 }
 
 CallOptions call_options(const Exchange& exchange) {

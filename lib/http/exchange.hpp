@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <functional>
 #include <future>
 #include <optional>
 #include <string>
@@ -55,6 +56,7 @@ struct Exchange {
   const Target& target;
   bool keep_alive;
   bool answer_begun = false;
+  std::size_t probed_bytes = 0;  ///< see probe()
 
   /// Returns the value of a header. Several with one name count as one, with commas (RFC 9110, 5.3).
   std::string header(std::string_view name) const;
@@ -80,8 +82,12 @@ struct Exchange {
   asio::awaitable<void> begin_stream(std::string_view type);
   asio::awaitable<void> write(std::string text);
   asio::awaitable<void> end_stream();
+  /// Sends one more of the few bytes with which every answer begins. If the client has gone, the second call throws.
+  asio::awaitable<void> probe();
 
  private:
+  /// Returns the status line and the headers, without what probe() has sent.
+  std::string head_of(const Reply& reply) const;
   /// These two surround each write. The first one throws, as a failed write does, if the port has expelled the client.
   void begin_write(std::size_t held_bytes);
   void end_write();
@@ -106,6 +112,9 @@ Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_o
 asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters = "consistency");
 /// The options of a command: Idempotency-Key is its request id.
 CallOptions call_options(const Exchange& exchange);
+
+/// See detail::run_long_read().
+asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()>& work);
 
 /// Waits for a result without holding up the thread, which serves others, too.
 template <class T>

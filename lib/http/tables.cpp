@@ -6,6 +6,7 @@
 
 #include "flotilla/standard.hpp"
 #include "http/exchange.hpp"
+#include "http/rows.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -69,32 +70,22 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const std::shared_ptr<const ReadTxn>& txn = *held;
   const char* const type = lines ? "application/x-ndjson" : "application/json";
   if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, type, "");
-  const Table table = txn->table(target.second);
   const std::string prefix = target.value("prefix").value_or("");
-  const std::string from = std::max(target.value("from").value_or(""), prefix);
-  std::optional<std::string> to = end_of_prefix(prefix);
-  if (const auto end = target.value("to"); end && (!to || *end < *to)) to = end;
-  Range range = target.flag("reverse") ? table.range_backward(from, to) : table.range(from, to);
+  WantedRows wanted{.table = target.second,
+                    .from = std::max(target.value("from").value_or(""), prefix),
+                    .to = end_of_prefix(prefix),
+                    .reverse = target.flag("reverse"),
+                    .limit = limit,
+                    .after = lines ? "\n" : "",
+                    .between = lines ? "" : ","};
+  if (const auto end = target.value("to"); end && (!wanted.to || *end < *wanted.to)) wanted.to = end;
+  const auto rows = std::make_shared<RowText>(
+      txn, std::move(wanted), lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value));
   co_await exchange.begin_stream(type);
-  std::string text = lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value);
-  std::size_t count = 0;
-  bool more = false;
-  std::string_view last;
-  for (const auto& [key, value] : range) {
-    // The next page begins at a key, so this one has all values of its last key.
-    more = count >= limit && key != last;
-    if (more) break;
-    last = key;
-    text += fmt::format("{}{{\"key\":{},\"value\":", !lines && count > 0 ? "," : "", json(key));
-    for (JsonPieces pieces(value); !pieces.done();) {
-      pieces.append_to(text, piece_bytes);
-      if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
-    }
-    text += lines ? "}\n" : "}";
-    ++count;
-  }
+  co_await send_rows(exchange, rows);
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing
-  if (!lines) text += fmt::format("],\"more\":{}}}\n", more);
+  std::string text = rows->take();
+  if (!lines) text += fmt::format("],\"more\":{}}}\n", rows->has_more());
   co_await exchange.write(std::move(text));
   co_await exchange.end_stream();
 }

@@ -10,6 +10,7 @@
 
 #include "http/exchange.hpp"
 #include "http/input.hpp"
+#include "http/rows.hpp"
 
 namespace flotilla::http {
 namespace {
@@ -161,20 +162,18 @@ class News : public std::enable_shared_from_this<News> {
   bool lost_ = false;
 };
 
-asio::awaitable<void> send_content(Exchange& exchange, const ReadTxn& txn, const std::string& prefix,
+asio::awaitable<void> send_content(Exchange& exchange, std::shared_ptr<const ReadTxn> txn, const std::string& prefix,
                                    const std::string& id) {
+  WantedRows wanted{.table = exchange.target.second,
+                    .from = prefix,
+                    .to = end_of_prefix(prefix),
+                    .before = "event: put\ndata: ",
+                    .after = "\n\n"};
   // This id makes a client that reconnects begin again. After an empty one, it would use the `from` of its URL.
-  std::string text = "event: reset\nid: reset\ndata: {}\n\n";
-  Range range = txn.table(exchange.target.second).prefix(prefix);
-  for (const auto& [key, value] : range) {
-    text += fmt::format("event: put\ndata: {{\"key\":{},\"value\":", json(key));
-    for (JsonPieces pieces(value); !pieces.done();) {
-      pieces.append_to(text, piece_bytes);
-      if (text.size() >= piece_bytes) co_await exchange.write(std::exchange(text, {}));
-    }
-    text += "}\n\n";
-  }
-  if (txn.error()) co_return;                                          // a part of the content is missing
+  const auto rows = std::make_shared<RowText>(txn, std::move(wanted), "event: reset\nid: reset\ndata: {}\n\n");
+  co_await send_rows(exchange, rows);
+  if (txn->error()) co_return;  // a part of the content is missing
+  std::string text = rows->take();
   text += fmt::format("event: complete\nid: {}\ndata: {{}}\n\n", id);  // only now can the client continue from here
   co_await exchange.write(std::move(text));
 }
@@ -223,7 +222,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {
       const std::string id = id_of({news->position().cluster_id, content->index(), content->digest()});
-      co_await send_content(exchange, *content, wanted.prefix, id);
+      co_await send_content(exchange, content, wanted.prefix, id);
       if (content->error()) co_return exchange.client.close();
       continue;
     }

@@ -146,11 +146,12 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
-    give_up_ = std::chrono::steady_clock::now() + std::chrono::milliseconds(timeout);
+    timeout_ = std::chrono::milliseconds(timeout);
+    give_up_ = std::chrono::steady_clock::now() + timeout_;
     client::Link::Options wanted = known;
     wanted.needs_leader = consistency_ != Consistency::local;
+    wanted.leaderless_max = std::chrono::hours(24 * 365);  // a backup that has begun needs no leader
     const auto ask = [self = shared_from_this(), timeout] {
-      self->link_->stay(true);
       self->link_->send(client::Ask::backup, {.id = 1, .timeout = timeout},
                         std::string(1, static_cast<char>(self->consistency_)));
     };
@@ -166,6 +167,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
                 }});
   }
   void tick() override {
+    // The member answers greetings while the backup waits or is made. Beyond the timeout, silence is no longer excused.
+    link_->stay(std::chrono::steady_clock::now() - link_->greeted_at() < timeout_);
     Errand::tick();
     if (link_->is_up() || size_ > 0 || std::chrono::steady_clock::now() < give_up_) return;
     finish(fail(Errc::no_leader, fmt::format("no member of the cluster has answered in time ({})", link_->reasons())));
@@ -233,6 +236,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   const Progress progress_;
   const Consistency consistency_;
   std::unique_ptr<files::File> file_;
+  std::chrono::milliseconds timeout_{0};
   std::chrono::steady_clock::time_point give_up_;
   std::uint64_t written_ = 0;
   std::atomic<std::uint64_t> size_ = 0;

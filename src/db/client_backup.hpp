@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <utility>
 
 #include "client/frame_stream.hpp"
@@ -23,8 +22,7 @@ class ClientBackup final : public ClientFlow, public std::enable_shared_from_thi
   ClientBackup(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, std::uint64_t id)
       : db_(db), frames_(std::move(frames)), id_(id) {}
 
-  /// `claim`: see DbImpl::claim_copying().
-  void start(std::shared_ptr<void> claim);
+  void start();
   void go_on() override;
   void end() override {
     ended_ = true;
@@ -34,11 +32,13 @@ class ClientBackup final : public ClientFlow, public std::enable_shared_from_thi
  private:
   void watch(std::uint64_t sent);
   void begin_to_send(Result<Backup> made);
+  void send(const Result<Bytes>& part);
 
   detail::DbImpl& db_;
   const std::shared_ptr<client::FrameStream> frames_;
   const std::uint64_t id_;
-  std::optional<Backup> backup_;  ///< set while it is sent
+  std::shared_ptr<const Backup> backup_;  ///< set while it is sent
+  bool is_reading_ = false;               ///< a job reads the next part
   std::uint64_t sent_ = 0;
   bool ended_ = false;
 };

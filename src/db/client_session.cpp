@@ -17,7 +17,6 @@
 #include "db/client_backup.hpp"
 #include "db/client_feed.hpp"
 #include "db/db_impl.hpp"
-#include "flotilla/thread.hpp"
 #include "services/change.hpp"
 #include "state/lmdb/read_ahead.hpp"
 #include "state/txn/read_value.hpp"
@@ -108,12 +107,12 @@ std::uint64_t request_bytes_max(const detail::DbImpl& db) {
   return db.options().entry_bytes_max + (64u << 10);
 }
 
-Result<Content> content_of(const ReadTxn& txn, const client::FrameStream& client) {
-  const auto tables = state::verify_tables(txn, [&] { return !client.is_open(); });
-  if (!tables) return fail(tables.error());
+Result<std::string> content_of(const ReadTxn& txn, const JobTerms& terms) {
+  const auto tables = state::verify_tables(txn, [&] { return terms.why_over().has_value(); });
+  if (!tables) return fail(tables.error() == Errc::closed ? terms.why_over().value_or(tables.error()) : tables.error());
   Content content{.index = txn.index(), .tables = {}};
   for (const state::VerifiedTable& table : *tables) content.tables.push_back({table.name, table.pairs, table.hash});
-  return content;
+  return client::encode_record(content);
 }
 
 /// Thread: that of the stream, unless a function says otherwise.
@@ -365,29 +364,22 @@ void ClientSession::backup(const Request& request, Consistency consistency) {
         },
         request.call);
   }
-  auto claim = db_.claim_copying();
-  if (!claim) return answer(request, fail(claim.error()));
   const auto backup = std::make_shared<ClientBackup>(db_, frames_, request.id);
   flow_ = backup;
-  backup->start(std::move(*claim));
+  backup->start();
 }
 
-/// Reads everything, which may take minutes, so it has a thread of its own.
 void ClientSession::summarize(const Request& request, Index at) {
-  const auto seen = [self = shared_from_this(), request](Result<ReadTxn> txn) {
+  JobTerms terms{.abandoned = [frames = frames_] { return !frames->is_open(); }};
+  if (request.call.timeout) terms.deadline = std::chrono::steady_clock::now() + *request.call.timeout;
+  const auto seen = [self = shared_from_this(), request, terms](Result<ReadTxn> txn) {
     if (!txn) return self->answer(request, fail(txn.error()));
-    auto claim = self->db_.claim_copying();  // only now, because the entry may never come
-    if (!claim) return self->answer(request, fail(claim.error()));
-    try {
-      detail::Thread("flotilla-sum", [self, request, claim = std::move(*claim),
-                                      txn = std::make_shared<ReadTxn>(std::move(*txn))]() mutable {
-        const auto content = content_of(*txn, *self->frames_);
-        claim.reset();  // the client may ask again as soon as it has the answer
-        self->answer(request, content ? Result<std::string>(client::encode_record(*content)) : fail(content.error()));
-      }).detach();
-    } catch (const std::system_error&) {  // this may be the apply thread, which must not wait for a free thread
-      self->answer(request, fail(Errc::io_error, "the member could not start a thread. Raise its limit of processes"));
-    }
+    const auto run = [self, request, txn = std::make_shared<ReadTxn>(std::move(*txn))](
+                         const JobTerms& given, const Job::Room&) { self->answer(request, content_of(*txn, given)); };
+    self->db_.jobs().submit(
+        {.kind = Job::Kind::scan, .terms = terms, .run = run, .fail = [self, request](const Error& why) {
+           self->answer(request, fail(why));
+         }});
   };
   at ? db_.read_at(at, seen) : seen(db_.read_local());
 }

@@ -201,12 +201,13 @@ std::future<Result<void>> DB::backup(const std::filesystem::path& path) {
 
 std::future<Result<Backup>> DB::backup() {
   if (!impl_) return already<Backup>(moved_from());
+  if (impl_->forked()) return already<Backup>(Error(Errc::forked));
   if (impl_->would_block_itself()) return already<Backup>(Error(Errc::would_deadlock));
-  auto claim = impl_->claim_copying();
-  if (!claim) return already<Backup>(claim.error());
   const auto promise = std::make_shared<std::promise<Result<Backup>>>();
-  db::make_backup(*impl_, std::move(*claim), [promise](Result<Backup> made) { promise->set_value(std::move(made)); });
-  return promise->get_future();
+  auto future = promise->get_future();
+  // Not as a copy that others wait for, because the caller may keep the result while it asks for the next one.
+  db::make_backup(*impl_, db::Job::Kind::scan, [promise](Result<Backup> made) { promise->set_value(std::move(made)); });
+  return future;
 }
 
 std::future<Result<void>> DB::checkpoint() {

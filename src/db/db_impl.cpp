@@ -1,5 +1,6 @@
 #include "db/db_impl.hpp"
 
+#include <algorithm>
 #include <chrono>
 #include <fstream>
 #include <future>
@@ -142,6 +143,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                             .log_sink = options.log_sink},
                            failed, std::move(secrets));
   threads_ = std::make_unique<Threads>(failed, *port_);
+  jobs_ = std::make_unique<db::JobQueue>(std::max(options.service_threads, 2U));
   streams_.emplace(
       net::make_stream_mux(port_, false, true, [this](Stream stream) { db::serve_client(*this, std::move(stream)); }));
   limit_client_memory(*streams_, options.client_memory_bytes_max);
@@ -316,6 +318,7 @@ Result<void> DbImpl::close() {
   finish_calls(why);
   if (port_) port_->run_and_wait([&] { member_->stop(why); });
   if (streams_) streams_->close();
+  if (jobs_) jobs_->stop();  // those of clients end with their streams, and backups still need the bulk thread
   if (threads_) {
     threads_->snapshot.stop();
     // The last steps of a compaction pass from one of these threads to the next, in this order.
@@ -334,16 +337,6 @@ Result<void> DbImpl::close() {
   // Last, because handlers may still have waited for the database, or for its changes.
   if (port_) port_->services().stop();
   return closed;
-}
-
-Result<std::shared_ptr<void>> DbImpl::claim_copying() {
-  const std::lock_guard lock(copying_mutex_);
-  if (!copying_.expired()) {
-    return fail(Errc::in_use, "this member is copying or reading its database for another client; try again later");
-  }
-  const std::shared_ptr<void> claim = std::make_shared<char>();
-  copying_ = claim;
-  return claim;
 }
 
 void DbImpl::later(Duration delay, Task task) {
@@ -383,6 +376,7 @@ void DbImpl::fail_stop(const Error& error) {
 void DbImpl::release_forked() {
   static_cast<void>(member_.release());
   static_cast<void>(threads_.release());
+  static_cast<void>(jobs_.release());
   abandon(std::move(port_));
   static_cast<void>(new std::optional<StreamMux>(std::move(streams_)));
   streams_.reset();

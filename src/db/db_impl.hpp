@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/fork.hpp"
+#include "db/job_queue.hpp"
 #include "db/thread_executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
@@ -62,9 +63,7 @@ class DbImpl {
   DB& pinned() { return pinned_; }
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
-  /// Clients may make this member copy or read its whole database, but only one at a time: as long as the result exists.
-  /// Error: in_use.
-  Result<std::shared_ptr<void>> claim_copying();
+  db::JobQueue& jobs() { return *jobs_; }
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
   Result<void> close();
@@ -102,10 +101,9 @@ class DbImpl {
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
+  std::unique_ptr<db::JobQueue> jobs_;
   std::optional<StreamMux> streams_;
   std::atomic<bool> follows_0_1_ = false;
-  std::mutex copying_mutex_;
-  std::weak_ptr<void> copying_;  // guarded by copying_mutex_
   std::mutex close_mutex_;
   bool closed_ = false;                       // guarded by close_mutex_
   mutable std::mutex last_mutex_;             // keeps status() and metrics() from running during Member::close()

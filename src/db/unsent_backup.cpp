@@ -1,5 +1,6 @@
 #include "db/unsent_backup.hpp"
 
+#include <future>
 #include <random>
 #include <string>
 #include <string_view>
@@ -22,31 +23,37 @@ bool is_unsent_backup(std::string_view name) {
          name.find_first_not_of("0123456789abcdef", name_begin.size()) == std::string_view::npos;
 }
 
-Result<Backup> open_and_remove(const std::filesystem::path& path, std::shared_ptr<void> claim) {
+Result<Backup> open_and_remove(const std::filesystem::path& path, Job::Room room) {
   files::FileSystem& files = files::posix_file_system();
   auto file = files.open(path, files::FileSystem::Mode::read_once);
   static_cast<void>(files.remove(path));
   if (!file) return fail(file.error());
   const auto size = (*file)->size();
   if (!size) return fail(size.error());
-  return Backup(std::make_shared<detail::BackupFile>(std::move(*file), *size, std::move(claim)));
+  return Backup(std::make_shared<detail::BackupFile>(std::move(*file), *size, std::move(room)));
+}
+
+Result<Backup> write_backup(detail::DbImpl& db, const JobTerms& terms, Job::Room room) {
+  std::random_device device;
+  const std::filesystem::path path =
+      db.options().data_dir / fmt::format("{}{:0{}x}", name_begin, std::uint32_t{device()}, digits);
+  auto promise = std::make_shared<std::promise<Result<void>>>();
+  auto future = promise->get_future();
+  db.backup_inside(
+      path, [promise = std::move(promise)](Result<void> made) { promise->set_value(std::move(made)); },
+      [terms] { return terms.why_over().has_value(); });
+  const Result<void> made = future.get();
+  return made ? open_and_remove(path, std::move(room)) : fail(made.error());
 }
 
 }  // namespace
 
-void make_backup(detail::DbImpl& db, std::shared_ptr<void> claim, std::function<void(Result<Backup>)> done,
-                 files::Cancelled cancelled) {
-  std::random_device device;
-  const std::filesystem::path path =
-      db.options().data_dir / fmt::format("{}{:0{}x}", name_begin, std::uint32_t{device()}, digits);
-  // Copies of this callback may outlive the backup, so they must not keep the claim.
-  const auto held = std::make_shared<std::shared_ptr<void>>(std::move(claim));
-  auto written = [path, held, done = std::move(done)](const Result<void>& made) {
-    Result<Backup> backup = made ? open_and_remove(path, *held) : fail(made.error());
-    held->reset();
-    done(std::move(backup));
-  };
-  db.backup_inside(path, std::move(written), std::move(cancelled));
+void make_backup(detail::DbImpl& db, Job::Kind kind, CompletionOf<Backup> done, detail::Abandoned abandoned) {
+  db.jobs().submit(
+      {.kind = kind,
+       .terms = {.abandoned = std::move(abandoned)},
+       .run = [&db, done](const JobTerms& terms, Job::Room room) { done(write_backup(db, terms, std::move(room))); },
+       .fail = [done](const Error& why) { done(fail(why)); }});
 }
 
 void remove_unsent_backups(const std::filesystem::path& data_dir) {

@@ -16,3 +16,4 @@ test('cli_lmdb', find_program('lmdb_test.py'), args: flotilla_program, depends: 
 fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
+test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)

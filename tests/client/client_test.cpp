@@ -426,7 +426,7 @@ TEST_CASE("a member answers no more than a client takes, and makes one copy at a
   CHECK(client.get("t", "0").value().has_value());
   CHECK(cluster[0].status().memory_bytes < before + unread_bytes_max);
   greedy.close();
-  // While one backup waits for its reader, another is refused.
+  // A backup that waits for its reader holds up no comparison.
   std::promise<void> begun;
   std::promise<void> go_on;
   std::atomic<bool> first = true;
@@ -439,7 +439,7 @@ TEST_CASE("a member answers no more than a client takes, and makes one copy at a
     });
   });
   begun.get_future().wait();
-  CHECK(open(all_of(cluster)).content().error() == Errc::in_use);
+  CHECK(open(all_of(cluster)).content().has_value());
   go_on.set_value();
   CHECK(slow.get().has_value());
   CHECK(client.content().has_value());

@@ -11,9 +11,8 @@
 #include <limits>
 #include <type_traits>
 
-#include "db/db_impl.hpp"
 #include "db/option_checks.hpp"
-#include "db/unsent_backup.hpp"
+#include "files/file.hpp"
 #include "support/db_fixture.hpp"
 
 using namespace flotilla;
@@ -542,19 +541,6 @@ TEST_CASE("the handler of a service is destroyed by the thread that ends the ser
   db.streams().remove_service(0x80);
   REQUIRE(db.close());
   CHECK(destroyers == std::vector(4, std::this_thread::get_id()));
-}
-
-TEST_CASE("the next backup can begin as soon as the previous one is gone") {
-  const TempDir dir;
-  std::promise<bool> is_free;
-  auto answer = is_free.get_future();
-  const auto member = detail::DbImpl::open(test_options(dir / "data"), test_commands()).value();
-  db::make_backup(*member, member->claim_copying().value(), [&](Result<Backup> made) {
-    const bool was_held = made.has_value() && !member->claim_copying();
-    made = fail(Errc::closed, "");
-    is_free.set_value(was_held && member->claim_copying().has_value());
-  });
-  CHECK(answer.get());
 }
 
 TEST_SUITE_END();

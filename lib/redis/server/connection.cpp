@@ -63,6 +63,7 @@ void Connection::listen() {
     listening_ = false;
     if (!bytes || bytes->empty()) {
       ended_ = true;
+      unreadable_ = !bytes;
     } else {
       arrived_ += *bytes;
       count_input();

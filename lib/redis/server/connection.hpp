@@ -41,6 +41,8 @@ class Connection {
   bool has_ended() const { return ended_; }
   /// Whether the client gets nothing more.
   bool is_broken() const { return broken_; }
+  /// Whether the connection has failed or was ended here. Only listen() and send() notice a failure.
+  bool is_lost() const { return broken_ || unreadable_ || mailbox_->is_expelled(); }
   /// The client still gets the replies so far.
   void close() { open_ = false; }
   void close_if_ended() { open_ = open_ && !ended_; }
@@ -108,6 +110,7 @@ class Connection {
   bool open_ = true;
   bool ended_ = false;
   bool broken_ = false;
+  bool unreadable_ = false;
   bool resting_ = false;
   bool held_back_ = false;
 

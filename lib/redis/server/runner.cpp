@@ -7,9 +7,8 @@
 
 #include <fmt/format.h>
 
-#include "redis/resp/limit.hpp"
+#include "redis/server/reading.hpp"
 #include "redis/table/catalogue.hpp"
-#include "redis/table/scripts.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -17,36 +16,10 @@ namespace {
 /// Commands that share a log entry or a read transaction.
 constexpr std::size_t group_max = 256;
 constexpr std::size_t group_bytes_max = std::size_t{256} << 10;
-/// After reads that have spent so much, or have taken so long, other clients of the thread get their turn.
-constexpr std::uint64_t turn_bytes_max = 16 << 20;
+/// After reads that have taken so long, other clients of the thread get their turn.
 constexpr std::chrono::milliseconds turn_time_max{10};
 /// How long the reply to a write is held back at most, if waiting clients cannot be served.
 constexpr std::chrono::seconds precedence_max{1};
-
-/// A command of the application may throw anything.
-void run_read(const Command& command, Call& call) {
-  const std::size_t begin = call.out.size();
-  const unsigned database = call.space.selected();
-  const auto stop = [&](std::string_view why) {
-    call.space.select(database);  // a script may have selected another one
-    call.out.cut(begin);
-    call.out.error(fmt::format("ERR {}", why));
-  };
-  const auto threw = [&](std::string_view what) {
-    stop(fmt::format("the command {} threw an exception: {}", command.name, what));
-  };
-  try {
-    run(command, call);
-  } catch (const LimitReached& limit) {
-    stop(limit.what());
-  } catch (const Exceeded& exceeded) {
-    stop(exceeded.what());
-  } catch (const std::exception& thrown) {
-    threw(thrown.what());
-  } catch (...) {
-    threw("something that is not a std::exception");
-  }
-}
 
 }  // namespace
 
@@ -75,11 +48,12 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
   for (std::size_t next = first; next < last && !connection_.is_broken() && sign_in_.refresh_user();) {
     bool met_due = false;
     bool yields = false;
+    bool is_long = false;
     if (const ReadResult txn = server_.db.read(); !txn) {
       connection_.refuse(text_of(txn.error()));
       ++next;
     } else {
-      Space space(*txn, database_);
+      ShortReads reads(*txn, database_);
       Writer out;
       for (Clock::time_point begin = Clock::now(); next < last && !met_due && !yields && !connection_.is_full();
            ++next) {
@@ -88,32 +62,48 @@ asio::awaitable<void> Runner::run_reads(std::size_t first, std::size_t last, boo
           connection_.refuse("NOPERM " + *objection);
           continue;
         }
-        const Args args(group_.words(next).subspan(1));
-        Context context{.table = *server_.table, .user = sign_in_.rights()};
-        Call call{.space = space, .args = args, .out = out, .read = &*txn, .context = &context};
-        run_read(group_.command(next), call);
+        is_long = !reads.run(group_.command(next), group_.words(next),
+                             {.table = *server_.table, .user = sign_in_.rights()}, out);
+        if (is_long) {
+          ++next;
+          break;
+        }
         // After an error, the transaction finds nothing. The next command gets a new one.
         if (txn->error()) {
           connection_.refuse(text_of(*txn->error()));
           ++next;
           break;
         }
-        met_due = space.met_due();
+        met_due = reads.met_due();
         const Clock::time_point end = Clock::now();
         turn_time_ += end - begin;
-        yields = space.spent() > turn_bytes_max || turn_time_ > turn_time_max;
+        yields = reads.is_used_up() || turn_time_ > turn_time_max;
         if (!met_due)
           finish(group_.command(next), group_.words(next), end - begin, out.view()[0], out.view().substr(1));
         begin = end;
         out.cut(1);
       }
     }
+    if (is_long) met_due = co_await run_long_read(group_.command(next - 1), group_.words(next - 1));
     if (connection_.is_full()) co_await connection_.finish_sending();
     if (yields) turn_time_ = {};
     if (yields) co_await connection_.sleep_until(Clock::now());
     // Only the log's time decides whether a key has expired.
     if (met_due) co_await run_alone(group_.command(next - 1), group_.words(next - 1));
   }
+}
+
+/// Returns true, and appends no reply, if the command has met a key that is due.
+asio::awaitable<bool> Runner::run_long_read(const Command& command, std::span<const std::string_view> words) {
+  const Clock::time_point begin = Clock::now();
+  const Result<LongReply> read =
+      co_await read_in_job(server_, connection_, command, words, database_, sign_in_.rights());
+  if (!read) {
+    connection_.refuse(text_of(read.error()));
+  } else if (!read->met_due) {
+    finish(command, words, Clock::now() - begin, read->reply.front(), std::string_view(read->reply).substr(1));
+  }
+  co_return read.has_value() && read->met_due;
 }
 
 /// Returns whether they took effect.

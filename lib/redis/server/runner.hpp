@@ -59,6 +59,7 @@ class Runner {
 
  private:
   asio::awaitable<void> run_reads(std::size_t first, std::size_t last, bool seen);
+  asio::awaitable<bool> run_long_read(const Command& command, std::span<const std::string_view> words);
   asio::awaitable<bool> run_writes();
   asio::awaitable<void> run_alone(const Command& command, std::span<const std::string_view> words);
 

@@ -1,5 +1,8 @@
 #include <algorithm>
+#include <chrono>
 #include <cstdint>
+#include <cstdio>
+#include <cstdlib>
 #include <future>
 #include <map>
 #include <string>
@@ -21,12 +24,13 @@ constexpr auto compare_details =
 disk. A member whose checksums are wrong then repairs itself. The members already compare their commands by themselves.
 
 If a few commands run meanwhile, this adds some that change nothing (the standard command `noop`), so that the entry comes
-soon.
+soon. The comparison fails if a member comes no closer to the entry for --timeout. Reading the data may take any time.
 
 Exit status: 0 equal; 1 different, or not all members could be compared; 64 wrong usage.)";
 
 struct CompareWords {
   ConnectionWords connection;
+  unsigned timeout_seconds = 20;
 };
 
 /// Entries between the newest one and the one that all members shall read. While no commands run, that is the newest one.
@@ -47,8 +51,31 @@ Result<void> reach(Client& client, Index at) {
   }
 }
 
+/// Waits for the answer of one member. Fails if that member has not applied the entry `at`, and has stopped to approach it.
+Result<void> wait_for_answer(const CompareWords& words, const Address& address, Index at,
+                             const detail::Background<Result<Content>>& answer) {
+  Survey survey(client_options(words.connection));
+  std::optional<Index> applied;
+  auto advanced = std::chrono::steady_clock::now();
+  while (!answer.ends_within(std::chrono::seconds(1))) {
+    if (applied >= at) continue;  // it reads, and the call ends if the member is lost
+    const Health health = survey.ask().health;
+    const auto now = std::chrono::steady_clock::now();
+    for (const MemberHealth& member : health.members) {
+      if (member.info.address != address || !member.status || member.status->applied_index <= applied) continue;
+      applied = member.status->applied_index;
+      advanced = now;
+    }
+    if (now - advanced < std::chrono::seconds(words.timeout_seconds)) continue;
+    return fail(Errc::timeout, fmt::format("Nothing was compared, because {} has come no closer to entry {} for {} s. "
+                                           "The cluster is {}. `flotilla status` says more.",
+                                           address, at.value, words.timeout_seconds, summary(health)));
+  }
+  return {};
+}
+
 /// Members that had applied the entry `at` before they were asked answer with invalid_argument.
-Contents read_all(Members& members, Index at) {
+Contents read_all(const CompareWords& words, Members& members, Index at) {
   std::map<Address, detail::Background<Result<Content>>> asked;
   for (auto& [address, member] : members) {
     asked.try_emplace(address, "flotilla-ask", [&member = member, at] { return member.content(at); });
@@ -59,7 +86,13 @@ Contents read_all(Members& members, Index at) {
                       at.value, printable(reached.error().message())));
   }
   Contents contents;
-  for (auto& [address, answer] : asked) contents.emplace(address, answer.get());
+  for (auto& [address, answer] : asked) {
+    if (const auto came = wait_for_answer(words, address, at, answer); !came) {
+      std::fflush(stdout);
+      std::_Exit(refuse(came.error()));  // the calls cannot be cancelled, but the jobs end with their connections
+    }
+    contents.emplace(address, answer.get());
+  }
   return contents;
 }
 
@@ -103,8 +136,8 @@ bool report_damage(const Health& health, const Contents& contents) {
   return found;
 }
 
-int verify_alone(const Health& health, Members& members) {
-  const Contents contents = read_all(members, Index{});
+int verify_alone(const CompareWords& words, const Health& health, Members& members) {
+  const Contents contents = read_all(words, members, Index{});
   if (report_damage(health, contents)) return Exit::refused;
   const Result<Content>& content = contents.begin()->second;
   if (!content) return refuse(content.error());
@@ -131,7 +164,7 @@ int run_compare(const CompareWords& words) {
     if (!client) return refuse(client.error());
     members.emplace(member.info.address, std::move(*client));
   }
-  if (health.members.size() == 1 && members.size() == 1) return verify_alone(health, members);
+  if (health.members.size() == 1 && members.size() == 1) return verify_alone(words, health, members);
   if (health.condition == Condition::unavailable || members.size() < 2) {
     return refuse(Error(Errc::no_leader,
                         fmt::format("A comparison needs a cluster that accepts commands, and two members that work. {}",
@@ -145,7 +178,7 @@ int run_compare(const CompareWords& words) {
       newest = std::max(newest, status->commit_index);
     }
     const Index at = newest + distance;
-    const auto contents = read_all(members, at);
+    const auto contents = read_all(words, members, at);
     if (report_damage(health, contents)) return Exit::refused;
     const auto failed = std::find_if(contents.begin(), contents.end(), [](const auto& one) { return !one.second; });
     if (failed != contents.end()) {
@@ -177,6 +210,11 @@ void add_compare(Program& program) {
   auto [verb, words] =
       program.add<CompareWords>("compare", "check that all members have the same data", compare_details, run_compare);
   add_connection(verb, words.connection);
+  verb.add_option(
+          "--timeout", words.timeout_seconds,
+          fmt::format("how long a member may apply nothing before the entry. Default: {}", words.timeout_seconds))
+      ->option_text("SECONDS")
+      ->check(at_least_one());
 }
 
 }  // namespace flotilla::cli

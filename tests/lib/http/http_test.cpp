@@ -339,11 +339,9 @@ TEST_CASE("a backup that was downloaded can be restored") {
   const Ran restored = flotilla_program("restore " + server.path("backup") + " " + server.path("restored"));
   CAPTURE(restored.output);
   CHECK(restored.status == 0);
-  // The member keeps no copy, and makes only one at a time.
-  auto backup = server.db().backup().get();
+  // A backup that the application keeps holds up no other.
+  const auto backup = server.db().backup().get();
   REQUIRE(backup.has_value());
-  CHECK(status_of(server.ask("GET", "/backup")) == 503);
-  backup = fail(Errc::closed, "");
   CHECK(status_of(server.ask("GET", "/backup")) == 200);
 }
 

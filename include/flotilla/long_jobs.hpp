@@ -1,0 +1,23 @@
+// Internal: how the built-in servers keep long work off the service threads. Applications must not use this header.
+//
+// A member has one bounded queue for such work. A job ends early with `overloaded` if the queue is full, with `closed` if its
+// caller has gone, and with `shutting_down`. Its completion runs exactly once, on any thread or inside the call.
+#pragma once
+
+#include <functional>
+
+#include "flotilla/backup.hpp"
+#include "flotilla/db.hpp"
+
+namespace flotilla::detail {
+
+/// Returns true once the caller of a job has gone. Thread: any. It must return at once. An empty one is never true.
+using Abandoned = std::function<bool()>;
+
+/// Runs `work` on another thread. It must own what it uses, because its caller may end first.
+void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned = {});
+
+/// Makes a backup for a client. It takes as much disk space as the data, so the next one waits until this one is destroyed.
+void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned);
+
+}  // namespace flotilla::detail

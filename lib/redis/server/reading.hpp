@@ -1,0 +1,43 @@
+// Runs a command that only reads. It begins on the service thread, with a small allowance. If it uses that up, it runs again
+// as a long job.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "redis/server/connection.hpp"
+
+namespace flotilla::redis {
+
+/// The reads of one client in one transaction, on the service thread.
+class ShortReads {
+ public:
+  ShortReads(const ReadTxn& txn, unsigned database) : txn_(txn), space_(txn, database) {}
+
+  /// Appends the reply to `out`. Returns false, and appends nothing, if the command is a long read.
+  bool run(const Command& command, std::span<const std::string_view> words, Context context, Writer& out);
+  /// See Space::met_due().
+  bool met_due() const { return space_.met_due(); }
+  /// Whether further commands need a new object.
+  bool is_used_up() const;
+
+ private:
+  const ReadTxn& txn_;
+  Space space_;
+  std::uint64_t withheld_ = 0;  ///< what `space_` was charged in advance
+};
+
+struct LongReply {
+  std::string reply;  ///< as from Writer::take()
+  bool met_due = false;
+};
+
+/// Runs the command in a new transaction. If the client is lost before the job has begun, the command does not run.
+asio::awaitable<Result<LongReply>> read_in_job(Server& server, Connection& connection, const Command& command,
+                                               std::span<const std::string_view> words, unsigned database,
+                                               const User* user);
+
+}  // namespace flotilla::redis

@@ -1,0 +1,86 @@
+// The one owner of a member's long jobs: backups, comparisons and long reads.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <optional>
+#include <vector>
+
+#include "flotilla/long_jobs.hpp"
+#include "flotilla/thread.hpp"
+
+namespace flotilla::db {
+
+/// For how long the result of a job is wanted.
+struct JobTerms {
+  std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
+  detail::Abandoned abandoned = {};
+
+  /// Returns why the job must end now, if it must. A job that runs for long asks this regularly.
+  std::optional<Error> why_over() const;
+};
+
+struct Job {
+  enum class Kind : std::uint8_t {
+    read,  ///< several run at a time, also beside a job of another kind
+    scan,  ///< reads the whole database, so one runs at a time
+    copy,  ///< a scan whose result stays on the disk, so it also waits until the previous result is gone
+  };
+  /// A copy passes this on to its result. The next copy begins once it is destroyed. Other kinds get nullptr.
+  using Room = std::shared_ptr<void>;
+
+  Kind kind = Kind::read;
+  JobTerms terms = {};
+  std::function<void(const JobTerms&, Room)> run;
+  /// Is called instead of `run`, or after that has thrown.
+  std::function<void(const Error&)> fail;
+};
+
+/// Jobs begin in the order of their arrival, as far as their kinds allow. The threads start when they are needed.
+/// Thread: any.
+class JobQueue {
+ public:
+  /// Each scan that waits may hold a read transaction.
+  static constexpr std::size_t waiting_scans_max = 32;
+  /// A connection has at most one read in the queue.
+  static constexpr std::size_t waiting_max = 16'384;
+
+  /// `reads_max`: how many reads run at a time.
+  explicit JobQueue(std::size_t reads_max) : reads_max_(reads_max) {}
+  JobQueue(const JobQueue&) = delete;
+  JobQueue& operator=(const JobQueue&) = delete;
+  ~JobQueue() { stop(); }
+
+  void submit(Job job);
+  /// Ends the jobs that wait, refuses later ones, and waits for those that run. Requires: the caller is not a job.
+  void stop();
+
+ private:
+  using Lock = std::unique_lock<std::mutex>;
+
+  std::optional<Error> make_room_for(const Job& job);
+  bool can_begin(const Job& job) const;
+  void serve();
+  void run(std::list<Job>::iterator next, Lock& lock);
+  void end_unwanted(Lock& lock);
+
+  const std::size_t reads_max_;
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  // All guarded by mutex_:
+  std::list<Job> waiting_;
+  std::size_t reads_ = 0;  ///< that run
+  bool scans_ = false;     ///< a scan or a copy runs
+  std::weak_ptr<void> room_;
+  std::chrono::steady_clock::time_point next_look_;  ///< see end_unwanted()
+  bool stopped_ = false;
+  std::vector<detail::Thread> threads_;
+};
+
+}  // namespace flotilla::db
