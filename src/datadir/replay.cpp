@@ -1,10 +1,12 @@
 #include "datadir/replay.hpp"
 
 #include <algorithm>
+#include <chrono>
 #include <optional>
 #include <set>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include <fmt/format.h>
@@ -62,6 +64,44 @@ Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
                   name_commands(log, range))};
 }
 
+/// Logs how far a replay is, and keeps its batches short if somebody may cancel it.
+class Pace {
+ public:
+  Pace(const Options& options, Index first, Index last) : options_(options), first_(first), last_(last) {}
+
+  /// Returns how many of these entries the next batch may have.
+  std::size_t batch_of(std::span<const raft::Entry> rest) const {
+    if (!options_.cancel_open) return std::min(rest.size(), options_.batch_entries_max);
+    // Entries that came far apart may be slow ones, even if those before them were fast.
+    constexpr std::uint64_t span_max = 1'000'000;  // microseconds of log time
+    rest = rest.first(std::min(rest.size(), entries_));
+    const auto is_near = [&](const raft::Entry& entry) { return entry.time <= rest.front().time + span_max; };
+    return static_cast<std::size_t>(std::ranges::find_if_not(rest, is_near) - rest.begin());
+  }
+
+  void reached(Index applied) {
+    const Clock::time_point now = Clock::now();
+    const bool was_quick = now - std::exchange(batch_begun_, now) < batch_time_max;
+    entries_ = std::clamp<std::size_t>(was_quick ? 2 * entries_ : entries_ / 4, 1, options_.batch_entries_max);
+    if (now - reported_ < report_interval) return;
+    reported_ = now;
+    log_line(options_.log_sink, LogLevel::info, "replayed {} of {} entries of the log", applied.next() - first_,
+             last_.next() - first_);
+  }
+
+ private:
+  using Clock = std::chrono::steady_clock;
+  static constexpr std::chrono::milliseconds batch_time_max{100};
+  static constexpr std::chrono::seconds report_interval{2};
+
+  const Options& options_;
+  const Index first_;
+  const Index last_;
+  std::size_t entries_ = 1;
+  Clock::time_point batch_begun_ = Clock::now();
+  Clock::time_point reported_ = batch_begun_;
+};
+
 }  // namespace
 
 Result<void> replay(const Options& options, state::Store& store, log::Log& log, Index last) {
@@ -73,11 +113,13 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   if (!options.accept_changed_replay) check = state::ReplayCheck(log.recovered().marks);
   std::uint64_t growth = state::growth_allowed(store, options);
   std::optional<Index> released_at;
+  Pace pace(options, first, last);
   for (Index next = first; next <= last;) {
     const auto entries = read(log, next, last);
     if (!entries) return fail(entries.error());
     next = entries->back().index.next();
     for (std::span<const raft::Entry> rest(*entries); !rest.empty();) {
+      if (options.cancel_open && options.cancel_open()) return fail(Errc::shutting_down, "the replay was cancelled");
       // Takes checkpoints on the way, so that a very long log does not make the database file grow without limit. If a
       // command has changed, its results must not get into a checkpoint, because the old program could not undo them.
       if (store.grown_bytes() > 2 * growth && check.confirms(store.applied().index)) {
@@ -86,7 +128,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
         growth = state::growth_allowed(store, options);
       }
       const Index before = store.applied().index;
-      const Index end = check.last_mark(before, rest[std::min(rest.size(), options.batch_entries_max) - 1].index);
+      const Index end = check.last_mark(before, rest[pace.batch_of(rest) - 1].index);
       auto applied = store.apply(rest.first(end - before));
       if (!applied && applied.error() == Errc::diverged) return fail(diverged(log, check.differing()));
       // A running member would get the pages that the last entries have freed, so this must get them too.
@@ -100,9 +142,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       if (!applied) return fail(applied.error());
       // apply() may stop after a part of the batch. If the disk is full, the next call then returns the error.
       rest = rest.subspan(store.applied().index - before);
-    }
-    if (count >= long_replay) {
-      log_line(options.log_sink, LogLevel::info, "replayed {} of {}", next - first, count);
+      pace.reached(store.applied().index);
     }
   }
   check = {};

@@ -19,6 +19,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "db/client_session.hpp"
+#include "db/opening.hpp"
 #include "db/option_checks.hpp"
 #include "db/replay_thread.hpp"
 #include "db/unsent_backup.hpp"
@@ -106,15 +107,24 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
 #ifdef FLOTILLA_STOP_ON_BROKEN_INVARIANT
   set_assert_handler(stop_on_broken_invariant);
 #endif
-  auto pinned = std::make_unique<files::PinnedFileSystem>(options.data_dir);
+  std::unique_ptr<files::FileSystem> pinned = std::make_unique<files::PinnedFileSystem>(options.data_dir);
+  const auto cancellation = std::make_shared<db::Cancellation>(options.cancel_open);
+  if (options.cancel_open) {
+    options.cancel_open = [cancellation] { return cancellation->is_wanted(); };
+    pinned = db::with_cancellation(std::move(pinned), cancellation);
+  }
+  auto probes = options.answer_probes_while_opening ? db::listen_for_probes(options, secrets) : nullptr;
   auto member = db::on_replay_thread([&] {
     return member::Member::open(
         {.files = *pinned, .random = random_bits(), .session = random_bits() | 1, .traces_commands = true},
         std::move(options), commands);
   });
-  if (!member) return fail(member.error());
+  probes.reset();
+  if (!member) return fail(cancellation->has_happened() ? db::Cancellation::error() : member.error());
   std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands.describe()));
-  if (auto running = impl->run(std::move(secrets)); !running) {
+  const auto running = impl->run(std::move(secrets)).and_then([&] { return impl->wait_until_applied(*cancellation); });
+  cancellation->end();
+  if (!running) {
     static_cast<void>(impl->close());
     return fail(running.error());
   }
@@ -163,12 +173,20 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .seed = random_bits()});
   });
   if (!secrets_.expired()) watch_credentials();
-  if (!started || !member_->committed_at_start()) return started;
-  // Waits until the first read sees everything that this member knows to be committed.
-  std::promise<Result<Index>> applied;
-  auto reached = applied.get_future();
-  member_->barrier([&applied](Result<Index> result) { applied.set_value(std::move(result)); },
+  return started;
+}
+
+/// Waits until the first read sees everything that this member knows to be committed.
+Result<void> DbImpl::wait_until_applied(db::Cancellation& cancellation) {
+  if (!member_->committed_at_start()) return {};
+  const auto probes = options().answer_probes_while_opening ? db::answer_probes(*streams_) : nullptr;
+  const auto applied = std::make_shared<std::promise<Result<Index>>>();
+  auto reached = applied->get_future();
+  member_->barrier([applied](Result<Index> result) { applied->set_value(std::move(result)); },
                    {.timeout = std::chrono::milliseconds::max()}, member_->committed_at_start());
+  while (reached.wait_for(std::chrono::milliseconds(50)) != std::future_status::ready) {
+    if (cancellation.is_wanted()) return fail(db::Cancellation::error());
+  }
   if (auto result = reached.get(); !result) return fail(member_->status().fault.value_or(result.error()));
   return {};
 }

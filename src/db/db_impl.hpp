@@ -19,6 +19,10 @@
 #include "member/member.hpp"
 #include "net/port/port.hpp"
 
+namespace flotilla::db {
+class Cancellation;
+}
+
 namespace flotilla::detail {
 
 /// Thread: any.
@@ -86,6 +90,7 @@ class DbImpl {
       : commands_(std::move(commands)), files_(std::move(files)), member_(std::move(member)) {}
 
   Result<void> run(std::shared_ptr<net::SecretFile> secrets);
+  Result<void> wait_until_applied(db::Cancellation& cancellation);
   std::optional<Error> refuse() const;
   void watch_credentials();
   void transfer_leadership();

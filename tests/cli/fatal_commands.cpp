@@ -41,6 +41,7 @@ int main(int count, char** words) {
   commands.add(redis::data_types().for_database());
   commands.add("crash", writing_before(write_to_a_forbidden_page));
   commands.add("hang", writing_before(loop_forever));
+  commands.add("slow", writing_before([] { ::usleep(400'000); }));
   commands.add("crash_twice_by_timer", [](WriteTxn& txn, const Args&) -> Result<Bytes> {
     txn.schedule(txn.time(), "crash", {"first"});
     return txn.schedule(txn.time(), "crash", {"second"});

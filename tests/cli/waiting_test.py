@@ -11,6 +11,31 @@ from program_case import ProgramCase, wait_until
 
 
 class Waiting(ProgramCase):
+    def test_a_long_replay_answers_probes_logs_progress_and_obeys_sigterm(self):
+        certificate, key = self.files / 'certificate', self.files / 'key'
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=member', '-addext',
+                        'subjectAltName=IP:127.0.0.1', '-out', certificate, '-keyout', key], check=True,
+                       capture_output=True)
+        member = self.member('member', '--certificate', certificate, '--key', key)
+        for number in range(25):
+            member.run('call', 'slow', number)
+        member.kill()
+        member.start(self.program)
+        wait_until('it logs its progress', lambda: b'replayed' in member.log.read_bytes())
+        self.assertEqual(member.http('GET', '/healthz')[0], 200)
+        self.assertEqual(member.http('GET', '/readyz')[0], 503)
+        secure = http.client.HTTPSConnection('127.0.0.1', member.port,
+                                             context=ssl.create_default_context(cafile=certificate))
+        self.addCleanup(secure.close)
+        secure.request('GET', '/healthz')
+        self.assertEqual(secure.getresponse().status, 200)
+        member.close()
+        self.assertIn(b'has ended before it was open', member.log.read_bytes())
+        self.program.environment['REPAIRED'] = '1'
+        member.start(self.program)
+        member.wait()
+        self.assertEqual(len(json.loads(member.http('GET', '/tables/t')[1])['rows']), 25)
+
     def test_a_comparison_ends_if_a_member_never_reaches_its_entry(self):
         self.program.environment['REPAIRED'] = '1'
         first = self.member('first')

@@ -211,6 +211,16 @@ bool arrives(const sigset_t& signals, std::chrono::milliseconds within) {
   return ::sigtimedwait(&signals, nullptr, &time) >= 0;
 }
 
+/// Unlike arrives(), this leaves the signal for a later wait.
+bool is_pending(const sigset_t& signals) {
+  sigset_t pending;
+  if (::sigpending(&pending) != 0) return false;
+  const auto is_among = [&](int number) {
+    return sigismember(&signals, number) == 1 && sigismember(&pending, number) == 1;
+  };
+  return is_among(SIGINT) || is_among(SIGTERM) || is_among(SIGHUP);
+}
+
 /// A member that lists only itself forms its cluster after a moment, unless another cluster expects it. Returns false if
 /// a signal of `end` arrives first. The operator may have forgotten --cluster, so the member must then close at once.
 bool wait_for_own_cluster(DB& db, const sigset_t& end) {
@@ -267,7 +277,14 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN)
     sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
+  options.answer_probes_while_opening = options.answer_probes_while_opening || words.http || !token->empty();
+  options.cancel_open = [&end] { return is_pending(end); };
   auto db = DB::open(options, commands);
+  if (!db && db.error() == Errc::shutting_down) {
+    print_without_blocking(stderr, "The member has ended before it was open. Nothing is lost.\n");
+    finish_printing();
+    return Exit::done;
+  }
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
     HttpOptions http{.token = *token, .hosts = words.http_hosts};
