@@ -29,7 +29,8 @@ Assessment::Assessment(const std::vector<MemberAnswer>& all_answers, const Statu
     return std::tuple(a.info.address, !a.info.voter) < std::tuple(b.info.address, !b.info.voter);
   });
   health.needed = health.voters / 2 + 1;
-  health.may_fail = failures_tolerated(health.members);
+  // During a change, commands may also need a majority of the next voters.
+  health.may_fail = unfinished_change(health.members) ? 0 : failures_tolerated(health.members);
   for (const MemberAnswer& answer : answers) {
     if (is_unlisted(answer)) add_unlisted(answer, *answer.status);
   }
@@ -47,7 +48,7 @@ void Assessment::add(const MemberInfo& info) {
     member.status = *answer->status;
     member.works = !member.status->fault && !has_full_disk(*member.status) && !has_hanging_disk(*member.status) &&
                    !has_full_map(*member.status) && cut_off(*member.status).empty();
-    member.has_room = member.works && !member.status->refusing;
+    member.has_room = member.works && !member.status->refusing && !member.status->second_cluster;
     const Index applied = member.status->applied_index;
     member.behind = best.commit_index - std::min(applied, best.commit_index);
   } else {

@@ -87,6 +87,11 @@ Finding leader_refuses(const Assessment& facts) {
   return std::nullopt;
 }
 
+Finding leader_sees_second_cluster(const Assessment& facts) {
+  if (!leads(facts.best) || !facts.best.second_cluster) return std::nullopt;
+  return Problem{fmt::format("The leader refuses commands: {}", sentence(*facts.best.second_cluster)), {}};
+}
+
 Finding no_usable_data(const Assessment& facts) {
   if (facts.count_voters(true) > 0 && facts.count_voters(false) == 0) {
     return Problem{
@@ -187,10 +192,10 @@ Finding leader_is_out_of_reach(const Assessment& facts) {
 
 /// Why commands fail or wait. Only the first one that applies is reported.
 constexpr ClusterRule outage_rules[] = {
-    leader_refuses,         no_usable_data,     leader_is_fenced,
-    too_few_store,          no_majority,        too_few_future_voters,
-    no_member_leads,        leader_is_unproven, commands_hang_everywhere,
-    leader_is_out_of_reach,
+    leader_sees_second_cluster, leader_refuses,         no_usable_data,
+    leader_is_fenced,           too_few_store,          no_majority,
+    too_few_future_voters,      no_member_leads,        leader_is_unproven,
+    commands_hang_everywhere,   leader_is_out_of_reach,
 };
 
 Finding data_is_disputed(const Assessment& facts) {
@@ -233,7 +238,7 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   const auto add = [&problems](Finding found) {
     if (found) problems.push_back(std::move(*found));
   };
-  if (outage || facts.health.working < facts.health.voters) add(unfinished_change(facts.health.members));
+  add(unfinished_change(facts.health.members));
   add(std::move(outage));
   for (const ClusterRule rule : cluster_warning_rules) add(rule(facts));
   add_member_problems(facts, problems);

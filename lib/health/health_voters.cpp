@@ -24,13 +24,16 @@ bool is_link_broken(const MemberHealth& from, const MemberHealth& to) {
 std::size_t failures_tolerated(const std::vector<MemberHealth>& members) {
   const std::ptrdiff_t needed =
       std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter; }) / 2 + 1;
+  const auto is_spare = [&members](const MemberHealth& one) {
+    return one.info.voter && one.works && (!one.status || symptoms::unfinished_work(one, members).empty());
+  };
   // One voter with room must be left.
   std::ptrdiff_t failures =
-      std::ranges::count_if(members, [](const MemberHealth& one) { return one.info.voter && one.has_room; }) - 1;
+      std::ranges::count_if(members, [&](const MemberHealth& one) { return one.has_room && is_spare(one); }) - 1;
   // Any voter may have the longest log, and then votes for no other. So each must be able to win.
   for (const MemberHealth& one : members) {
-    const auto is_reached = [&one](const MemberHealth& other) {
-      return other.info.voter && other.works && !is_link_broken(one, other) && !is_link_broken(other, one);
+    const auto is_reached = [&](const MemberHealth& other) {
+      return is_spare(other) && !is_link_broken(one, other) && !is_link_broken(other, one);
     };
     if (one.info.voter && one.works) failures = std::min(failures, std::ranges::count_if(members, is_reached) - needed);
   }

@@ -14,8 +14,6 @@ namespace {
 
 using std::chrono::seconds;
 
-/// A voter that is further behind delays commands when they need its vote.
-constexpr std::uint64_t behind_max = 10'000;
 constexpr seconds timer_delay_max{10};
 constexpr seconds time_ahead_max{1};
 /// Members compare their clocks every ten seconds, so a paused process can cause smaller differences.
@@ -349,6 +347,36 @@ Finding catches_up(const Assessment&, const MemberHealth& member, const Status&)
   return std::nullopt;
 }
 
+/// Reports what no other rule describes.
+Finding is_not_ready(const Assessment& facts, const MemberHealth& member, const Status& status) {
+  const bool is_described = status.fenced || status.cannot_forward || status.second_cluster ||
+                            status.unwritten != Unwritten::nothing || catches_up(facts, member, status) ||
+                            finds_no_leader(facts, member, status);
+  const std::string work = unfinished_work(member, facts.health.members);
+  if (!facts.available || is_described || work.empty()) return std::nullopt;
+  return Problem{fmt::format("{} is not ready: {}", member.info.address, sentence(work)),
+                 member.info.voter ? "Do not stop another member until it is." : ""};
+}
+
+Finding sees_second_cluster(const Assessment& facts, const MemberHealth& member, const Status& status) {
+  const bool is_outage = leads(facts.best) && status.node_id == facts.best.node_id;
+  if (!status.second_cluster || is_outage) return std::nullopt;
+  return Problem{fmt::format("{} refuses commands: {}", member.info.address, sentence(*status.second_cluster)), {}};
+}
+
+Finding is_unfit_to_lead(const Assessment&, const MemberHealth& member, const Status& status) {
+  if (status.unfit_to_lead.empty()) return std::nullopt;
+  return Problem{fmt::format("{} should not lead: {}", member.info.address, sentence(status.unfit_to_lead)),
+                 "Repair its disk or its network. Until then, it passes leadership on if another voter can take it."};
+}
+
+Finding listens_only_on_loopback(const Assessment&, const MemberHealth& member, const Status& status) {
+  if (status.only_on_loopback.empty()) return std::nullopt;
+  return Problem{
+      fmt::format("{} may be out of the others' reach: {}", member.info.address, sentence(status.only_on_loopback)),
+      {}};
+}
+
 Finding cannot_checkpoint(const Assessment&, const MemberHealth& member, const Status& status) {
   if (status.cannot_checkpoint && !has_full_disk(status)) {
     return Problem{
@@ -397,21 +425,10 @@ Finding time_is_ahead(const Assessment&, const MemberHealth&, const Status& stat
 
 /// All that apply are reported, in this order.
 constexpr Rule<MemberHealth> member_warning_rules[] = {
-    cannot_forward,
-    finds_no_leader,
-    refuses_commands,
-    is_called_by_another_cluster,
-    has_broken_links,
-    has_bad_credentials,
-    certificate_expires,
-    timer_is_overdue,
-    commands_lack_versions,
-    has_diverged,
-    catches_up,
-    cannot_checkpoint,
-    disk_fills,
-    clock_differs,
-    time_is_ahead,
+    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands, is_called_by_another_cluster,
+    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue, commands_lack_versions,
+    has_diverged,        catches_up,          is_not_ready,        is_unfit_to_lead, cannot_checkpoint,
+    disk_fills,          clock_differs,       time_is_ahead,
 };
 
 // --- An address that the configuration lacks
@@ -481,6 +498,8 @@ void add_member_problems(const Assessment& facts, Problems& problems) {
     } else {
       apply(member_warning_rules, *member);
     }
+    // This may be the cause of a halt, so it is reported in any case.
+    if (member->status) append(problems, listens_only_on_loopback(facts, *member, *member->status));
   }
 }
 

@@ -21,6 +21,9 @@ namespace flotilla::symptoms {
 /// A leader hears from a member that works much more often than this.
 inline constexpr std::chrono::seconds silence_max{2};
 
+/// A voter that is further behind delays commands when they need its vote.
+inline constexpr std::uint64_t behind_max = 10'000;
+
 inline bool leads(const Status& status) {
   return status.role == Role::leader && !status.fault;
 }
@@ -81,6 +84,27 @@ inline bool has_hanging_command(const Status& status) {
   return status.command_running >= std::chrono::seconds(10);
 }
 
+/// Says what this member must finish before it can stand in for another voter; empty if nothing. Members of 1.0 have no
+/// Status::not_ready, so this also uses what their leader knows. Requires: the member has answered.
+inline std::string unfinished_work(const MemberHealth& member, const std::vector<MemberHealth>& members) {
+  const Status& status = *member.status;
+  if (!status.not_ready.empty()) return status.not_ready;
+  if (status.fenced) return "it waits for the data of another member";
+  if (member.behind.value_or(0) > behind_max) return fmt::format("it is {} entries behind", *member.behind);
+  for (const MemberHealth& other : members) {
+    if (!other.status || !leads(*other.status) || other.status->term < status.term) continue;
+    const Status& leader = *other.status;
+    const auto known = std::ranges::find(leader.progress, member.info.id, &MemberProgress::id);
+    if (known == leader.progress.end() || known->caught_up) continue;
+    if (std::ranges::count(leader.snapshots, member.info.id, &SnapshotTransfer::member) > 0)
+      return "it receives a snapshot";
+    // A new leader knows no match yet.
+    if (known->match_index && known->match_index + behind_max < leader.commit_index)
+      return fmt::format("its log lacks {} entries", leader.commit_index - known->match_index);
+  }
+  return {};
+}
+
 /// Says how far the snapshot for the member `name` has come.
 inline std::string state_of(const SnapshotTransfer& transfer, const std::string& name,
                             const std::string& last_failure) {
@@ -130,10 +154,13 @@ inline std::string about(std::chrono::milliseconds time) {
   return count(std::chrono::round<std::chrono::hours>(time).count(), "hour", "hours");
 }
 
+inline std::string sentence(const std::string& text) {
+  return text.ends_with(".") ? text : text + ".";
+}
+
 /// Returns the message of an error as a sentence.
 inline std::string sentence(const Error& error) {
-  const std::string& text = error.message();
-  return text.ends_with(".") ? text : text + ".";
+  return sentence(error.message());
 }
 
 }  // namespace flotilla::symptoms

@@ -39,8 +39,8 @@ class Exposition {
   std::string text_;
 };
 
-/// Empty if the member can serve clients. Requires: it has not stopped.
-std::string why_not_ready(const Status& status) {
+/// What the other fields of the status show about readiness.
+std::string derived_not_ready(const Status& status) {
   if (status.fenced) return status.diverged->message();
   if (status.cannot_forward) return status.cannot_forward->message();
   // Such a member applies nothing, so its calls and linearizable reads time out.
@@ -53,6 +53,12 @@ std::string why_not_ready(const Status& status) {
   return status.leader ? "" : "this member knows no leader";
 }
 
+/// Empty if the member can serve clients, and can stand in for another one.
+std::string why_not_ready(const Status& status) {
+  if (status.fault) return status.fault->message();
+  return status.not_ready.empty() ? derived_not_ready(status) : status.not_ready;
+}
+
 std::string prometheus(const Status& status, const Metrics& metrics) {
   Exposition out;
   out.gauge("flotilla_is_leader", "Whether this member leads.", status.role == Role::leader);
@@ -62,6 +68,13 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_cannot_checkpoint", "Whether a shortage has made the last checkpoint fail.",
             status.cannot_checkpoint.has_value());
   out.gauge("flotilla_stopped", "Whether this member has stopped because of a fault.", status.fault.has_value());
+  out.gauge("flotilla_not_ready", "Whether /readyz fails.", !why_not_ready(status).empty());
+  out.gauge("flotilla_second_cluster", "Whether this member refuses commands because it has found a second cluster.",
+            status.second_cluster.has_value());
+  out.gauge("flotilla_unfit_to_lead", "Whether the disk or the network of this member is too poor for a leader.",
+            !status.unfit_to_lead.empty());
+  out.gauge("flotilla_only_on_loopback", "Whether this member listens only on loopback, unlike the others.",
+            !status.only_on_loopback.empty());
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
             status.diverged.has_value());
@@ -124,7 +137,7 @@ asio::awaitable<void> answer_operations(Exchange& exchange) {
   const Status status = exchange.db.status();
   if (is_probe) {
     // Alive: restarting the process would not help. Ready: it can serve clients.
-    std::string text = status.fault ? status.fault->message() : path == "readyz" ? why_not_ready(status) : "";
+    std::string text = path == "readyz" ? why_not_ready(status) : status.fault ? status.fault->message() : "";
     const bool good = text.empty();
     text += good ? "ok\n" : "\n";
     const auto code = good ? beast::status::ok : beast::status::service_unavailable;

@@ -85,6 +85,21 @@ TEST_CASE("a wait ends only when a member that is a little behind has caught up,
   CHECK(catching_up.is_complete(health));
 }
 
+TEST_CASE("a wait ends only when all members are ready, and no change is unfinished") {
+  Health health{.condition = Condition::degraded};
+  const MemberInfo leader{NodeId{1}, "a", true};
+  health.members.push_back({.info = leader, .status = Status{.leader = leader}, .works = true});
+  Status& status = *health.members[0].status;
+  CHECK(cli::CatchingUp().is_complete(health));
+  SUBCASE("not ready") {
+    status.not_ready = "it is catching up";
+  }
+  SUBCASE("a change") {
+    status.next_members = {leader, {NodeId{2}, "b", true}};
+  }
+  CHECK_FALSE(cli::CatchingUp().is_complete(health));
+}
+
 TEST_CASE("a wait ends only when the followers have reached each other") {
   Health health{.condition = Condition::healthy};
   for (std::uint64_t id = 1; id <= 3; ++id) {

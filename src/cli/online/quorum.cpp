@@ -83,11 +83,12 @@ std::string Quorum::text() const {
 
 bool accepts_changes(const Health& health) {
   if (health.condition != Condition::unavailable) return true;
-  const auto only_lacks_room = [&](const MemberHealth& one) {
-    return one.info.id == health.leader->id && one.works && one.status->role == Role::leader && one.status->refusing &&
-           !one.status->fenced && one.status->next_members.empty();
+  const auto only_refuses = [&](const MemberHealth& one) {
+    return one.info.id == health.leader->id && one.works && one.status->role == Role::leader &&
+           (one.status->refusing || one.status->second_cluster) && !one.status->fenced &&
+           one.status->next_members.empty();
   };
-  return health.leader && health.working >= health.needed && std::ranges::any_of(health.members, only_lacks_room);
+  return health.leader && health.working >= health.needed && std::ranges::any_of(health.members, only_refuses);
 }
 
 Result<std::optional<NodeId>> choose_leader(const Health& health, std::optional<NodeId> wanted) {

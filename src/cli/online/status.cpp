@@ -24,8 +24,8 @@ Some faults show late. A member notices a failed disk only when it uses it, so a
 command. It takes 10 seconds to report a follower that answers, but stores no new entries. For 10 seconds after a
 follower starts, failed connections between it and other followers are not reported, so use --wait after a restart.
 
---wait ends when all members are up and connected, and have applied the commands up to that moment. It may print earlier
-states before the final one. It does not wait for a new member that has not yet asked to join.
+--wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
+of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.
 
 JSON has the names condition, summary, voters, working, needed, may_fail, leader, problems (what, next) and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
@@ -135,14 +135,14 @@ bool misses(const MemberHealth& member, const MemberHealth& other) {
 
 /// Whether all members work, and none is far behind. A disk that fills up does not matter here.
 bool all_work(const Health& health) {
-  return health.condition != Condition::unavailable &&
+  return health.condition != Condition::unavailable && !unfinished_change(health.members) &&
          std::all_of(health.members.begin(), health.members.end(), [&health](const MemberHealth& member) {
            constexpr std::uint64_t behind_max = 10'000;
            if (!member.works || member.info.joining || member.behind.value_or(0) > behind_max) return false;
            // Right after a restart, the leader still remembers the member's last run, so ask the member itself.
            const Status& status = *member.status;
            const auto is_missed = [&](const MemberHealth& other) { return misses(member, other); };
-           return !status.fenced && status.leader && !status.cannot_forward &&
+           return status.not_ready.empty() && !status.fenced && status.leader && !status.cannot_forward &&
                   std::ranges::none_of(health.members, is_missed) &&
                   std::count(status.unreachable.begin(), status.unreachable.end(), status.leader->id) == 0;
          });
