@@ -104,6 +104,13 @@ bool Assessment::leader_hears(const MemberInfo& info) const {
   return info.id == best.node_id || (known != nullptr && known->silent < silence_max && known->stalled < stall_max);
 }
 
+bool Assessment::follows_unseen_leader() const {
+  if (!best.leader || best.leader->id == best.node_id || best.fault || best.cannot_forward) return false;
+  const MemberAnswer* const leader = answer_of(*best.leader);
+  return (leader == nullptr || !leader->status) && best.leader_known_for.count() > 0 &&
+         std::ranges::count(best.unreachable, best.leader->id) == 0;
+}
+
 bool Assessment::helps_leader(const MemberHealth& member) const {
   return leader_hears(member.info) && !(member.status && has_hanging_disk(*member.status));
 }

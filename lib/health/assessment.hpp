@@ -21,6 +21,9 @@ class Assessment {
   /// What the leader knows about a member.
   const MemberProgress* progress(NodeId id) const;
   bool leader_hears(const MemberInfo& info) const;
+  /// Whether the leader has not answered, but the best informed member follows it and is connected to it. A leader without a
+  /// majority steps down, so the cluster then works, and only this program cannot reach it.
+  bool follows_unseen_leader() const;
   bool helps_leader(const MemberHealth& member) const;
   /// Returns why a member that answers this program does not help the leader; empty if it helps.
   std::string cut_off(const Status& member) const;

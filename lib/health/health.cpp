@@ -129,8 +129,8 @@ Finding too_few_store(const Assessment& facts) {
 }
 
 Finding no_majority(const Assessment& facts) {
-  const bool majority =
-      facts.health.working >= facts.health.needed || (leads(facts.best) && facts.heard >= facts.health.needed);
+  const bool majority = facts.health.working >= facts.health.needed ||
+                        (leads(facts.best) && facts.heard >= facts.health.needed) || facts.follows_unseen_leader();
   if (!majority) {
     return Problem{
         fmt::format("Commands need {} of the {} voters, but {}. Members that run still answer local reads.",

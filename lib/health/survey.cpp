@@ -22,6 +22,21 @@ Error shortened(const Error& error, const Address& address) {
   return Error(error.code(), std::string(detail::cause_of(error).reason_at(address)));
 }
 
+/// Whether this member is in touch with the one at `address`, as far as it knows. If not, relaying would only take time.
+bool is_in_touch(const Status& status, const Address& address) {
+  return std::ranges::any_of(status.members, [&](const MemberInfo& member) {
+    const auto known = std::ranges::find(status.progress, member.id, &MemberProgress::id);
+    return member.address == address && std::ranges::count(status.unreachable, member.id) == 0 &&
+           (known == status.progress.end() || known->silent < answer_timeout);
+  });
+}
+
+Result<Client> open_for_one(ClientOptions options, const Address& address) {
+  options.addresses = {address};
+  options.only_these = true;
+  return Client::open(std::move(options));
+}
+
 }  // namespace
 
 Survey::Asked Survey::ask(const Address& address) {
@@ -39,6 +54,22 @@ Survey::Result Survey::ask() {
   const auto begun = std::chrono::steady_clock::now();
   std::set<Address> wanted(options_.addresses.begin(), options_.addresses.end());
   std::map<Address, Asked> all;
+  std::set<Address> relayed;
+  // Asks a member that this program cannot reach again, through one that it reaches.
+  const auto try_relay = [&](const MemberAnswer& silent) {
+    if (silent.status || symptoms::refuses_the_secret(silent) || !options_.through.empty()) return;
+    const auto relay = std::ranges::find_if(options_.addresses, [&](const Address& address) {
+      const MemberAnswer& answer = all.at(address).answer;
+      return answer.status && !relayed.contains(address) && is_in_touch(*answer.status, silent.address);
+    });
+    if (relay == options_.addresses.end() || !relayed.insert(silent.address).second) return;
+    ClientOptions through = options_;
+    through.through = *relay;
+    auto client = open_for_one(std::move(through), silent.address);
+    if (!client) return;
+    clients_.insert_or_assign(silent.address, std::move(*client));
+    wanted.insert(silent.address);
+  };
   // The first members that answer may name others.
   while (!wanted.empty()) {
     if (std::chrono::steady_clock::now() - begun > answer_age_max) {
@@ -49,10 +80,7 @@ Survey::Result Survey::ask() {
     std::vector<detail::Background<Asked>> answers;
     for (const Address& address : wanted) {
       if (!clients_.contains(address)) {
-        ClientOptions one = options_;
-        one.addresses = {address};
-        one.only_these = true;
-        auto client = Client::open(std::move(one));
+        auto client = open_for_one(options_, address);
         if (!client) {
           all.insert_or_assign(address, Asked{{address, fail(client.error())}, std::nullopt});
           continue;
@@ -68,7 +96,9 @@ Survey::Result Survey::ask() {
     for (auto& answer : answers) {
       Asked asked = answer.get();
       const Address address = asked.answer.address;
-      all.insert_or_assign(address, std::move(asked));
+      // If the relay has failed too, the first reason says more.
+      if (asked.answer.status || !relayed.contains(address) || all.at(address).answer.status)
+        all.insert_or_assign(address, std::move(asked));
     }
     wanted.clear();
     for (const auto& [address, asked] : all) {
@@ -77,6 +107,7 @@ Survey::Result Survey::ask() {
         if (!all.contains(member.address)) wanted.insert(member.address);
       }
     }
+    for (const auto& [address, asked] : all) try_relay(asked.answer);
     if (std::ranges::any_of(all, [](const auto& one) { return one.second.answer.status.has_value(); })) continue;
     for (const Address& address : last_members_) {
       if (!all.contains(address)) wanted.insert(address);

@@ -14,10 +14,10 @@
 #include "base/log_sink.hpp"
 #include "client/connector.hpp"
 #include "client/errands.hpp"
-#include "client/link.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
 #include "client/retries.hpp"
+#include "client/route.hpp"
 #include "files/file.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/client.hpp"
@@ -58,8 +58,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   void start() {
-    link_ = std::make_shared<client::Link>(
-        calls_port_.mux(), client::Link::Options{options_.addresses, options_.only_these, true},
+    link_ = client::Route::open(
+        calls_port_.mux(), {.addresses = options_.addresses, .only_these = options_.only_these}, options_.through,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->send_all(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
@@ -253,7 +253,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     const auto found = calls_.find(id);
     if (found == calls_.end() || !works_anywhere(found->second.kind) || Clock::now() >= found->second.deadline)
       return false;
-    const bool has_others = !options_.only_these || options_.addresses.size() > 1;
+    const bool has_others = (!options_.only_these && options_.through.empty()) || options_.addresses.size() > 1;
     if (!is_closing(error) && !(is_of_member(error) && has_others)) return false;
     if (found->second.kind == Ask::change && error != Errc::outcome_unknown) --found->second.sent;  // it did nothing
     return true;
@@ -363,7 +363,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   std::atomic<std::uint64_t> last_name_ = 0;
   Connector calls_port_;
   std::optional<Connector> errands_port_;
-  std::shared_ptr<client::Link> link_;
+  std::shared_ptr<client::Route> link_;
 
   std::mutex mutex_;
   std::map<std::uint64_t, Call> calls_;

@@ -18,8 +18,8 @@
 
 #include "base/fork.hpp"
 #include "base/log_sink.hpp"
-#include "client/link.hpp"
 #include "client/protocol.hpp"
+#include "client/route.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
 #include "state/copies/backup.hpp"
@@ -37,7 +37,7 @@ class Errand {
   bool forked() const { return forked_since(fork_generation_); }
 
  protected:
-  std::shared_ptr<client::Link> link_;
+  std::shared_ptr<client::Route> link_;
   std::atomic<bool> ended_ = false;
 
  private:
@@ -52,8 +52,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     log_sink_ = options.log_sink;
     client::Link::Options patient = known;
     patient.leaderless_max = std::chrono::seconds(5);  // another member may not know the changes, and would reset it
-    link_ = std::make_shared<client::Link>(
-        mux, patient,
+    link_ = client::Route::open(
+        mux, patient, options.through,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->ask(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
@@ -155,8 +155,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
       self->link_->send(client::Ask::backup, {.id = 1, .timeout = timeout},
                         std::string(1, static_cast<char>(self->consistency_)));
     };
-    link_ = std::make_shared<client::Link>(
-        mux, wanted,
+    link_ = client::Route::open(
+        mux, wanted, options.through,
         client::Link::Events{
             .up = ask,
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },

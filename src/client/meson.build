@@ -1,4 +1,5 @@
-client_sources = files('client.cpp', 'frame_stream.cpp', 'json.cpp', 'link.cpp', 'protocol.cpp', 'subscription.cpp')
+client_sources = files('client.cpp', 'frame_stream.cpp', 'json.cpp', 'link.cpp', 'protocol.cpp', 'route.cpp',
+  'subscription.cpp')
 client_lib = static_library('client', client_sources, override_options: small_units[client_sources.length()],
   dependencies: services_dep)
 client_dep = declare_dependency(link_with: client_lib, dependencies: services_dep)

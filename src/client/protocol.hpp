@@ -30,6 +30,7 @@ enum class Ask : std::uint8_t {
   subscribe = 11,
   backup = 12,
   content = 13,
+  relay = 14,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

@@ -16,6 +16,7 @@
 #include "client/record.hpp"
 #include "db/client_backup.hpp"
 #include "db/client_feed.hpp"
+#include "db/client_relay.hpp"
 #include "db/db_impl.hpp"
 #include "services/change.hpp"
 #include "state/lmdb/read_ahead.hpp"
@@ -160,6 +161,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void begin_feed(const Request& request, Subscribe wanted);
   void backup(const Request& request, Consistency consistency);
   void summarize(const Request& request, Index at);
+  void relay(const Request& request, Decoder& in);
 
   /// Thread: any.
   void answer(const Request& request, const Result<std::string>& result);
@@ -175,6 +177,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   std::shared_ptr<client::FrameStream> frames_;
   bool has_subscribed_ = false;
   std::shared_ptr<ClientFlow> flow_;
+  std::shared_ptr<ClientRelay> relay_;          ///< if it is set, it is also the flow
   std::deque<std::pair<Request, Read>> reads_;  ///< that wait until earlier answers are sent
   bool is_reading_ = false;  ///< the first of them holds a transaction, so it must not wait for the client
   bool awaits_turn_ = false;
@@ -184,6 +187,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
 };
 
 void ClientSession::receive(const net::ReceivedFrame& frame) {
+  if (relay_ && relay_->is_connected()) return relay_->pass_on(frame);
   Decoder in(frame.body.view());
   const client::RequestHead head = client::decode_head(in);
   if (!in.ok()) return frames_->close();
@@ -233,6 +237,7 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     case Ask::subscribe: subscribe(request, in); break;
     case Ask::backup: backup(request, in.done() ? Consistency::local : static_cast<Consistency>(in.u8())); break;
     case Ask::content: summarize(request, Index{in.u64()}); break;
+    case Ask::relay: relay(request, in); break;
     default:
       answer(request, fail(Errc::version_unsupported, "this member does not know the request; update it"));
       break;
@@ -382,6 +387,16 @@ void ClientSession::summarize(const Request& request, Index at) {
          }});
   };
   at ? db_.read_at(at, seen) : seen(db_.read_local());
+}
+
+/// The port has authenticated the client, as for any other request.
+void ClientSession::relay(const Request& request, Decoder& in) {
+  const Address address(in.bytes());
+  if (!in.done() || flow_) return frames_->close();
+  flow_ = relay_ = std::make_shared<ClientRelay>(frames_);
+  relay_->start(
+      db_, address, request.call.timeout.value_or(db_.options().command_timeout),
+      [self = shared_from_this(), request](const Result<void>& result) { self->answer_done(request, result); });
 }
 
 void ClientSession::answer(const Request& request, const Result<std::string>& result) {

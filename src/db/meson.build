@@ -1,6 +1,6 @@
 # A broken invariant stops the member that met it, or, where developers look on, the process.
 db_args = get_option('broken_invariant') == 'stop' ? ['-DFLOTILLA_STOP_ON_BROKEN_INVARIANT'] : []
-db_sources = files('client_backup.cpp', 'client_feed.cpp', 'client_session.cpp', 'db.cpp', 'db_impl.cpp',
+db_sources = files('client_backup.cpp', 'client_feed.cpp', 'client_relay.cpp', 'client_session.cpp', 'db.cpp', 'db_impl.cpp',
   'deprecated.cpp', 'explain.cpp', 'job_queue.cpp', 'opening.cpp',
   'option_checks.cpp', 'option_names.cpp', 'replay.cpp', 'thread_executor.cpp',
   'unsent_backup.cpp')

@@ -17,3 +17,4 @@ fatal_commands = executable('fatal_commands', 'fatal_commands.cpp', link_with: c
   dependencies: db_dep)
 test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
+test('cli_outside', find_program('outside_test.sh'), args: flotilla_program, suite: 'process', timeout: 180, priority: 2)

@@ -1,5 +1,6 @@
 #include "cli/common/connection.hpp"
 
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
@@ -47,6 +48,24 @@ Result<Client> connect_to_one(const ConnectionWords& words) {
   options.addresses.resize(1);
   options.only_these = true;
   return Client::open(std::move(options));
+}
+
+Result<Client> reach_member(const ConnectionWords& words, const Address& address) {
+  const auto attempt = [&](const Address& through) -> Result<Client> {
+    ClientOptions options = client_options(words.at(address));
+    options.only_these = true;
+    options.through = through;
+    auto client = Client::open(std::move(options));
+    if (!client) return client;
+    const auto status = client->status({.timeout = std::chrono::seconds(2)});
+    return status ? std::move(client) : fail(status.error());
+  };
+  auto direct = attempt({});
+  for (const Address& through : words.addresses) {
+    if (direct || through == address) continue;
+    if (auto relayed = attempt(through)) return relayed;
+  }
+  return direct;
 }
 
 }  // namespace flotilla::cli

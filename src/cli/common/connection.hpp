@@ -32,5 +32,8 @@ ClientOptions client_options(const ConnectionWords& words);
 Result<Client> connect(const ConnectionWords& words);
 /// Talks to the first member in `words` only.
 Result<Client> connect_to_one(const ConnectionWords& words);
+/// Talks to the member at `address`. If this program cannot reach it, a member in `words` relays. Fails if it answers in
+/// neither way.
+Result<Client> reach_member(const ConnectionWords& words, const Address& address);
 
 }  // namespace flotilla::cli

@@ -145,6 +145,28 @@ int verify_alone(const CompareWords& words, const Health& health, Members& membe
   return Exit::done;
 }
 
+Result<Members> reach_working(const ConnectionWords& words, const Health& health) {
+  const auto connect_to = [&](const Address& address) {
+    if (health.members.size() > 1) return reach_member(words, address);
+    // After a restore or a move, an only member answers before it has recorded its address.
+    ClientOptions options = client_options(words);
+    options.only_these = true;
+    return Client::open(std::move(options));
+  };
+  std::map<Address, detail::Background<Result<Client>>> connecting;
+  for (const MemberHealth& member : health.members) {
+    const Address& address = member.info.address;
+    if (member.works) connecting.try_emplace(address, "flotilla-ask", [&] { return connect_to(address); });
+  }
+  Members members;
+  for (auto& [address, attempt] : connecting) {
+    auto client = attempt.get();
+    if (!client) return fail(client.error());
+    members.emplace(address, std::move(*client));
+  }
+  return members;
+}
+
 int run_compare(const CompareWords& words) {
   const Health health = Survey(client_options(words.connection)).ask().health;
   if (!health.outsiders.empty()) {
@@ -153,17 +175,9 @@ int run_compare(const CompareWords& words) {
                                     "`flotilla status` with the same addresses says more.",
                                     health.outsiders.front(), health.members.front().info.address)));
   }
-  Members members;
-  for (const MemberHealth& member : health.members) {
-    if (!member.works) continue;
-    // After a restore or a move, an only member answers before it has recorded its address.
-    ClientOptions options =
-        client_options(health.members.size() == 1 ? words.connection : words.connection.at(member.info.address));
-    options.only_these = true;
-    auto client = Client::open(std::move(options));
-    if (!client) return refuse(client.error());
-    members.emplace(member.info.address, std::move(*client));
-  }
+  auto reached = reach_working(words.connection, health);
+  if (!reached) return refuse(reached.error());
+  Members& members = *reached;
   if (health.members.size() == 1 && members.size() == 1) return verify_alone(words, health, members);
   if (health.condition == Condition::unavailable || members.size() < 2) {
     return refuse(Error(Errc::no_leader,

@@ -175,9 +175,8 @@ int run_members(const MemberWords& words) {
 
 /// Asks the member that runs at `address` for its id.
 Result<MemberInfo> new_member(const ConnectionWords& words, const Address& address, const Health& health) {
-  auto client = connect_to_one(words.at(address));
-  if (!client) return fail(client.error());
-  const auto status = client->status({.timeout = seconds(2)});
+  auto client = reach_member(words, address);
+  const auto status = client ? client->status({.timeout = seconds(2)}) : fail(client.error());
   if (status && status->cluster_id && status->cluster_id != health.cluster_id) {
     return fail(Errc::wrong_cluster,
                 fmt::format("{} belongs to another cluster. Start it with a new directory and --join. "
@@ -347,21 +346,30 @@ int run_replace(const MemberWords& words) {
   return finish(words.connection, *health, words.address, Direction::joins, report, replace);
 }
 
+/// Whether this program sees only a part of a working cluster, through a forwarded port of a member that cannot relay.
+bool sees_only_a_part(const ConnectionWords& words, const Health& health) {
+  const auto is_named = [&](const MemberHealth& one) {
+    return std::ranges::count(words.addresses, one.info.address) > 0;
+  };
+  return health.working < health.needed && std::ranges::none_of(health.members, is_named);
+}
+
 int run_transfer(const MemberWords& words) {
   const auto health = ask_cluster(words.connection);
   if (!health) return refuse(health.error());
+  const bool leader_decides = sees_only_a_part(words.connection, *health);
   std::optional<NodeId> to;
   if (!words.member.empty()) {
     const auto member = find(*health, words.member);
     if (!member) return refuse(member.error());
-    if (!member->works) {
+    if (!member->works && (member->status || !leader_decides)) {
       return refuse(Error(Errc::invalid_argument,
                           fmt::format("{} cannot lead now ({}). Nothing was changed. `flotilla status` says more",
                                       member->info.address, role_of(*member))));
     }
     to = member->info.id;
   }
-  const auto chosen = choose_leader(*health, to);
+  const auto chosen = leader_decides ? Result<std::optional<NodeId>>(to) : choose_leader(*health, to);
   if (!chosen) return refuse(chosen.error());
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());

@@ -17,7 +17,7 @@ namespace flotilla::cli {
 namespace {
 
 constexpr auto status_details =
-    R"(The program asks every member itself. A member is `behind` by the committed entries that it still has to apply. `sync
+    R"(The program asks every member itself, or through a member in -c if it cannot reach one. A member is `behind` by the committed entries that it still has to apply. `sync
 p99` is the time that its disk needs to make a write durable; 1 in 100 takes longer.
 
 Some faults show late. A member notices a failed disk only when it uses it, so an idle one may be healthy until the next

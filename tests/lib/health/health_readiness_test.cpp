@@ -74,6 +74,18 @@ TEST_CASE("a member that is unfit to lead, or listens only on loopback, is a war
   CHECK(says(health, "it listens at 127.0.1.1."));
 }
 
+TEST_CASE("a follower that is connected to its leader shows that the cluster works") {
+  Cluster cluster;
+  cluster.stop(2);
+  cluster.answers[0].status = fail(Errc::io_error, "no such host");
+  cluster[1].leader_known_for = 1min;
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::degraded);
+  for (const Problem& problem : health.problems) CHECK(problem.next.find("flotilla re") == std::string::npos);
+  cluster[1].unreachable = {NodeId{1}};
+  CHECK(assess(cluster.answers).condition == Condition::unavailable);
+}
+
 TEST_SUITE_END();
 
 }  // namespace health_readiness_test

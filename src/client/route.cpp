@@ -1,0 +1,111 @@
+#include "client/route.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace flotilla::client {
+namespace {
+
+/// No call has this id, and no greeting.
+constexpr std::uint64_t relay_id = UINT64_MAX;
+/// In milliseconds. After this time, the relaying member gives up, so that the client can try another address.
+constexpr std::uint32_t relay_timeout = 3000;
+
+}  // namespace
+
+std::shared_ptr<Route> Route::open(StreamMux& mux, Link::Options options, Address through, Link::Events events) {
+  std::shared_ptr<Route> route(new Route(options, std::move(through)));
+  if (!route->through_.empty()) {
+    options.addresses = {route->through_};
+    options.only_these = true;
+    // The events own the route until close().
+    events = {.up =
+                  [route, up = events.up] {
+                    if (route->reached_relay()) up();
+                  },
+              .frame =
+                  [route, up = events.up, receive = events.frame](net::ReceivedFrame frame) {
+                    if (route->relays_) return receive(std::move(frame));
+                    if (route->relay_answered(frame)) up();
+                  },
+              .down =
+                  [route, down = events.down](const Error& why) {
+                    if (route->lost(why)) down(why);
+                  }};
+  }
+  route->link_ = std::make_shared<Link>(mux, std::move(options), std::move(events));
+  return route;
+}
+
+/// The link has only one address, so it would never leave a member that knows no leader.
+void Route::tick(std::chrono::steady_clock::time_point now) {
+  link_->tick(now);
+  if (!relays_ || !options_.needs_leader || options_.addresses.size() == 1) return;
+  if (stays_ || link_->has_leader()) served_ = now;
+  const auto patience = std::max<std::chrono::milliseconds>(options_.leaderless_max, std::chrono::seconds(1));
+  if (now - served_.load() > patience) link_->leave(Error(Errc::no_leader, "knows no leader"));
+}
+
+void Route::send(Ask ask, const RequestHead& head, std::string_view body) {
+  if (is_passable()) link_->send(ask, head, body);
+}
+
+Link::Options Route::known() const {
+  Link::Options known = link_->known();
+  if (!through_.empty()) known.addresses = options_.addresses;
+  return known;
+}
+
+void Route::stay(bool stays) {
+  stays_ = stays;
+  link_->stay(stays);
+}
+
+Address Route::address() const {
+  if (through_.empty()) return link_->address();
+  const std::lock_guard lock(mutex_);
+  return options_.addresses[next_];
+}
+
+std::string Route::reasons() const {
+  if (through_.empty()) return link_->reasons();
+  std::string text;
+  const std::lock_guard lock(mutex_);
+  for (const auto& [address, reason] : reasons_)
+    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address, reason);
+  return text.empty() ? link_->reasons() : fmt::format("through {}, {}", through_, text);
+}
+
+bool Route::reached_relay() {
+  const Address wanted = address();
+  served_ = std::chrono::steady_clock::now();
+  relays_ = wanted == through_;
+  if (relays_) return true;
+  std::string body;
+  Encoder(body).bytes(wanted);
+  link_->send(Ask::relay, {.id = relay_id, .timeout = relay_timeout}, body);
+  return false;
+}
+
+bool Route::relay_answered(const net::ReceivedFrame& frame) {
+  Decoder in(frame.body.view());
+  if (frame.type != answer_frame || in.u64() != relay_id) return false;
+  const auto code = static_cast<Errc>(in.u32());
+  served_ = std::chrono::steady_clock::now();
+  relays_ = code == Errc{};
+  if (relays_) return true;
+  link_->leave(Error(code, code == Errc::version_unsupported ? "the member in between is too old to relay; update it"
+                                                             : std::string(in.rest())));
+  return false;
+}
+
+bool Route::lost(const Error& why) {
+  const std::lock_guard lock(mutex_);
+  reasons_[options_.addresses[next_]] = why.message();
+  next_ = (next_ + 1) % options_.addresses.size();
+  return relays_.exchange(false);
+}
+
+}  // namespace flotilla::client
