@@ -34,7 +34,24 @@ bool is_in_touch(const Status& status, const Address& address) {
 Result<Client> open_for_one(ClientOptions options, const Address& address) {
   options.addresses = {address};
   options.only_these = true;
+  options.cluster_id = {};  // the answer of another cluster is a finding; see judge()
   return Client::open(std::move(options));
+}
+
+/// Judges the cluster `wanted`, or any if that is zero.
+Health judge(std::vector<MemberAnswer> answers, const ClusterId& wanted) {
+  if (!wanted) return assess(answers);
+  const auto is_wanted = [&](const MemberAnswer& one) {
+    return one.status && !one.status->members.empty() && one.status->cluster_id == wanted;
+  };
+  // assess() takes the cluster of the first member that has one.
+  if (std::stable_partition(answers.begin(), answers.end(), is_wanted) != answers.begin()) return assess(answers);
+  for (MemberAnswer& answer : answers) {
+    if (!answer.status || answer.status->members.empty()) continue;
+    answer.status = fail(Errc::wrong_cluster, fmt::format("the member there belongs to the cluster {}, not to {}",
+                                                          answer.status->cluster_id.text(), wanted.text()));
+  }
+  return assess(answers);
 }
 
 }  // namespace
@@ -103,6 +120,7 @@ Survey::Result Survey::ask() {
     wanted.clear();
     for (const auto& [address, asked] : all) {
       if (!asked.answer.status) continue;
+      if (options_.cluster_id && asked.answer.status->cluster_id != options_.cluster_id) continue;
       for (const MemberInfo& member : asked.answer.status->members) {
         if (!all.contains(member.address)) wanted.insert(member.address);
       }
@@ -126,14 +144,14 @@ Survey::Result Survey::ask() {
     const auto same = [&address = address](const MemberAnswer& answer) { return answer.address == address; };
     if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(asked.answer);
   }
-  result.health = assess(answers);
+  result.health = judge(answers, options_.cluster_id);
   if (result.health.condition != Condition::unavailable && result.health.working < result.health.needed) {
     // Either this program cannot reach the others, or they have just stopped, and the leader has not noticed yet.
     std::this_thread::sleep_until(begun + symptoms::silence_max);
     for (MemberAnswer& answer : answers) {
       if (answer.status) answer = ask(answer.address).answer;
     }
-    result.health = assess(answers);
+    result.health = judge(answers, options_.cluster_id);
   }
   if (!result.health.members.empty()) last_members_.clear();
   for (const MemberHealth& member : result.health.members) {

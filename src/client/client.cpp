@@ -59,7 +59,9 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
 
   void start() {
     link_ = client::Route::open(
-        calls_port_.mux(), {.addresses = options_.addresses, .only_these = options_.only_these}, options_.through,
+        calls_port_.mux(),
+        {.addresses = options_.addresses, .only_these = options_.only_these, .cluster_id = options_.cluster_id},
+        options_.through,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->send_all(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },

@@ -44,6 +44,23 @@ class Waiting(ProgramCase):
         first.run('call', 'hang', 'key')
         self.assertIn('has come no closer to entry', self.refusal('compare', '-c', first.address, '--timeout', 1))
 
+    def test_verbs_with_a_cluster_id_use_no_other_cluster(self):
+        right, wrong = self.member('right'), self.member('wrong')
+        cluster_id = json.loads(right.run('status', '--json'))['cluster_id']
+        self.assertIn(f'cluster id {cluster_id}\n', right.run('status'))
+        self.assertIn('32 digits', self.refusal('status', '--cluster-id', '0' * 32))
+        self.program.environment['FLOTILLA_CLUSTER_ID'] = 'typo'
+        self.assertIn('32 digits', self.refusal('put', '-c', wrong.address, 't', 'k', 'v'))
+        self.program.environment['FLOTILLA_CLUSTER_ID'] = cluster_id
+        both = f'{wrong.address},{right.address}'
+        self.program.run('put', '-c', both, 't', 'k', 'v')
+        self.assertEqual(wrong.http('GET', '/tables/t/k')[0], 404)
+        status = json.loads(self.program.attempt('status', '--json', '-c', both).stdout)
+        self.assertEqual(status['cluster_id'], cluster_id)
+        self.assertIn(f'not to {cluster_id}', self.refusal('members', '-c', wrong.address))
+        self.program.run('backup', '-c', both, self.files / 'backup')
+        self.assertIn(cluster_id, self.program.run('verify', self.files / 'backup'))
+
 
 if __name__ == '__main__':
     unittest.main(argv=sys.argv[:1] + sys.argv[2:])

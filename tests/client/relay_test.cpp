@@ -46,6 +46,19 @@ TEST_CASE("a member relays only to the members of its cluster") {
   CHECK(other.stats().accepted == 0);
 }
 
+TEST_CASE("a client with a cluster id uses no other cluster, also for a backup") {
+  Cluster wrong(1);
+  Cluster right(1);
+  ClientOptions options{.addresses = {wrong.options(0).listen, right.options(0).listen},
+                        .cluster_id = right[0].status().cluster_id};
+  REQUIRE(Client::open(options).value().command("put", {"a", "b"}).get());
+  CHECK(test::get(right[0], "a") == "b");
+  CHECK(test::get(wrong[0], "a") == "(none)");
+  options.addresses.pop_back();
+  options.timeout = 500ms;
+  CHECK_FALSE(Client::open(options).value().backup(wrong.path() / "backup").has_value());
+}
+
 TEST_SUITE_END();
 
 }  // namespace relay_test

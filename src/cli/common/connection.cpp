@@ -7,6 +7,15 @@
 
 namespace flotilla::cli {
 
+CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description) {
+  // No validator, because some versions of the parser ignore a variable that fails one.
+  const auto set = [&id](const std::string& text) {
+    id = ClusterId::parse(text).value_or(ClusterId());
+    if (!id) throw CLI::ValidationError("--cluster-id", "it must be the 32 digits that `flotilla status` shows");
+  };
+  return verb.add_option_function<std::string>("--cluster-id", set, description)->option_text("ID");
+}
+
 void add_connection(CLI::App& verb, ConnectionWords& words) {
   verb.add_option(
           "-c,--connect", words.addresses,
@@ -17,6 +26,8 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->envname("FLOTILLA");
+  add_cluster_id(verb, words.cluster_id, "use no other cluster than this one. Default: FLOTILLA_CLUSTER_ID, or any")
+      ->envname("FLOTILLA_CLUSTER_ID");
   verb.add_option("--secret", words.secret,
                   "file with the secret of the cluster. Default: the file that FLOTILLA_SECRET names")
       ->option_text("FILE")
@@ -36,6 +47,7 @@ ClientOptions client_options(const ConnectionWords& words) {
   options.certificate_file = words.certificate;
   options.key_file = words.key;
   options.authority_file = words.authority;
+  options.cluster_id = words.cluster_id;
   return options;
 }
 

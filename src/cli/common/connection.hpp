@@ -19,12 +19,17 @@ struct ConnectionWords {
   std::string certificate = {};
   std::string key = {};
   std::string authority = {};
+  ClusterId cluster_id = {};
 
-  /// The same credentials for another member.
-  ConnectionWords at(const std::string& address) const { return {{address}, secret, certificate, key, authority}; }
+  /// The same credentials and cluster for another member.
+  ConnectionWords at(const std::string& address) const {
+    return {{address}, secret, certificate, key, authority, cluster_id};
+  }
 };
 
-/// Adds -c, and the options for a secret or a certificate.
+/// Adds --cluster-id.
+CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description);
+/// Adds -c, --cluster-id, and the options for a secret or a certificate.
 void add_connection(CLI::App& verb, ConnectionWords& words);
 
 ClientOptions client_options(const ConnectionWords& words);

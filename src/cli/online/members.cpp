@@ -175,7 +175,9 @@ int run_members(const MemberWords& words) {
 
 /// Asks the member that runs at `address` for its id.
 Result<MemberInfo> new_member(const ConnectionWords& words, const Address& address, const Health& health) {
-  auto client = reach_member(words, address);
+  ConnectionWords any_cluster = words;
+  any_cluster.cluster_id = {};  // the new member may have none yet
+  auto client = reach_member(any_cluster, address);
   const auto status = client ? client->status({.timeout = seconds(2)}) : fail(client.error());
   if (status && status->cluster_id && status->cluster_id != health.cluster_id) {
     return fail(Errc::wrong_cluster,

@@ -27,7 +27,7 @@ follower starts, failed connections between it and other followers are not repor
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
 of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.
 
-JSON has the names condition, summary, voters, working, needed, may_fail, leader, problems (what, next) and members. Each
+JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems (what, next) and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.
 
@@ -121,6 +121,7 @@ std::string json_of(const Survey::Result& survey) {
                  {"working", json(std::uint64_t{health.working})},
                  {"needed", json(std::uint64_t{health.needed})},
                  {"may_fail", json(std::uint64_t{health.may_fail})},
+                 {"cluster_id", health.cluster_id ? json_text(health.cluster_id.text()) : "null"},
                  {"leader", to_json(health.leader)},
                  {"problems", list(health.problems, problem)},
                  {"members", list(health.members, member)}}) +
@@ -209,6 +210,7 @@ std::string status_text(const Survey::Result& survey) {
   if (health.leader) {
     text += fmt::format("leader {}{}, term {}\n", health.leader->address, reign(health), health.term.value);
   }
+  if (health.cluster_id) text += fmt::format("cluster id {}\n", health.cluster_id.text());
   if (!health.members.empty()) text += member_table(survey) + activity(survey);
   for (const Problem& problem : health.problems) {
     text += wrapped("! " + problem.what, "  ");

@@ -24,7 +24,8 @@ namespace {
 constexpr auto backup_details =
     R"(The file has exactly the commands up to one log entry. Commands and reads go on while the member makes it. Check the
 file with `flotilla verify`. `flotilla restore` makes a new cluster from it. The backup is refused if the
-addresses in -c answer for different clusters. If a silent address is not a member's, there is only a warning.
+addresses in -c answer for different clusters. If a silent address is not a member's, there is only a warning. With
+--cluster-id, no other cluster is ever saved.
 
 If the member that -c names has no leader or cannot catch up, another one makes the backup, unless you add --local. If it
 lacks room for the copy, or is lost during the transfer, the backup fails and you must repeat it.
@@ -75,7 +76,7 @@ std::map<Address, Status> ask_each(const ConnectionWords& words) {
 /// Fails if the addresses answer for two clusters, because the client might save the wrong one. A silent address that
 /// is not a member's causes only a warning. That is normal after a recovery, when backups matter most.
 Result<void> check_one_cluster(const ConnectionWords& words, const std::map<Address, Status>& answers) {
-  if (answers.empty()) return {};
+  if (answers.empty() || words.cluster_id) return {};
   const auto& [first, cluster] = *answers.begin();
   for (const auto& [address, status] : answers) {
     if (status.cluster_id == cluster.cluster_id) continue;

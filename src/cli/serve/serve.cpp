@@ -341,6 +341,9 @@ void add_serve(Program& program) {
   texts("--cluster", words.cluster, "the addresses of all members of a cluster, including this one");
   texts("--join", words.join, "the addresses of some members of the cluster that this member joins");
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
+  add_cluster_id(verb, words.limits.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
+  verb.add_option("--priority", words.limits.priority, "leadership returns to the voter with the highest. Default: 0")
+      ->option_text("N");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
   text("--key", words.key, "FILE", "see Options::key_file");
