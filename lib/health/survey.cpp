@@ -22,6 +22,38 @@ Error shortened(const Error& error, const Address& address) {
   return Error(error.code(), std::string(detail::cause_of(error).reason_at(address)));
 }
 
+/// Whether this member is in touch with the one at `address`, as far as it knows. If not, relaying would only take time.
+bool is_in_touch(const Status& status, const Address& address) {
+  return std::ranges::any_of(status.members, [&](const MemberInfo& member) {
+    const auto known = std::ranges::find(status.progress, member.id, &MemberProgress::id);
+    return member.address == address && std::ranges::count(status.unreachable, member.id) == 0 &&
+           (known == status.progress.end() || known->silent < answer_timeout);
+  });
+}
+
+Result<Client> open_for_one(ClientOptions options, const Address& address) {
+  options.addresses = {address};
+  options.only_these = true;
+  options.cluster_id = {};  // the answer of another cluster is a finding; see judge()
+  return Client::open(std::move(options));
+}
+
+/// Judges the cluster `wanted`, or any if that is zero.
+Health judge(std::vector<MemberAnswer> answers, const ClusterId& wanted) {
+  if (!wanted) return assess(answers);
+  const auto is_wanted = [&](const MemberAnswer& one) {
+    return one.status && !one.status->members.empty() && one.status->cluster_id == wanted;
+  };
+  // assess() takes the cluster of the first member that has one.
+  if (std::stable_partition(answers.begin(), answers.end(), is_wanted) != answers.begin()) return assess(answers);
+  for (MemberAnswer& answer : answers) {
+    if (!answer.status || answer.status->members.empty()) continue;
+    answer.status = fail(Errc::wrong_cluster, fmt::format("the member there belongs to the cluster {}, not to {}",
+                                                          answer.status->cluster_id.text(), wanted.text()));
+  }
+  return assess(answers);
+}
+
 }  // namespace
 
 Survey::Asked Survey::ask(const Address& address) {
@@ -39,6 +71,22 @@ Survey::Result Survey::ask() {
   const auto begun = std::chrono::steady_clock::now();
   std::set<Address> wanted(options_.addresses.begin(), options_.addresses.end());
   std::map<Address, Asked> all;
+  std::set<Address> relayed;
+  // Asks a member that this program cannot reach again, through one that it reaches.
+  const auto try_relay = [&](const MemberAnswer& silent) {
+    if (silent.status || symptoms::refuses_the_secret(silent) || !options_.through.empty()) return;
+    const auto relay = std::ranges::find_if(options_.addresses, [&](const Address& address) {
+      const MemberAnswer& answer = all.at(address).answer;
+      return answer.status && !relayed.contains(address) && is_in_touch(*answer.status, silent.address);
+    });
+    if (relay == options_.addresses.end() || !relayed.insert(silent.address).second) return;
+    ClientOptions through = options_;
+    through.through = *relay;
+    auto client = open_for_one(std::move(through), silent.address);
+    if (!client) return;
+    clients_.insert_or_assign(silent.address, std::move(*client));
+    wanted.insert(silent.address);
+  };
   // The first members that answer may name others.
   while (!wanted.empty()) {
     if (std::chrono::steady_clock::now() - begun > answer_age_max) {
@@ -49,10 +97,7 @@ Survey::Result Survey::ask() {
     std::vector<detail::Background<Asked>> answers;
     for (const Address& address : wanted) {
       if (!clients_.contains(address)) {
-        ClientOptions one = options_;
-        one.addresses = {address};
-        one.only_these = true;
-        auto client = Client::open(std::move(one));
+        auto client = open_for_one(options_, address);
         if (!client) {
           all.insert_or_assign(address, Asked{{address, fail(client.error())}, std::nullopt});
           continue;
@@ -68,15 +113,19 @@ Survey::Result Survey::ask() {
     for (auto& answer : answers) {
       Asked asked = answer.get();
       const Address address = asked.answer.address;
-      all.insert_or_assign(address, std::move(asked));
+      // If the relay has failed too, the first reason says more.
+      if (asked.answer.status || !relayed.contains(address) || all.at(address).answer.status)
+        all.insert_or_assign(address, std::move(asked));
     }
     wanted.clear();
     for (const auto& [address, asked] : all) {
       if (!asked.answer.status) continue;
+      if (options_.cluster_id && asked.answer.status->cluster_id != options_.cluster_id) continue;
       for (const MemberInfo& member : asked.answer.status->members) {
         if (!all.contains(member.address)) wanted.insert(member.address);
       }
     }
+    for (const auto& [address, asked] : all) try_relay(asked.answer);
     if (std::ranges::any_of(all, [](const auto& one) { return one.second.answer.status.has_value(); })) continue;
     for (const Address& address : last_members_) {
       if (!all.contains(address)) wanted.insert(address);
@@ -95,14 +144,14 @@ Survey::Result Survey::ask() {
     const auto same = [&address = address](const MemberAnswer& answer) { return answer.address == address; };
     if (std::none_of(answers.begin(), answers.end(), same)) answers.push_back(asked.answer);
   }
-  result.health = assess(answers);
+  result.health = judge(answers, options_.cluster_id);
   if (result.health.condition != Condition::unavailable && result.health.working < result.health.needed) {
     // Either this program cannot reach the others, or they have just stopped, and the leader has not noticed yet.
     std::this_thread::sleep_until(begun + symptoms::silence_max);
     for (MemberAnswer& answer : answers) {
       if (answer.status) answer = ask(answer.address).answer;
     }
-    result.health = assess(answers);
+    result.health = judge(answers, options_.cluster_id);
   }
   if (!result.health.members.empty()) last_members_.clear();
   for (const MemberHealth& member : result.health.members) {

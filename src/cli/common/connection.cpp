@@ -1,10 +1,20 @@
 #include "cli/common/connection.hpp"
 
+#include <chrono>
 #include <utility>
 
 #include <fmt/format.h>
 
 namespace flotilla::cli {
+
+CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description) {
+  // No validator, because some versions of the parser ignore a variable that fails one.
+  const auto set = [&id](const std::string& text) {
+    id = ClusterId::parse(text).value_or(ClusterId());
+    if (!id) throw CLI::ValidationError("--cluster-id", "it must be the 32 digits that `flotilla status` shows");
+  };
+  return verb.add_option_function<std::string>("--cluster-id", set, description)->option_text("ID");
+}
 
 void add_connection(CLI::App& verb, ConnectionWords& words) {
   verb.add_option(
@@ -16,6 +26,8 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
       ->delimiter(',')
       ->allow_extra_args(false)
       ->envname("FLOTILLA");
+  add_cluster_id(verb, words.cluster_id, "use no other cluster than this one. Default: FLOTILLA_CLUSTER_ID, or any")
+      ->envname("FLOTILLA_CLUSTER_ID");
   verb.add_option("--secret", words.secret,
                   "file with the secret of the cluster. Default: the file that FLOTILLA_SECRET names")
       ->option_text("FILE")
@@ -35,6 +47,7 @@ ClientOptions client_options(const ConnectionWords& words) {
   options.certificate_file = words.certificate;
   options.key_file = words.key;
   options.authority_file = words.authority;
+  options.cluster_id = words.cluster_id;
   return options;
 }
 
@@ -47,6 +60,24 @@ Result<Client> connect_to_one(const ConnectionWords& words) {
   options.addresses.resize(1);
   options.only_these = true;
   return Client::open(std::move(options));
+}
+
+Result<Client> reach_member(const ConnectionWords& words, const Address& address) {
+  const auto attempt = [&](const Address& through) -> Result<Client> {
+    ClientOptions options = client_options(words.at(address));
+    options.only_these = true;
+    options.through = through;
+    auto client = Client::open(std::move(options));
+    if (!client) return client;
+    const auto status = client->status({.timeout = std::chrono::seconds(2)});
+    return status ? std::move(client) : fail(status.error());
+  };
+  auto direct = attempt({});
+  for (const Address& through : words.addresses) {
+    if (direct || through == address) continue;
+    if (auto relayed = attempt(through)) return relayed;
+  }
+  return direct;
 }
 
 }  // namespace flotilla::cli

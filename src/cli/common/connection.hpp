@@ -19,12 +19,17 @@ struct ConnectionWords {
   std::string certificate = {};
   std::string key = {};
   std::string authority = {};
+  ClusterId cluster_id = {};
 
-  /// The same credentials for another member.
-  ConnectionWords at(const std::string& address) const { return {{address}, secret, certificate, key, authority}; }
+  /// The same credentials and cluster for another member.
+  ConnectionWords at(const std::string& address) const {
+    return {{address}, secret, certificate, key, authority, cluster_id};
+  }
 };
 
-/// Adds -c, and the options for a secret or a certificate.
+/// Adds --cluster-id.
+CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description);
+/// Adds -c, --cluster-id, and the options for a secret or a certificate.
 void add_connection(CLI::App& verb, ConnectionWords& words);
 
 ClientOptions client_options(const ConnectionWords& words);
@@ -32,5 +37,8 @@ ClientOptions client_options(const ConnectionWords& words);
 Result<Client> connect(const ConnectionWords& words);
 /// Talks to the first member in `words` only.
 Result<Client> connect_to_one(const ConnectionWords& words);
+/// Talks to the member at `address`. If this program cannot reach it, a member in `words` relays. Fails if it answers in
+/// neither way.
+Result<Client> reach_member(const ConnectionWords& words, const Address& address);
 
 }  // namespace flotilla::cli

@@ -208,6 +208,16 @@ bool arrives(const sigset_t& signals, std::chrono::milliseconds within) {
   return ::sigtimedwait(&signals, nullptr, &time) >= 0;
 }
 
+/// Unlike arrives(), this leaves the signal for a later wait.
+bool is_pending(const sigset_t& signals) {
+  sigset_t pending;
+  if (::sigpending(&pending) != 0) return false;
+  const auto is_among = [&](int number) {
+    return sigismember(&signals, number) == 1 && sigismember(&pending, number) == 1;
+  };
+  return is_among(SIGINT) || is_among(SIGTERM) || is_among(SIGHUP);
+}
+
 /// A member that lists only itself forms its cluster after a moment, unless another cluster expects it. Returns false if
 /// a signal of `end` arrives first. The operator may have forgotten --cluster, so the member must then close at once.
 bool wait_for_own_cluster(DB& db, const sigset_t& end) {
@@ -264,7 +274,14 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (std::signal(SIGHUP, SIG_IGN) != SIG_IGN)
     sigaddset(&end, SIGHUP);  // a blocked signal arrives even if it is ignored
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
+  options.answer_probes_while_opening = options.answer_probes_while_opening || words.http || !token->empty();
+  options.cancel_open = [&end] { return is_pending(end); };
   auto db = DB::open(options, commands);
+  if (!db && db.error() == Errc::shutting_down) {
+    print_without_blocking(stderr, "The member has ended before it was open. Nothing is lost.\n");
+    finish_printing();
+    return Exit::done;
+  }
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
     HttpOptions http{.token = *token, .hosts = words.http_hosts};
@@ -321,6 +338,9 @@ void add_serve(Program& program) {
   texts("--cluster", words.cluster, "the addresses of all members of a cluster, including this one");
   texts("--join", words.join, "the addresses of some members of the cluster that this member joins");
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
+  add_cluster_id(verb, words.limits.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
+  verb.add_option("--priority", words.limits.priority, "leadership returns to the voter with the highest. Default: 0")
+      ->option_text("N");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
   text("--key", words.key, "FILE", "see Options::key_file");
