@@ -198,7 +198,8 @@ class Client : public TypedCalls<Client> {
   /// If the member is lost during the transfer, the call fails and leaves no file. The error is that of the connection,
   /// usually closed or io_error. The client does not repeat the call, but you may.
   /// If `progress` throws, the backup is cancelled and leaves no file, and this call throws the same exception.
-  /// A member sends one backup at a time. In a handler or a completion, the call fails with would_deadlock.
+  /// It waits for earlier backups, and fails if the member is silent for ClientOptions::timeout, but at least 1.5 s and
+  /// at most 30 s. In a handler or a completion, the call fails with would_deadlock.
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path,
                                     std::function<void(std::uint64_t, std::uint64_t)> progress = {},
                                     Consistency consistency = Consistency::linearizable);

@@ -31,8 +31,8 @@ class Survey {
     Health health;
     std::map<Address, Metrics> metrics;  ///< of the members that have answered
   };
-  /// Takes up to two seconds if a member does not answer. Slow lookups and long round trips extend that, up to
-  /// ClientOptions::timeout for each address.
+  /// Takes up to two seconds if a member does not answer, or four if it also tries a relay. Slow lookups and long round
+  /// trips extend that, up to ClientOptions::timeout for each address.
   Result ask();
 
  private:

@@ -9,6 +9,7 @@
 #include "flotilla/survey.hpp"
 #include "flotilla/thread.hpp"
 #include "health/symptoms.hpp"
+#include "flotilla/patience.hpp"
 
 namespace flotilla {
 namespace {
@@ -58,7 +59,17 @@ Health judge(std::vector<MemberAnswer> answers, const ClusterId& wanted) {
 
 Survey::Asked Survey::ask(const Address& address) {
   Client& client = clients_.at(address);
-  Asked asked{{address, client.status({.timeout = answer_timeout})}, std::nullopt};
+  const auto status = [&](std::chrono::milliseconds timeout) { return client.status({.timeout = timeout}); };
+  // If a member that the caller has named is far away, so is probably this one, and a relay to it.
+  std::vector<Address> named = options_.addresses;
+  named.push_back(options_.through);
+  const auto now = std::chrono::steady_clock::now();
+  auto expected = now;
+  for (const Address& one : named) expected = std::max(expected, detail::answer_expected_by(one, now, answer_timeout));
+  const auto silence = std::min(std::chrono::floor<std::chrono::milliseconds>(expected - now),
+                                std::max(options_.timeout, answer_timeout));
+  const Address& dialled = options_.through.empty() ? address : options_.through;
+  Asked asked{{address, detail::ask_patiently(dialled, silence, options_.timeout, status)}, std::nullopt};
   if (!asked.answer.status) {
     asked.answer.status = fail(shortened(asked.answer.status.error(), address));
     return asked;

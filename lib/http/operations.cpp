@@ -39,24 +39,9 @@ class Exposition {
   std::string text_;
 };
 
-/// What the other fields of the status show about readiness.
-std::string derived_not_ready(const Status& status) {
-  if (status.fenced) return status.diverged->message();
-  if (status.cannot_forward) return status.cannot_forward->message();
-  // Such a member applies nothing, so its calls and linearizable reads time out.
-  if (status.unwritten != Unwritten::nothing) return status.refusing->message();
-  if (status.command_running >= std::chrono::seconds(10)) return "commands on this member take too long";
-  if (status.log_waiting >= std::chrono::seconds(10)) return "the disk of this member does not finish a write";
-  // An orchestrator replaces the next member as soon as this one is ready.
-  const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
-  if (own == status.members.end() || own->joining) return "this member has not finished joining its cluster";
-  return status.leader ? "" : "this member knows no leader";
-}
-
 /// Empty if the member can serve clients, and can stand in for another one.
 std::string why_not_ready(const Status& status) {
-  if (status.fault) return status.fault->message();
-  return status.not_ready.empty() ? derived_not_ready(status) : status.not_ready;
+  return status.fault ? status.fault->message() : status.not_ready;
 }
 
 std::string prometheus(const Status& status, const Metrics& metrics) {

@@ -1,5 +1,6 @@
 #include "services/joining.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/codec.hpp"
@@ -13,6 +14,10 @@ constexpr std::uint8_t stays_learner = 1;  ///< a flag of the join request
 constexpr unsigned redirects_max = 4;      ///< consecutive ones, before the next configured address is tried
 constexpr Duration ask_again = std::chrono::milliseconds(500);
 constexpr std::size_t address_bytes_max = 300;
+
+Duration answer_time(const Context& context) {
+  return std::max<Duration>(std::chrono::seconds(2), context.limits.unacknowledged_max);
+}
 
 /// Returns nullopt if `body` is malformed.
 std::optional<MemberInfo> decode_join(std::string_view body) {
@@ -75,7 +80,7 @@ void Joiner::ask(const Address& address) {
                                      .u8(options_.as_learner ? stays_learner : 0)
                                      .bytes(context_.local.address);
                                  link_->send(net::to_frame(join_frame, std::move(body)));
-                                 ask_next(std::chrono::seconds(2));  // unless an answer comes first
+                                 ask_next(answer_time(context_));  // unless an answer comes first
                                },
                            .frame = [this, address](net::ReceivedFrame frame) { receive(address, frame); },
                            .down =
@@ -107,7 +112,7 @@ void Joiner::receive(const Address& from, const net::ReceivedFrame& frame) {
   if (code == Errc::removed) return events_.removed(Error(Errc::removed, std::string(message)));
   if (code == Errc{}) {
     events_.admitted(cluster_id);
-    ask_next(std::chrono::seconds(2));  // if the leader fails now, the admission may be lost
+    ask_next(answer_time(context_));  // if the leader fails now, the admission may be lost
     return;
   }
   refused(from, std::string(message));

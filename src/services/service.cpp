@@ -1,5 +1,7 @@
 #include "services/service.hpp"
 
+#include <algorithm>
+
 namespace flotilla::services {
 
 void Services::set_local(const net::Hello& local) {
@@ -22,6 +24,7 @@ std::unique_ptr<net::Link> dial(const Context& context, Tag tag, const Address& 
                              .limits = context.limits,
                              .seed = (context.seed ^ expected.value) + tag,
                              .log_sink = context.log_sink};
+  options.dial_timeout = std::max(options.dial_timeout, context.limits.unacknowledged_max);
   return std::make_unique<net::Link>(context.loop, context.transport, std::move(options), std::move(events));
 }
 

@@ -119,6 +119,10 @@ void Space::select_stored(unsigned stored) {
 
 void Space::spend(std::uint64_t bytes) {
   spent_ += step_bytes + bytes;
+  if (spent_ > ration_end_ && is_rationed()) {
+    if (!gets_another_ration()) throw LimitReached("the command was stopped");
+    ration_end_ = spent_ + ration_bytes;
+  }
   if (spent_ <= spent_bytes_max + extra_) return;
   if (write_ == nullptr) {
     extra_ = 1024 * (rows().size() + elements().size());

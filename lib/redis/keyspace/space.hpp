@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -67,6 +68,12 @@ class Space {
   /// each restart. A read may spend 1 KiB more for each key and element, so that it can visit all of them.
   void spend(std::uint64_t bytes);
   std::uint64_t spent() const { return spent_; }
+  /// What a read may spend in a few milliseconds.
+  static constexpr std::uint64_t ration_bytes = std::uint64_t{4} << 20;
+  /// For reads: asks `goes_on` after each ration, also within a script, and stops the command like a limit if it says no.
+  void ration(std::function<bool()> goes_on) { goes_on_ = std::move(goes_on); }
+  bool is_rationed() const { return goes_on_ != nullptr; }
+  bool gets_another_ration() const { return goes_on_ && goes_on_(); }
   /// Charges a row of which only the key and the head are used.
   void pass(std::string_view row) { spend(write_ != nullptr ? row.size() : 0); }
   /// Does the same as Matcher::matches(), and charges its steps.
@@ -140,6 +147,8 @@ class Space {
   std::uint64_t new_elements_ = 0;
   std::uint64_t ids_ = 0;
   std::uint64_t spent_ = 0;
+  std::function<bool()> goes_on_;
+  std::uint64_t ration_end_ = ration_bytes;
   std::uint64_t extra_ = 0;  ///< what a read may spend beyond 1 GiB; set when it gets there
   std::optional<Settings> settings_;
   std::optional<Table> read_rows_, read_elements_;

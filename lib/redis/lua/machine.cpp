@@ -100,7 +100,12 @@ void Machine::set_hook(lua_State* state) {
   lua_sethook(state, count_instructions, LUA_MASKCOUNT, distance);
 }
 
-void Machine::stop() const {
+void Machine::extend_or_stop() {
+  if (run_->call != nullptr && run_->steps <= steps_max && run_->call->space.gets_another_ration()) {
+    run_->steps_allowed = std::min(run_->steps + ration_steps, steps_max);
+    return;
+  }
+  if (run_->steps > steps_max && run_->call != nullptr) run_->steps_allowed = steps_max;
   throw Exceeded("the script was stopped after " + std::to_string(run_->steps_allowed / 1'000'000) +
                  " million steps. Nothing that it wrote took effect. Split its work into several calls");
 }

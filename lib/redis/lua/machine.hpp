@@ -27,6 +27,8 @@ namespace flotilla::redis::lua {
 
 /// The limit for all scripts of a log entry together. It is part of the format of the log, and so are all costs.
 inline constexpr std::uint64_t steps_max = 250'000'000;
+/// See Space::ration().
+inline constexpr std::uint64_t ration_steps = 1'000'000;
 
 /// Becomes a Lua error when it leaves a Function.
 struct Mistake {
@@ -64,7 +66,7 @@ class Machine {
   std::size_t heap_bytes() const { return heap_.size(); }
   void charge(std::uint64_t steps) {
     run_->steps += steps;
-    if (run_->steps > run_->steps_allowed) stop();
+    if (run_->steps > run_->steps_allowed) extend_or_stop();
   }
 
  private:
@@ -82,7 +84,7 @@ class Machine {
   void set_hook(lua_State* state);
   void begin(const Heap::Image& image, const Chains& chains, Run& run);
   const Prepared& prepared(std::string_view name, std::string_view source, const Work& prepare);
-  [[noreturn]] void stop() const;
+  void extend_or_stop();
 
   Heap heap_;
   Chains chains_;  ///< of what is in the heap

@@ -69,6 +69,7 @@ void refuse_writing_script() {
 void execute(Call& call, const Program& program, bool read_only, const Machine::Work& work) {
   const unsigned database = call.space.selected();
   Run run{.call = &call, .read_only = read_only, .steps = call.context->steps};
+  if (call.space.is_rationed()) run.steps_allowed = ration_steps;
   Machine& machine = Machine::of_this_thread();
   run.pays_preparation = !call.context->scripts.contains(program.name);
   if (run.pays_preparation) call.context->scripts.emplace(program.name);

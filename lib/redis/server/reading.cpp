@@ -14,18 +14,6 @@
 namespace flotilla::redis {
 namespace {
 
-/// The allowances of a short read. Each takes a few milliseconds.
-constexpr std::uint64_t short_bytes_max = std::uint64_t{4} << 20;
-constexpr std::uint64_t short_script_steps_max = 1'000'000;
-
-// A short read is charged in advance, so that the ordinary limits stop it when its allowance is used up.
-constexpr std::uint64_t script_steps_withheld = 250'000'000 - short_script_steps_max;
-
-/// See Space::spend().
-std::uint64_t bytes_withheld(const Space& space) {
-  return (std::uint64_t{1} << 30) + 1024 * (space.rows().size() + space.elements().size()) - short_bytes_max;
-}
-
 /// Returns false if a limit has stopped the command. A command of the application may throw anything.
 bool run_read(const Command& command, Call& call) {
   const std::size_t begin = call.out.size();
@@ -64,10 +52,11 @@ struct LongRead {
   Result<LongReply> result = LongReply();  ///< belongs to the job until `is_done`
   std::atomic<bool> is_done = false;
 
-  Result<LongReply> run(DB& db) const {
+  Result<LongReply> run(DB& db, const std::weak_ptr<void>& wanted) const {
     const ReadResult txn = db.read();
     if (!txn) return fail(txn.error());
     Space space(*txn, database);
+    space.ration([&] { return !wanted.expired(); });
     Writer out;
     const Words words(arguments.begin(), arguments.end());
     const Args args{std::span<const std::string_view>(words)};
@@ -80,25 +69,21 @@ struct LongRead {
 };
 
 /// The job is abandoned once `wanted` has expired.
-void begin_read(DB& db, const std::shared_ptr<LongRead>& read, std::weak_ptr<void> wanted, Waiters::Wake wake) {
+void begin_read(DB& db, const std::shared_ptr<LongRead>& read, const std::weak_ptr<void>& wanted, Waiters::Wake wake) {
   const auto done = [read, wake = std::move(wake)](const Result<void>& ran) {
     if (!ran) read->result = fail(ran.error());
     read->is_done = true;
     wake();
   };
   detail::run_long_read(
-      db, [read, &db] { read->result = read->run(db); }, done,
-      [wanted = std::move(wanted)] { return wanted.expired(); });
+      db, [read, &db, wanted] { read->result = read->run(db, wanted); }, done,
+      [wanted] { return wanted.expired(); });
 }
 
 }  // namespace
 
 bool ShortReads::run(const Command& command, std::span<const std::string_view> words, Context context, Writer& out) {
-  if (command.kind == Command::reads && withheld_ == 0) {  // the other kinds are always short
-    const std::uint64_t wanted = bytes_withheld(space_);
-    if (space_.spent() < wanted) space_.spend(withheld_ = wanted - space_.spent());
-  }
-  context.steps = script_steps_withheld;
+  if (command.kind == Command::reads) space_.ration([] { return false; });  // the other kinds are always short
   const Args args(words.subspan(1));
   Call call{.space = space_, .args = args, .out = out, .read = &txn_, .context = &context};
   const std::size_t begin = out.size();
@@ -108,7 +93,7 @@ bool ShortReads::run(const Command& command, std::span<const std::string_view> w
 }
 
 bool ShortReads::is_used_up() const {
-  return space_.spent() - withheld_ > short_bytes_max / 2;
+  return space_.spent() > Space::ration_bytes / 2;
 }
 
 asio::awaitable<Result<LongReply>> read_in_job(Server& server, Connection& connection, const Command& command,

@@ -2,7 +2,6 @@
 // as a long job.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <span>
 #include <string>
@@ -27,7 +26,6 @@ class ShortReads {
  private:
   const ReadTxn& txn_;
   Space space_;
-  std::uint64_t withheld_ = 0;  ///< what `space_` was charged in advance
 };
 
 struct LongReply {
@@ -35,7 +33,7 @@ struct LongReply {
   bool met_due = false;
 };
 
-/// Runs the command in a new transaction. If the client is lost before the job has begun, the command does not run.
+/// Runs the command in a new transaction. It stops if the client is lost.
 asio::awaitable<Result<LongReply>> read_in_job(Server& server, Connection& connection, const Command& command,
                                                std::span<const std::string_view> words, unsigned database,
                                                const User* user);

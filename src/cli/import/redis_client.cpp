@@ -51,16 +51,23 @@ Result<RedisClient> RedisClient::connect(std::string name, const std::string& ad
     return fail(Errc::not_found, fmt::format("the host of {} is not known", address));
   const std::unique_ptr<addrinfo, decltype(&::freeaddrinfo)> all(found, &::freeaddrinfo);
   std::string why;
-  for (const addrinfo* one = found; one != nullptr; one = one->ai_next) {
+  // All addresses get a short try first, so that a silent one does not hold up the others for a minute.
+  constexpr timeval haste{.tv_sec = 0, .tv_usec = 500'000};
+  constexpr timeval patience{.tv_sec = 60, .tv_usec = 0};
+  std::vector<std::pair<const addrinfo*, timeval>> tries;
+  for (const timeval time : {haste, patience}) {
+    for (const addrinfo* one = found; one != nullptr; one = one->ai_next) tries.emplace_back(one, time);
+  }
+  for (const auto& [one, time] : tries) {
     RedisClient client(fmt::format("{} at {}", name, address),
                        ::socket(one->ai_family, one->ai_socktype | SOCK_CLOEXEC, 0));
-    constexpr timeval patience{.tv_sec = 60, .tv_usec = 0};
-    ::setsockopt(client.descriptor_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
-    ::setsockopt(client.descriptor_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
+    ::setsockopt(client.descriptor_, SOL_SOCKET, SO_SNDTIMEO, &time, sizeof time);
     if (::connect(client.descriptor_, one->ai_addr, one->ai_addrlen) != 0) {
       why = system_error();
       continue;
     }
+    ::setsockopt(client.descriptor_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
+    ::setsockopt(client.descriptor_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
     if (!password.empty()) {
       if (const auto signed_in = client.ask(Words{"AUTH", password}); !signed_in) return fail(signed_in.error());
     }

@@ -16,6 +16,7 @@
 #include "flotilla/stream.hpp"
 #include "repair/doctor.hpp"
 #include "repair/salvage.hpp"
+#include "flotilla/patience.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -113,7 +114,8 @@ Result<std::optional<Address>> answering(const std::vector<Address>& addresses) 
   for (const Address& address : addresses) {
     // No service has this tag, so a member only closes the connection.
     constexpr Tag unused = 0x15;
-    if (dialler->dial(address, unused, patience)) return address;
+    const auto dial = [&](std::chrono::milliseconds timeout) { return dialler->dial(address, unused, timeout); };
+    if (detail::ask_patiently(address, patience, std::chrono::seconds(30), dial)) return address;
   }
   return std::nullopt;
 }

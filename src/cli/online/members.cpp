@@ -16,6 +16,7 @@
 #include "cli/online/quorum.hpp"
 #include "client/json.hpp"
 #include "flotilla/thread.hpp"
+#include "flotilla/patience.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -178,7 +179,9 @@ Result<MemberInfo> new_member(const ConnectionWords& words, const Address& addre
   ConnectionWords any_cluster = words;
   any_cluster.cluster_id = {};  // the new member may have none yet
   auto client = reach_member(any_cluster, address);
-  const auto status = client ? client->status({.timeout = seconds(2)}) : fail(client.error());
+  const auto ask = [&](std::chrono::milliseconds timeout) { return client->status({.timeout = timeout}); };
+  const auto status =
+      client ? detail::ask_patiently(address, seconds(2), ClientOptions().timeout, ask) : fail(client.error());
   if (status && status->cluster_id && status->cluster_id != health.cluster_id) {
     return fail(Errc::wrong_cluster,
                 fmt::format("{} belongs to another cluster. Start it with a new directory and --join. "

@@ -17,6 +17,7 @@
 #include "cli/common/report.hpp"
 #include "flotilla/thread.hpp"
 #include "state/copies/backup.hpp"
+#include "flotilla/patience.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -61,7 +62,9 @@ void remove_if_interrupted(const std::string& file) {
 std::map<Address, Status> ask_each(const ConnectionWords& words) {
   const auto ask = [&](const Address& address) {
     auto client = connect_to_one(words.at(address));
-    return client ? client->status({.timeout = std::chrono::milliseconds(1500)}) : fail(client.error());
+    const auto status = [&](std::chrono::milliseconds timeout) { return client->status({.timeout = timeout}); };
+    return client ? detail::ask_patiently(address, std::chrono::milliseconds(1500), ClientOptions().timeout, status)
+                  : fail(client.error());
   };
   std::map<Address, detail::Background<Result<Status>>> asked;
   for (const Address& address : words.addresses)

@@ -1,4 +1,6 @@
 #include <algorithm>
+#include <atomic>
+#include <memory>
 #include <cerrno>
 #include <csignal>
 #include <fstream>
@@ -109,11 +111,6 @@ Options options_of(const ServeWords& words) {
   options.service_threads = std::clamp(std::thread::hardware_concurrency() / 2, 1U, 8U);
   options.connections_max = words.connections + 64;         // places that only members can take
   options.connections_per_address_max = words.connections;  // all clients may be on one machine, or behind a proxy
-  options.log_sink = [opener = std::this_thread::get_id()](LogLevel level, std::string_view line) {
-    log_to_stderr(level, line);
-    // A start names the command that has ended the last run, and then runs it again. The line must be out by then.
-    if (level >= LogLevel::warning && std::this_thread::get_id() == opener) finish_printing(stderr);
-  };
   return options;
 }
 
@@ -276,7 +273,14 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   ::pthread_sigmask(SIG_BLOCK, &end, nullptr);
   options.answer_probes_while_opening = options.answer_probes_while_opening || words.http || !token->empty();
   options.cancel_open = [&end] { return is_pending(end); };
+  const auto is_opening = std::make_shared<std::atomic<bool>>(true);
+  options.log_sink = [is_opening](LogLevel level, std::string_view line) {
+    log_to_stderr(level, line);
+    // A start names the command that has ended the last run, and then runs it again. The line must be out by then.
+    if (level >= LogLevel::warning && *is_opening) finish_printing(stderr);
+  };
   auto db = DB::open(options, commands);
+  *is_opening = false;
   if (!db && db.error() == Errc::shutting_down) {
     print_without_blocking(stderr, "The member has ended before it was open. Nothing is lost.\n");
     finish_printing();

@@ -7,6 +7,7 @@
 #include "member/cluster/cluster_search.hpp"
 #include "member/cluster/runs.hpp"
 #include "member/cluster/second_cluster.hpp"
+#include "net/links/loopback_watch.hpp"
 
 namespace flotilla::member {
 
@@ -14,7 +15,9 @@ namespace flotilla::member {
 class Belonging {
  public:
   Belonging(const Context& context, Driver& driver, ClusterSearch::Events events)
-      : runs_(context.data_dir.store(), driver.core().unapplied(raft::EntryType::session)),
+      : core_(driver.core()),
+        loopback_(context.options, context.platform.loop, context.platform.mux),
+        runs_(context.data_dir.store(), driver.core().unapplied(raft::EntryType::session)),
         second_cluster_(context, driver.core()),
         search_(context, driver, second_cluster_, std::move(events)) {}
 
@@ -25,6 +28,7 @@ class Belonging {
   void tick() {
     second_cluster_.tick();
     search_.tick();
+    loopback_.tick(core_.configuration().members);
   }
   void stop() {
     search_.stop();
@@ -33,10 +37,13 @@ class Belonging {
   bool is_idle() const { return second_cluster_.is_idle(); }
   void report(Status& status) const {
     status.foreign_caller = second_cluster_.foreign_caller();
+    status.only_on_loopback = loopback_.warning();
     status.second_cluster = second_cluster_.split();
   }
 
  private:
+  const raft::Core& core_;
+  net::LoopbackWatch loopback_;
   Runs runs_;
   SecondCluster second_cluster_;
   ClusterSearch search_;

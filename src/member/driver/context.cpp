@@ -28,6 +28,7 @@ services::Context Context::services(net::Hello local) const {
   limits.unsent_bytes_max = std::max(limits.frame_bytes_max + headers_bytes_max, 2 * usual);
   limits.unfinished_bytes_max = std::max(limits.frame_bytes_max + usual, 8 * usual);
   limits.unacknowledged_max = 2 * options.election_timeout;
+  limits.handshake_timeout = std::max(limits.handshake_timeout, limits.unacknowledged_max);
   return {.loop = platform.loop,
           .transport = platform.transport,
           .mux = platform.mux,

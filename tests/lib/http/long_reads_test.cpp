@@ -8,7 +8,9 @@
 #include "db/job_queue.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "lib/http_server.hpp"
+#include "redis/keyspace/space.hpp"
 #include "redis/redis_server.hpp"
+#include "redis/resp/limit.hpp"
 
 namespace long_reads_test {
 
@@ -131,6 +133,19 @@ TEST_CASE("long reads of Redis are jobs, and short reads of the same data are no
   occupation.reset();
   CHECK(reply.get().ends_with(ending));
   CHECK(slow.read() == "2");
+}
+
+TEST_CASE("a long read of Redis asks after each ration whether its client is still there") {
+  HttpServer server;
+  const ReadTxn txn = server.db().read().value();
+  redis::Space space(txn, 0);
+  int asked = 0;
+  space.ration([&] { return ++asked < 3; });
+  space.spend(redis::Space::ration_bytes);
+  space.spend(1);
+  space.spend(redis::Space::ration_bytes);
+  CHECK(asked == 2);
+  CHECK_THROWS_AS(space.spend(redis::Space::ration_bytes), redis::LimitReached);
 }
 
 TEST_SUITE_END();
