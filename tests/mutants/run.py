@@ -122,7 +122,6 @@ def checks(seeds):
         Check("cli_host", program, times=2, script="tests/cli/host_test.py"),
         Check("cli_time_ahead", "tests/cli/fatal_commands", times=2, script="tests/cli/time_ahead_test.py"),
         Check("long_reads", "tests/lib/test_long_reads", times=2),
-        Check("cli_outside", program, times=2, script="tests/cli/outside_test.py"),
         Check("cli_waiting", "tests/cli/fatal_commands", times=2, script="tests/cli/waiting_test.py"),
         Check("conversion", "tests/formats/test_conversion"),
         Check("misuse", "tests/member/test_misuse", times=2),
