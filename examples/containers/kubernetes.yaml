@@ -77,9 +77,10 @@ spec:
             - --cluster=flotilla-0.flotilla-members:7481,flotilla-1.flotilla-members:7481,flotilla-2.flotilla-members:7481
             - --secret=/secret/cluster
             - --http-token=/secret/token
-            - --http-hosts=flotilla
+            - --http-hosts=flotilla,flotilla.$(NAMESPACE),flotilla.$(NAMESPACE).svc,flotilla.$(NAMESPACE).svc.cluster.local
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: NAMESPACE, valueFrom: {fieldRef: {fieldPath: metadata.namespace}}}
             - {name: FLOTILLA_SECRET, value: /secret/cluster}  # for `kubectl exec`
           ports: [{name: flotilla, containerPort: 7481}]
           # There is no liveness probe: after a fault the program ends by itself, and a long start must not be cut short.

@@ -105,7 +105,7 @@ class Causes {
   }
 
  private:
-  friend Causes cause_of(const Error& error);
+  friend inline Causes cause_of(const Error& error);
   static constexpr std::size_t nowhere = std::string_view::npos;
   struct Place {
     std::size_t begin = nowhere;

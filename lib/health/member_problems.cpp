@@ -207,7 +207,8 @@ Finding is_cut_off(const Assessment& facts, const MemberHealth& member, const St
         fmt::format("{} runs, but {}.{}", member.info.address, why,
                     status.no_leader ? " It reports: " + sentence(*status.no_leader) : ""),
         "Check the network between it and the leader, in both directions. Check that this is its right address "
-        "(--advertise), and that they trust each other's certificates. Then check its disk and its log."};
+        "(--advertise), and that they trust each other's certificates. Then check the MTU of its network, its disk and "
+        "its log."};
   }
   return std::nullopt;
 }

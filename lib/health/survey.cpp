@@ -6,10 +6,10 @@
 #include <vector>
 
 #include "flotilla/cause.hpp"
+#include "flotilla/patience.hpp"
 #include "flotilla/survey.hpp"
 #include "flotilla/thread.hpp"
 #include "health/symptoms.hpp"
-#include "flotilla/patience.hpp"
 
 namespace flotilla {
 namespace {
@@ -85,9 +85,12 @@ Survey::Result Survey::ask() {
   std::set<Address> relayed;
   // Asks a member that this program cannot reach again, through one that it reaches.
   const auto try_relay = [&](const MemberAnswer& silent) {
-    if (silent.status || symptoms::refuses_the_secret(silent) || !options_.through.empty()) return;
+    if ((!silent.status && symptoms::refuses_the_secret(silent)) || !options_.through.empty()) return;
+    if (silent.status && std::ranges::count(options_.addresses, silent.address) > 0) return;
     const auto relay = std::ranges::find_if(options_.addresses, [&](const Address& address) {
       const MemberAnswer& answer = all.at(address).answer;
+      // On this side of a forwarded port, the address may belong to another cluster.
+      if (answer.status && silent.status && answer.status->cluster_id == silent.status->cluster_id) return false;
       return answer.status && !relayed.contains(address) && is_in_touch(*answer.status, silent.address);
     });
     if (relay == options_.addresses.end() || !relayed.insert(silent.address).second) return;

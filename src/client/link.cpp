@@ -174,6 +174,7 @@ std::string Link::reason_of(std::size_t address) const {
   const auto oldest = std::ranges::find(attempts_, address, [](const auto& one) { return one.second.address; });
   if (oldest == attempts_.end()) return failure == reasons_.end() ? "not tried yet" : failure->second;
   if (failure != reasons_.end() && Clock::now() - oldest->second.begun < redial_after) return failure->second;
+  if (Clock::now() - oldest->second.begun < std::chrono::milliseconds(100)) return "not tried yet";
   if (oldest->second.frames) return silent;
   return net::awaits_lookup(addresses_[address]) ? "no answer in time from the name servers" : "no answer in time";
 }

@@ -16,6 +16,7 @@ Result<Identity> read_or_convert_identity(files::FileSystem& files, const Option
   const auto old = convert::read_old_identity(files, options.data_dir);
   if (!old) return fail(old.error());
   if (!*old) return identity;
+  if (auto same = check_cluster_id(options, (*old)->cluster_id); !same) return fail(same.error());
   if (auto parts = check_parts(files, options.data_dir); !parts) return fail(parts.error());
   if (auto converted = convert::convert(files, options, commands, **old); !converted) return fail(converted.error());
   // The other members accept a run that does not remember the earlier ones (services::follows).

@@ -110,16 +110,16 @@ bool is_unformed(const Identity& identity, const state::Applied& applied, Index 
          (identity.cluster_id.low == 0 || identity.cluster_id == own_cluster(identity));
 }
 
-Result<void> check_cluster_id(const Options& options, const Identity& identity, bool is_restored, const log::Log& log) {
-  if (!options.cluster_id || !log.last_index() || options.cluster_id == identity.cluster_id) return {};
+Result<void> check_cluster_id(const Options& options, const ClusterId& found, bool is_restored) {
+  if (!options.cluster_id || !found || options.cluster_id == found) return {};
   const bool can_join = options.cluster.size() > 1 || !options.join.empty();
-  if (is_restored && can_join && options.cluster_id.high == identity.cluster_id.high) return {};
+  if (is_restored && can_join && options.cluster_id.high == found.high) return {};
   return fail(
       Errc::wrong_cluster,
       fmt::format("{} {}, but Options::cluster_id is {}. Nothing is lost. Use the right directory, or correct the id",
                   options.data_dir.string(),
                   is_restored ? "was restored from a backup, and begins a cluster with a new id"
-                              : "belongs to cluster " + identity.cluster_id.text(),
+                              : "belongs to cluster " + found.text(),
                   options.cluster_id.text()));
 }
 

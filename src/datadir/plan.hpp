@@ -63,7 +63,7 @@ inline ClusterId own_cluster(const Identity& identity) {
 bool is_unformed(const Identity& identity, const state::Applied& applied, Index last_index);
 
 /// Returns `wrong_cluster` if the member has data of another cluster than Options::cluster_id.
-Result<void> check_cluster_id(const Options& options, const Identity& identity, bool is_restored, const log::Log& log);
+Result<void> check_cluster_id(const Options& options, const ClusterId& found, bool is_restored = false);
 
 /// For a directory without data/node. Returns `damaged` if it holds more than an interrupted first start leaves.
 Result<void> check_unfinished(files::FileSystem& files, const std::filesystem::path& data_dir);

@@ -225,8 +225,9 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
     if (auto followed = follow_snapshot(surroundings, options, started.store->applied(), started.log); !followed)
       return fail(followed.error());
   }
-  if (auto same = check_cluster_id(options, started.identity, is_unformed(started), *started.log); !same)
-    return fail(same.error());
+  // Without entries, the id only says which cluster this member was about to enter.
+  const ClusterId found = started.log->last_index() ? started.identity.cluster_id : ClusterId();
+  if (auto same = check_cluster_id(options, found, is_unformed(started)); !same) return fail(same.error());
   if (auto formed = form_after_restore(surroundings, options, started); !formed) return fail(formed.error());
   // An interrupted compaction may have filled the disk. Otherwise, this waits until the start has succeeded.
   if (!check_room_to_start(options.data_dir) ||

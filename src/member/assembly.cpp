@@ -125,6 +125,7 @@ void Assembly::end_turn() {
   }
   applying_.pass_on(requests_.is_waiting());
   faults_.end_turn();
+  reporting_.end_turn();
 }
 
 void Assembly::applied(const Applier::Report& progress) {

@@ -46,5 +46,16 @@ if [ "$served" = "$program" ]; then
 else
   expect '^degraded' status
 fi
+if [ "$served" = "$program" ]; then # on the operator's side, the names now belong to another cluster
+  for i in 1 2 3; do echo "127.0.2.$i m$i.test" >>outside.hosts; done
+  for i in 1 2 3; do
+    unshare -m sh -c 'mount --bind outside.hosts /etc/hosts && exec "$@"' sh \
+      "$program" serve "local$i" --listen "m$i.test:7481" --cluster $all --secret secret >"local$i.log" 2>&1 &
+    members+=($!)
+  done
+  for i in 1 2 3; do until "$program" put -c "127.0.2.$i:7481" t k v 2>/dev/null; do sleep 0.1; done; done
+  expect '3 of 3 voters work, 1 may fail' status
+  expect '3 of 3 members were compared' compare
+fi
 expect "m$follower.test:7481 leads" transfer "m$follower.test:7481"
 expect 'leads\|has changed' transfer

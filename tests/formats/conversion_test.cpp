@@ -204,7 +204,7 @@ TEST_CASE("a torn write at the end of a log of 0.1.0 is left out") {
 
 TEST_CASE("a directory that cannot be converted is refused, and stays as 0.1.0 left it") {
   const test::TempDir dir;
-  const Options options = copy_of("killed", dir);
+  Options options = copy_of("killed", dir);
   const repair::Examination found = repair::examine(options.data_dir, {});
   const fs::path log = options.data_dir / "log";
   const fs::path data = options.data_dir / "state/data.mdb";
@@ -213,6 +213,10 @@ TEST_CASE("a directory that cannot be converted is refused, and stays as 0.1.0 l
   SUBCASE("the program lacks a command that must run again") {
     commands = standard_commands();
     expected = Errc::unknown_command;
+  }
+  SUBCASE("the options name another cluster") {
+    options.cluster_id = {1, 2};
+    expected = Errc::wrong_cluster;
   }
   SUBCASE("the log is damaged") {
     overwrite(log / log::segment_name(found.segments.front().segment.id), 1024 + 20, "x");

@@ -29,7 +29,7 @@ def without_body(nodes):
         inner = node.get("inner", [])
         if node.get("kind") in ("NamespaceDecl", "CXXRecordDecl", "FriendDecl"):
             yield from without_body(inner)
-        elif node.get("kind") in FUNCTIONS and not {"isImplicit", "explicitlyDefaulted", "explicitlyDeleted", "pure"} & node.keys():
+        elif node.get("kind") in FUNCTIONS and not {"isImplicit", "explicitlyDefaulted", "explicitlyDeleted", "pure", "inline"} & node.keys():
             if all(part.get("kind") != "CompoundStmt" for part in inner):
                 yield node["mangledName"]
 

@@ -70,7 +70,7 @@ int do_sync(int descriptor, Plan& plan, int (*real)(int)) {
 extern "C" {
 int __real_open64(const char* path, int flags, mode_t mode);
 int __wrap_open64(const char* path, int flags, mode_t mode) {
-  if ((flags & O_DIRECTORY) != 0) {
+  if ((flags & (O_DIRECTORY | O_PATH)) == O_DIRECTORY) {  // a directory that is opened to be synced
     if (const int code = open_directory_plan.next(); code != 0) {
       errno = code;
       return -1;

@@ -6,17 +6,15 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/connection.hpp"
 #include "cli/common/verb.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::cli {
 
 inline void add_backup_cluster(CLI::App& verb, ClusterId& wanted) {
-  const auto set = [&wanted](const std::string& text) {
-    wanted = ClusterId::parse(text).value_or(ClusterId());
-    if (!wanted) throw CLI::ValidationError("--cluster-id", "it must be the 32 digits that `flotilla status` shows");
-  };
-  verb.add_option_function<std::string>("--cluster-id", set, "refuse a backup of any other cluster")->option_text("ID");
+  add_cluster_id(verb, wanted, "refuse a backup of any other cluster. Default: FLOTILLA_CLUSTER_ID")
+      ->envname("FLOTILLA_CLUSTER_ID");
 }
 
 /// Like state::read_backup(). If `wanted` is set, a backup of another cluster fails with wrong_cluster.

@@ -146,8 +146,10 @@ int verify_alone(const CompareWords& words, const Health& health, Members& membe
 }
 
 Result<Members> reach_working(const ConnectionWords& words, const Health& health) {
+  ConnectionWords pinned = words;
+  pinned.cluster_id = health.cluster_id;  // here, the address of a member may belong to another cluster
   const auto connect_to = [&](const Address& address) {
-    if (health.members.size() > 1) return reach_member(words, address);
+    if (health.members.size() > 1) return reach_member(pinned, address);
     // After a restore or a move, an only member answers before it has recorded its address.
     ClientOptions options = client_options(words);
     options.only_these = true;

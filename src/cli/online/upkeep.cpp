@@ -15,9 +15,9 @@
 
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
+#include "flotilla/patience.hpp"
 #include "flotilla/thread.hpp"
 #include "state/copies/backup.hpp"
-#include "flotilla/patience.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -29,7 +29,8 @@ addresses in -c answer for different clusters. If a silent address is not a memb
 --cluster-id, no other cluster is ever saved.
 
 If the member that -c names has no leader or cannot catch up, another one makes the backup, unless you add --local. If it
-lacks room for the copy, or is lost during the transfer, the backup fails and you must repeat it.
+lacks room for the copy, or is lost during the transfer, the backup fails and you must repeat it. A member sends one
+backup at a time, so this one waits for earlier comparisons and backups, including their download.
 
 Exit status: 0 done; 1 failed, and the file does not exist; 64 wrong usage.)";
 
@@ -122,6 +123,7 @@ int run_backup(const UpkeepWords& words) {
     size = total;
     if (on_terminal) print(stderr, fmt::format("\r{} of {}", size_of(copied), size_of(total)));
   };
+  if (on_terminal) print(stderr, "Waiting for the member to make its copy, after any earlier backup or comparison\n");
   const auto done = client->backup(words.file, progress, words.local ? Consistency::local : Consistency::linearizable);
   if (on_terminal && size > 0) print(stderr, "\n");
   if (!done && !words.local && (done.error() == Errc::no_leader || done.error() == Errc::timeout)) {

@@ -34,6 +34,7 @@ void ClusterSearch::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
   const raft::Core& core = driver_.core();
   listening_ -= std::min(listening_, tick_interval(context_.options));
+  doubting_ -= std::min(doubting_, tick_interval(context_.options));
   // Searches again, because this member may have been removed, or all others may have moved.
   ticks_without_leader_ = core.leader_id() ? 0 : ticks_without_leader_ + 1;
   if (ticks_without_leader_ >= 2 * election_ticks(context_.options)) {
@@ -127,11 +128,17 @@ void ClusterSearch::take_step(const RollCall::Answers& others) {
   if (std::ranges::all_of(others, is_empty)) {  // only then can a cluster form
     if (std::string why = second_cluster_.objection(); !why.empty()) return explain(std::move(why));
   }
+  // A restored member is about to form or join a cluster, and closes its connections then. It may have another backup.
+  const auto is_unformed = [](const auto& other) {
+    const auto& presence = other.second.presence;
+    return presence && presence->holds_entries && presence->cluster_id.low == 0;
+  };
+  if (std::ranges::any_of(others, is_unformed)) doubting_ = context_.options.election_timeout;
   switch (step.kind) {
     case FormationStep::Kind::wait: return explain(std::move(step.reason));
     case FormationStep::Kind::get_ready: return admitted(step.cluster_id);
     case FormationStep::Kind::join:
-      if (!joiner_) ask_for_admission(std::move(step.addresses));
+      if (!joiner_ && doubting_ == Duration{}) ask_for_admission(std::move(step.addresses));
       return;
     case FormationStep::Kind::bootstrap:
       // Once all are connected, the first election takes one round trip.
@@ -160,9 +167,16 @@ void ClusterSearch::take_step_after_restore(const RollCall::Answers& others) {
   }
   const ClusterId own = datadir::own_cluster(context_.identity);
   admitted(own);
-  if (context_.identity.cluster_id == own)
-    bootstrap(std::move(step.configuration),
-              "this member was restored from a backup, and no other one has formed a cluster from it");
+  if (context_.identity.cluster_id != own) return;
+  for (const auto& [at, answer] : others) {
+    if (answer.presence) continue;
+    log_line(context_.options.log_sink, LogLevel::warning,
+             "this member begins its cluster without {}, which does not answer. Keep this member running until that "
+             "one has joined, or that one may begin a second cluster",
+             at);
+  }
+  bootstrap(std::move(step.configuration),
+            "this member was restored from a backup, and no other one has formed a cluster from it");
 }
 
 void ClusterSearch::bootstrap(raft::Configuration configuration, std::string_view why) {

@@ -69,6 +69,7 @@ class ClusterSearch {
   std::unique_ptr<RollCall> roll_call_;  ///< while this member holds no entries
   ClusterId wanted_ = context_.options.cluster_id;          ///< the only cluster that this member may join; 0: any
   Duration listening_ = restored_listening_time(context_);  ///< what is left of it, counted in ticks
+  Duration doubting_{};  ///< for so long, an empty member joins no cluster, because there may soon be two
   unsigned ticks_without_leader_ = 0;
   std::string why_no_leader_;
   std::pair<LogLevel, std::string> logged_;  ///< the last reason that was logged, and its severity

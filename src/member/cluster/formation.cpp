@@ -142,15 +142,24 @@ FormationStep next_step(const Presence& self, const Address& address, const Roll
 
 // Members that were restored from one backup have the same data up to the same entry. So each can join a cluster that began
 // with that backup, and loses nothing. The first half of a cluster's id says which backup that was, and the second half is
-// 0 until the cluster is formed. The member with the lowest address forms it, alone. A member that does not answer may never
-// come, so nobody waits for it. If it was only cut off and forms a second cluster, SplitGuard stops the commands.
+// 0 until the cluster is formed. The member with the lowest address forms it, alone.
+//
+// If a backup was restored on one machine only, the others may start only after this one is ready. So a member that finds no
+// other restored one stops waiting for silent ones. Otherwise, a silent one has probably been restored too, and may have
+// formed the cluster, so all wait for it. If two clusters form nevertheless, SplitGuard stops the commands.
 FormationStep next_step_after_restore(const Presence& self, const Address& address, const RollCall::Answers& others,
                                       bool has_listened) {
   FormationStep step{.kind = FormationStep::Kind::join, .reason = {}, .cluster_id = {}, .configuration = {}};
   std::string reason;
+  const bool is_one_of_several = std::ranges::any_of(others, [&](const auto& other) {
+    return other.second.presence && other.second.presence->cluster_id == self.cluster_id;
+  });
   for (const auto& [at, answer] : others) {
-    if (!answer.presence && !has_listened)
-      reason = at + " may have been restored from the same backup, and does not answer yet";
+    if (!answer.presence && (!has_listened || is_one_of_several)) {
+      reason = at +
+               " may have been restored from the same backup, and does not answer yet. Start it, with that backup or "
+               "with an empty directory. If it is gone for good, take it out of Options::cluster";
+    }
     if (!answer.presence || !answer.presence->holds_entries) continue;
     const ClusterId id = answer.presence->cluster_id;
     if (id.high != self.cluster_id.high) continue;

@@ -29,7 +29,9 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
     return std::uint16_t{0};
   }
   FLOTILLA_ASSERT(type == raft::EntryType::command);
-  if (auto split = parts_.second_cluster.refusal()) return fail(std::move(*split));
+  // A follower answers not_leader instead, so that the caller asks the leader.
+  if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
+    return fail(std::move(*split));
   const std::string_view name = state::command_name(payload);
   const auto version = command_sets_.version(name);
   if (!version) command_sets_.refused(name);

@@ -50,6 +50,7 @@ void Readiness::tick() {
   next_probe_ = now + (current_as_of_ ? context_.options.election_timeout : context_.options.heartbeat_interval);
   probes_.push_back({++last_id_, now, std::nullopt});
   driver_.core().request_read(last_id_);
+  driver_.schedule();
 }
 
 std::string Readiness::why_not(const Status& status) const {
@@ -63,7 +64,8 @@ std::string Readiness::why_not(const Status& status) const {
   const auto own = std::ranges::find(status.members, status.node_id, &MemberInfo::id);
   if (own == status.members.end() || own->joining) return "this member has not finished joining its cluster";
   if (!driver_.core().leader_id()) return "this member knows no leader";
-  if (!current_as_of_ && !is_alone()) return "this member has not caught up with the leader";
+  if (is_alone()) return {};
+  if (!current_as_of_) return "this member has not caught up with the leader";
   if (!is_registered_) return "the cluster has not recorded the start of this member yet";
   return {};
 }

@@ -20,6 +20,18 @@ void Reporting::publish(const std::string& why_no_leader) {
   if (board_.publish(driver_.core(), why_no_leader)) announcer_.members(driver_.core().configuration());
 }
 
+void Reporting::end_turn() {
+  if (!driver_.core().leader_id()) is_ready_ = false;
+  if (is_ready_ || !driver_.core().leader_id() || driver_.has_stopped()) return;
+  readiness_.tick();
+  board_.amend([this](Status& status) { judge_readiness(status); });
+}
+
+void Reporting::judge_readiness(Status& status) {
+  status.not_ready = readiness_.why_not(status);
+  is_ready_ = status.not_ready.empty();
+}
+
 void Reporting::stop() {
   board_.end(std::nullopt);
   recently_.end();

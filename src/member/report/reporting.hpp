@@ -36,16 +36,20 @@ class Reporting {
       announcer_.report(status);
       status.connections = {.open = port.open, .members = port.members, .refused = port.refused};
       add(status);
-      status.not_ready = readiness_.why_not(status);
+      judge_readiness(status);
     });
     const Duration now = context_.platform.loop.now();
     if (recently_.due(now)) recently_.add(now, totals());
   }
+  /// Lets a member become ready without waiting for the next tick.
+  void end_turn();
   void stop();
   /// Returns what was published, with the numbers that any thread may read from their owners. Thread: any.
   Status status() const;
 
  private:
+  void judge_readiness(Status& status);
+
   const Context& context_;
   const Driver& driver_;
   const Duration opened_at_;
@@ -53,6 +57,7 @@ class Reporting {
   Announcer announcer_;
   Recently recently_;
   Readiness readiness_;
+  bool is_ready_ = false;
 };
 
 }  // namespace flotilla::member

@@ -37,6 +37,12 @@ class StatusBoard {
     status_.progress = std::move(progress);
     add(status_);
   }
+  /// Lets `amend` change what was published.
+  template <class Amend>
+  void amend(Amend amend) {
+    const std::lock_guard lock(mutex_);
+    amend(status_);
+  }
   void set_cluster_id(const ClusterId& cluster_id);
   /// This member has stopped; `fault` says why, unless it was closed.
   void end(const std::optional<Error>& fault);

@@ -194,13 +194,47 @@ TEST_CASE("a member that formed a cluster while it was cut off refuses commands,
   for (const auto& machine : site.all) site.restore(*machine, file);
   Machine& stray = *site.all[0];
   site.cut_off(stray);
-  site.start_all();
-  site.scheduler.run_for(15s);
+  for (const auto& machine : site.all) {
+    REQUIRE(site.start(*machine));
+    site.scheduler.run_for(5s);
+  }
   site.network.heal_all();
   site.scheduler.run_for(10s);
   CHECK(site.put(stray, "lock").error() == Errc::wrong_cluster);
   CHECK(site.put(*site.all[1], "lock"));
   CHECK(site.all[2]->status().not_ready.empty());
+}
+
+TEST_CASE("several restored members wait for a silent one, which may have begun their cluster") {
+  Site site;
+  const auto file = site.backup("old");
+  for (const auto& machine : site.all) site.restore(*machine, file);
+  REQUIRE(site.start(*site.all[0]));
+  site.scheduler.run_for(5s);
+  REQUIRE(site.put(*site.all[0], "first"));
+  site.all[0]->kill();
+  for (const std::size_t i : {1u, 2u}) REQUIRE(site.start(*site.all[i]));
+  site.scheduler.run_for(60s);
+  CHECK_FALSE(site.put(*site.all[1], "second"));
+  REQUIRE(site.start(*site.all[0]));
+  REQUIRE(site.becomes_one_cluster());
+  CHECK(Site::has(*site.all[2], "first"));
+}
+
+TEST_CASE("an empty member does not decide between two backups") {
+  for (std::uint64_t seed = 1; seed <= test::rounds(20); ++seed) {
+    CAPTURE(seed);
+    Site site(seed);
+    site.network.weather.latency_max = site.scheduler.between(1ms, 40ms);
+    site.restore(*site.all[0], site.backup("older"));
+    site.restore(*site.all[1], site.backup("newer"));
+    for (const auto& machine : site.all) {
+      REQUIRE(site.start(*machine));
+      site.scheduler.run_for(site.scheduler.between(0ms, 100ms));
+    }
+    site.scheduler.run_for(10s);
+    CHECK(site.all[2]->status().members.empty());
+  }
 }
 
 TEST_CASE("a member without a leader does not stop a restored one at whose side it returns") {
