@@ -4,6 +4,7 @@
 
 #include <memory>
 
+#include "flotilla/status.hpp"
 #include "services/administration.hpp"
 
 namespace flotilla::services {

@@ -75,6 +75,10 @@ bool SnapshotReceiver::receives() const {
   return arriving_ && !arriving_->silent;
 }
 
+bool SnapshotReceiver::has_stalled() const {
+  return receives() && !arriving_->disk_is_busy() && loop_.now() - arriving_->answered_at > keep_alive_interval;
+}
+
 void SnapshotReceiver::receive(ConnectionId connection, net::ReceivedFrame frame) {
   if (frame.type == snapshot_begin_frame) return begin(connection, frame.body.view());
   if (frame.type == snapshot_chunk_frame) return take_chunk(connection, frame);

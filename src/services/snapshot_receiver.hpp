@@ -47,6 +47,8 @@ class SnapshotReceiver final : public Service {
   }
   /// Whether a snapshot is arriving or being installed.
   bool busy() const { return receives() || taken_; }
+  /// Whether nothing has come for a while. The sender may have given up, and the end of its connection may never arrive.
+  bool has_stalled() const;
   bool is_taken() const { return taken_; }
   void release() {
     FLOTILLA_ASSERT_ON(loop_);

@@ -76,8 +76,7 @@ void begin_read(DB& db, const std::shared_ptr<LongRead>& read, const std::weak_p
     wake();
   };
   detail::run_long_read(
-      db, [read, &db, wanted] { read->result = read->run(db, wanted); }, done,
-      [wanted] { return wanted.expired(); });
+      db, [read, &db, wanted] { read->result = read->run(db, wanted); }, done, [wanted] { return wanted.expired(); });
 }
 
 }  // namespace

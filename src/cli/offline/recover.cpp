@@ -13,10 +13,10 @@
 #include "cli/common/verb.hpp"
 #include "datadir/plan.hpp"
 #include "files/ownership.hpp"
+#include "flotilla/patience.hpp"
 #include "flotilla/stream.hpp"
 #include "repair/doctor.hpp"
 #include "repair/salvage.hpp"
-#include "flotilla/patience.hpp"
 
 namespace flotilla::cli {
 namespace {

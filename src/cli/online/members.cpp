@@ -15,8 +15,8 @@
 #include "cli/common/table.hpp"
 #include "cli/online/quorum.hpp"
 #include "client/json.hpp"
-#include "flotilla/thread.hpp"
 #include "flotilla/patience.hpp"
+#include "flotilla/thread.hpp"
 
 namespace flotilla::cli {
 namespace {

@@ -1,9 +1,9 @@
 #include <algorithm>
 #include <atomic>
-#include <memory>
 #include <cerrno>
 #include <csignal>
 #include <fstream>
+#include <memory>
 #include <string>
 #include <thread>
 #include <vector>

@@ -82,13 +82,14 @@ void Placement::replace_dead_voter() {
            leadership_.lacks(member.id).empty();
   });
   if (dead == members.end() || heir == members.end()) return;
-  const MemberInfo old = *dead;
+  const NodeId old = dead->id;  // copies, because the change replaces `members`
+  const Address old_address = dead->address;
   const MemberInfo voter{heir->id, heir->address, true};
-  if (leadership_.carry_out(Change::replace(old.id, voter)).verdict != ChangeAnswer::Verdict::appended) return;
+  if (leadership_.carry_out(Change::replace(old, voter)).verdict != ChangeAnswer::Verdict::appended) return;
   log_line(context_.options.log_sink, LogLevel::warning,
            "the learner at {} replaces the voter {:016x} at {}, which has not answered for {} s "
            "(Options::replace_dead_voter_after)",
-           voter.address, old.id.value, old.address, patience / std::chrono::seconds(1));
+           voter.address, old.value, old_address, patience / std::chrono::seconds(1));
 }
 
 }  // namespace flotilla::member

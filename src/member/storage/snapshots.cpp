@@ -107,7 +107,7 @@ void Snapshots::fence() {
 
 bool Snapshots::heal_this() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
-  if (!receiver_ || receiver_->busy()) return true;
+  if (!receiver_ || (receiver_->busy() && !receiver_->has_stalled())) return true;
   const auto complete = receiver_->complete();
   if (!complete) return false;
   const raft::Facts facts = parts_.driver.core().facts();

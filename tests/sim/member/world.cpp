@@ -263,7 +263,13 @@ void World::check_end() {
   });
   run_until_healed("timers of a few seconds do not run", [this] { return !members_[0]->has_timers(); });
   // Last, because timers still run commands: the contents are compared in this moment.
-  run_until_healed("the members do not reach the same index", [this] {
+  // While the time is ahead, the log keeps growing, and an idle member applies it late unless a read waits.
+  Duration read_at = scheduler_.now() + 5s;
+  run_until_healed("the members do not reach the same index", [this, &read_at] {
+    if (scheduler_.now() >= read_at) {
+      read_at = scheduler_.now() + 700ms;
+      for (const auto& member : members_) member->read_linearizable("list 0", 30s);
+    }
     const Index index = members_[0]->content().second;
     return std::all_of(members_.begin(), members_.end(),
                        [&](const auto& member) { return member->content().second == index; });
