@@ -331,6 +331,8 @@ TEST_CASE("lost members that come back never exchange data with the recovered on
   for (std::size_t i = 0; i < 3; ++i) cluster.stop(i);
   REQUIRE(recover({cluster.options(0).data_dir}));
   list_all_members(cluster);
+  // Otherwise, it would refuse commands once it has found the old cluster.
+  cluster.options(0).cluster_id = examined({cluster.options(0).data_dir}).front().identity.value().cluster_id;
   for (std::size_t i = 0; i < 3; ++i) cluster.start(i);
   for (int i = 0; i < 20; ++i) {
     REQUIRE(cluster[0].command("put", {"cluster", "new"}).get());
