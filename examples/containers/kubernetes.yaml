@@ -44,7 +44,6 @@ spec:
   serviceName: flotilla-members
   replicas: 3
   podManagementPolicy: Parallel  # a new cluster forms only when all its members run
-  minReadySeconds: 30  # time for a restarted member to catch up, before an update stops the next one
   selector:
     matchLabels: {app: flotilla}
   template:
