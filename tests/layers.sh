@@ -40,7 +40,7 @@ declare -A below=(
   [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
   [src/state/values]='' [src/state/lmdb]='' [src/state/rows]='values lmdb' [src/state/copies]='values lmdb rows'
   [src/state/txn]='values lmdb rows copies' [src/state/apply]='values lmdb rows copies txn'
-  [src/state/checkpoints]='values lmdb rows copies txn'
+  [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values lmdb rows txn'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
   [lib/redis/resp]='' [lib/redis/keyspace]=resp [lib/redis/table]='resp keyspace' [lib/redis/types]='resp keyspace table'

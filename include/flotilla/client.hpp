@@ -160,6 +160,12 @@ class Client : public TypedCalls<Client> {
                CallOptions call = CallOptions());
   void command(std::string_view name, std::span<const std::string_view> args, Completion done,
                CallOptions call = CallOptions());
+  /// See DB.
+  [[nodiscard]] Result<Bytes> command_until_known(std::string_view name, const std::vector<std::string>& args,
+                                                  CallOptions call = CallOptions(),
+                                                  std::chrono::milliseconds patience = std::chrono::minutes(5));
+  /// Runs the steps that the members' program declares; see DB::migrate().
+  [[nodiscard]] Result<void> migrate(const detail::MigrateOptions& options = {});
 
   /// Reads one value, as DB::get() does. With `local`, it returns what the member has applied, which may be stale.
   [[nodiscard]] Result<std::optional<Bytes>> get(std::string_view table, std::string_view key,

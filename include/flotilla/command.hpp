@@ -13,6 +13,7 @@
 //   db.command("greet", {"alice"}).get().value();
 #pragma once
 
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <map>
@@ -42,6 +43,17 @@ template <class R>
 class FutureOf;
 template <class K, class V>
 class TableOf;
+
+namespace detail {
+// model/declaration.hpp defines these.
+struct Declarations;
+struct Needs;
+
+template <class T>
+concept IsDeclaration = requires(const T& table) {
+  table.flotilla_declaration();
+};
+}  // namespace detail
 
 /// The arguments of a command: byte strings, valid until the command returns.
 class Args {
@@ -182,7 +194,22 @@ class Commands {
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
     return insert(std::string(command.name()), version, {command.function(std::move(run)), true, command.types()});
   }
-  /// Registers all commands of `other`. For versions in both, the function of `other` is used.
+  /// Registers tables of model.hpp.
+  template <detail::IsDeclaration First, detail::IsDeclaration... More>
+  Commands& add(const First& table, const More&... more) {
+    table.flotilla_declaration().add_to(*this);
+    (more.flotilla_declaration().add_to(*this), ...);
+    return *this;
+  }
+  /// Registers a version that the cluster uses only while indexes are ready and layouts have begun; see model::needs().
+  template <class Signature, class F, std::same_as<detail::Needs> First, std::same_as<detail::Needs>... More>
+  Commands& add(const Command<Signature>& command, unsigned version, F run, const First& needs, const More&... more) {
+    add(command, version, std::move(run));
+    needs.add_to(*this, command.name(), version);
+    (more.add_to(*this, command.name(), version), ...);
+    return *this;
+  }
+  /// Registers all commands and tables of `other`. For versions in both, the function of `other` is used.
   Commands& add(const Commands& other);
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.
@@ -227,10 +254,11 @@ class Commands {
   }
 #endif
   /// Checks what was registered, as DB::open() does. Error: invalid_argument, if a name, a version or a function is
-  /// invalid, or if there are more than commands_max versions.
+  /// invalid, if there are more than commands_max versions, or if the declarations of tables contradict each other.
   [[nodiscard]] Result<void> check() const;
 
  private:
+  friend struct detail::Declarations;
   const Version* version_of(std::string_view name, unsigned version) const;
   // For FLOTILLA_API=0.
   const std::map<std::string, CommandFn, std::less<>>& firsts() const noexcept;

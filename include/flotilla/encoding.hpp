@@ -1,8 +1,9 @@
 // Turns C++ values into bytes and back, in the MessagePack format (https://msgpack.org). typed.hpp uses this.
 //
 // The supported types are bool, integers, enumerations, float and double, std::string, std::string_view, times and
-// durations of std::chrono, plain structures (fields.hpp), std::optional, std::pair, std::tuple, std::array, and the
-// containers of the standard library that keep an order. They may contain each other. Unordered containers are not
+// durations of std::chrono, std::chrono::year_month_day, plain structures (fields.hpp), std::optional, std::variant,
+// std::pair, std::tuple, std::array, the containers of the standard library that keep an order, and your own types
+// (model/stored.hpp). They may contain each other. Unordered containers are not
 // supported, because their order may differ between members. Only parameters may contain a std::string_view; results
 // and rows may not. Encoding throws std::length_error if containers and structures are nested more than 32 levels deep.
 // A number may have at most 64 bits. An optional cannot directly contain another one, because both would be empty in the
@@ -15,7 +16,10 @@
 // cannot decode it then; docs/upgrading.md explains what that means for upgrades. A missing optional field is empty,
 // whatever its default value. All other fields are required, even if they have a default.
 //
-// A decoded enumeration can have any value of its underlying type, even one without a name, so check it in the command.
+// A variant becomes a list of the position of its alternative and its value. A date becomes a number such as 20261231.
+//
+// A decoded enumeration can have any value of its underlying type, even one without a name, and a date can be the 31st
+// of February. So check them in the command.
 #pragma once
 
 #include <array>
@@ -32,6 +36,7 @@
 #include <tuple>
 #include <type_traits>
 #include <utility>
+#include <variant>
 
 #include "flotilla/fields.hpp"
 #include "flotilla/types.hpp"
@@ -85,6 +90,40 @@ class ValueReader {
 };
 
 namespace detail {
+
+/// A specialization stores T as another type, with the functions `to` and `from`.
+template <class T>
+struct Conversion {};
+template <class T>
+concept IsConverted = requires {
+  &Conversion<T>::from;
+};
+template <class T>
+using StoredAs = std::remove_cvref_t<decltype(Conversion<T>::to(std::declval<const T&>()))>;
+
+template <>
+struct Conversion<std::chrono::year_month_day> {
+  /// Throws std::out_of_range if the month or the day is above 99.
+  static std::int32_t to(const std::chrono::year_month_day& date);
+  static std::chrono::year_month_day from(std::int32_t number);
+};
+
+template <class T>
+struct Alternatives {};
+template <class... T>
+struct Alternatives<std::variant<T...>> : std::type_identity<std::tuple<T...>> {};
+template <class T>
+concept IsVariant = requires {
+  typename Alternatives<T>::type;
+};
+/// Gives a variant the alternative at `position`, and returns `read(alternative)`; false if there is no such alternative.
+template <class... T, class F>
+bool read_alternative(std::variant<T...>& value, std::uint64_t position, const F& read) {
+  return [&]<std::size_t... I>(std::index_sequence<I...>) {
+    return ((position == I && read(value.template emplace<I>())) || ...);
+  }
+  (std::index_sequence_for<T...>());
+}
 
 template <class T>
 concept IsOptional = std::is_same_v<T, std::optional<typename T::value_type>>;
@@ -156,7 +195,12 @@ using FieldTypes = typename decltype(with_fields(std::declval<T&>(), TypesOf()))
 /// Whether T can be encoded. A structure may contain itself, so this looks only at the outer levels.
 template <class T>
 constexpr bool is_value(unsigned depth) {
-  if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || IsText<T> || IsDuration<T> || IsTime<T>) {
+  if constexpr (IsConverted<T>) {
+    return std::is_default_constructible_v<T> && !IsOptional<StoredAs<T>> &&
+           (depth > 4 || is_value<StoredAs<T>>(depth + 1));
+  } else if constexpr (IsVariant<T>) {
+    return depth > 4 || are_values(std::type_identity<typename Alternatives<T>::type>(), depth + 1);
+  } else if constexpr (std::is_arithmetic_v<T> || std::is_enum_v<T> || IsText<T> || IsDuration<T> || IsTime<T>) {
     return IsText<T> || sizeof(T) <= 8;
   } else if constexpr (IsUnordered<T> || has_own_state<T>()) {
     return false;
@@ -197,11 +241,17 @@ using Portable = typename std::conditional_t<std::is_same_v<T, char> || std::is_
 
 template <class T>
 void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
-  if constexpr (IsMap<T> || IsSequence<T> || IsTuple<T> || IsStructure<T>) {
+  if constexpr (!IsConverted<T> && (IsMap<T> || IsSequence<T> || IsTuple<T> || IsStructure<T> || IsVariant<T>)) {
     if (depth++ == ValueReader::depth_max) throw std::length_error("a value is nested more than 32 levels deep");
   }
   static_assert(!std::is_integral_v<T> || sizeof(T) <= 8, "an integer may have at most 64 bits");
-  if constexpr (std::is_same_v<T, bool>) {
+  if constexpr (IsConverted<T>) {
+    encode(out, Conversion<T>::to(value), depth);
+  } else if constexpr (IsVariant<T>) {
+    out.list(2);
+    out.natural(value.index());
+    std::visit([&](const auto& alternative) { encode(out, alternative, depth); }, value);
+  } else if constexpr (std::is_same_v<T, bool>) {
     out.boolean(value);
   } else if constexpr (std::is_enum_v<T>) {
     encode(out, static_cast<std::underlying_type_t<T>>(value));
@@ -358,7 +408,19 @@ bool decode_named(ValueReader& in, T& value) {
 
 template <class T>
 bool decode(ValueReader& in, T& value) {
-  if constexpr (std::is_same_v<T, bool>) {
+  if constexpr (IsConverted<T>) {
+    StoredAs<T> stored{};
+    if (!decode(in, stored)) return false;
+    value = Conversion<T>::from(std::move(stored));
+    return true;
+  } else if constexpr (IsVariant<T>) {
+    std::size_t size = 0;
+    std::uint64_t position = 0;
+    if (!in.list(size) || size != 2 || !in.natural(position)) return false;
+    const bool whole = read_alternative(value, position, [&](auto& alternative) { return decode(in, alternative); });
+    in.leave();
+    return whole;
+  } else if constexpr (std::is_same_v<T, bool>) {
     return in.boolean(value);
   } else if constexpr (std::is_enum_v<T>) {
     std::underlying_type_t<T> number{};

@@ -59,6 +59,18 @@ std::string list_schema(std::type_identity<std::tuple<T...>>, unsigned depth) {
          R"(,"maxItems":)" + std::to_string(sizeof...(T)) + "}";
 }
 
+template <class... T>
+std::string variant_schema(Alternatives<std::variant<T...>>, unsigned depth) {
+  std::string all;
+  std::size_t position = 0;
+  for (const std::string& one : {schema_of<T>(depth + 1)...}) {
+    all += position == 0 ? "" : ",";
+    all += R"({"type":"array","prefixItems":[{"const":)" + std::to_string(position++) + "}," + one +
+           R"(],"minItems":2,"maxItems":2})";
+  }
+  return R"({"anyOf":[)" + all + "]}";
+}
+
 template <class Structure, class... T>
 std::string object_schema(std::type_identity<std::tuple<T...>>, unsigned depth) {
   constexpr auto names = names_of_fields<Structure>();
@@ -76,6 +88,10 @@ std::string schema_of(unsigned depth) {
   if (depth > detail::schema_depth_max) return "{}";
   if constexpr (std::is_void_v<T>) {
     return R"({"type":"null"})";
+  } else if constexpr (detail::IsConverted<T>) {
+    return schema_of<detail::StoredAs<T>>(depth);
+  } else if constexpr (detail::IsVariant<T>) {
+    return detail::variant_schema(detail::Alternatives<T>(), depth);
   } else if constexpr (std::is_same_v<T, bool>) {
     return R"({"type":"boolean"})";
   } else if constexpr (std::is_enum_v<T>) {

@@ -29,6 +29,13 @@ void add_list_shape(std::string& shape, std::type_identity<std::tuple<T...>>) {
   shape += ')';
 }
 
+template <class... Outer, class... T>
+void add_variant_shape(std::string& shape, Alternatives<std::variant<T...>>) {
+  shape += '[';
+  (add_shape<T, Outer...>(shape), ...);
+  shape += ']';
+}
+
 template <class Structure, class... Outer, class... T>
 void add_named_shape(std::string& shape, std::type_identity<std::tuple<T...>>) {
   constexpr auto names = names_of_fields<Structure>();
@@ -48,7 +55,11 @@ void add_integer_shape(std::string& shape) {
 
 template <class T, class... Outer>
 void add_shape(std::string& shape) {
-  if constexpr (std::is_same_v<T, bool>) {
+  if constexpr (IsConverted<T>) {
+    add_shape<StoredAs<T>, Outer...>(shape);
+  } else if constexpr (IsVariant<T>) {
+    add_variant_shape<Outer...>(shape, Alternatives<T>());
+  } else if constexpr (std::is_same_v<T, bool>) {
     shape += 'b';
   } else if constexpr (std::is_enum_v<T>) {
     add_integer_shape<std::underlying_type_t<T>>(shape);

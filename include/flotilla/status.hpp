@@ -217,10 +217,38 @@ struct Status {
   unsigned priority = 0;  ///< see Options::priority
   /// A message if this member listens only on loopback, although the others seem to be on other machines. Otherwise empty.
   std::string only_on_loopback;
+
+  /// A change of the stored schema that this member's program declares; see DB::migrate().
+  struct Step {
+    enum class Kind : std::uint8_t {
+      record = 1,  ///< stores the types of the table. The first time, it checks all rows against them
+      layout,      ///< converts all rows
+      index,       ///< builds an index
+      drop_index,
+      drop_table,
+    };
+    enum class State : std::uint8_t { pending, running, failed };
+
+    Kind kind = Kind::record;
+    std::string table;
+    std::string name;  ///< of the layout or the index
+    State state = State::pending;
+    std::uint64_t rows_done = 0;
+    std::uint64_t rows_total = 0;  ///< when the step began; rows that are added later may count as done, too
+    std::string failure = {};      ///< why it has failed; this names the row
+
+    /// Returns words such as "build the index customer.by_name".
+    std::string description() const;
+    friend bool operator==(const Step&, const Step&) = default;
+  };
+  /// The steps that are not done, in the order in which they run.
+  std::vector<Step> steps;
 };
 
 /// The name of the enumerator, such as "leader".
 std::string_view to_string(Role role) noexcept;
 std::string_view to_string(Unwritten unwritten) noexcept;
+std::string_view to_string(Status::Step::Kind kind) noexcept;
+std::string_view to_string(Status::Step::State state) noexcept;
 
 }  // namespace flotilla

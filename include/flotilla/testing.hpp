@@ -59,8 +59,8 @@
 
 namespace flotilla::testing {
 
-/// An empty database that runs commands one at a time. The constructor throws std::runtime_error if it cannot create
-/// the database, or if a command has an invalid name.
+/// An empty database that runs commands one at a time. It has run DB::migrate(). The constructor throws std::runtime_error
+/// if it cannot create the database, or if a command has an invalid name.
 class Scratch {
  public:
   explicit Scratch(const Commands& commands);
@@ -90,7 +90,8 @@ class Scratch {
 
   /// Runs all commands again, in an empty database and in transactions of different sizes, and compares the effects of
   /// each command. It also waits for a second, so that a command that uses the clock sees a different time. Error:
-  /// diverged, if a command behaved differently. The message names the first such command and the difference.
+  /// diverged, if a command behaved differently. The message names the first such command and the difference. It also compares each
+  /// index with its rows; see model::verify().
   [[nodiscard]] Result<void> run_again() const;
 
  private:
@@ -148,6 +149,10 @@ class Cluster {
                                const std::type_identity_t<P>&... args) {
     return typed.result(command(member, typed.name(), typed.arguments(args...)));
   }
+  /// Calls DB::migrate() on `member`, and lets time pass until that returns.
+  [[nodiscard]] Result<void> migrate(std::size_t member, const detail::MigrateOptions& options = {});
+  /// Begins the next step of the member's program, unless one runs. Returns immediately, so after() may call it.
+  void begin_step(std::size_t member, Completion done = {}, std::uint32_t rows_per_second = 100);
   /// Reads what the member has applied.
   ReadResult read(std::size_t member) const;
   [[nodiscard]] Result<std::optional<Bytes>> get(std::size_t member, std::string_view table,
@@ -198,7 +203,7 @@ class Cluster {
   /// Connects and starts all members, lets time pass until all earlier calls have ended and all members have applied
   /// the same commands, and compares their tables. Errors:
   /// - diverged: a command behaved differently on one member than on another, or when it ran again after a restart. The
-  ///   message names the first such command and the difference.
+  ///   message names the first such command and the difference. Also if an index differs from its rows.
   /// - timeout: the members do not reach the same state within ten simulated minutes. The message says why. First stop
   ///   clients and timers that call commands every few milliseconds, because they keep the members from catching up.
   /// - any error from starting a member.

@@ -53,6 +53,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -83,6 +84,9 @@ namespace detail {
 class TxnState;      // src/state/txn/txn_state.hpp
 class ReadTxnState;  // a TxnState
 class CursorState;   // owns one LMDB cursor
+class Reader;        // model/reader.hpp
+struct Ranges;       // selection.hpp
+struct TableAccess;  // src/state/txn/table_access.hpp
 void release(ReadTxnState* state) noexcept;
 void release(CursorState* state) noexcept;
 
@@ -108,6 +112,23 @@ class Owned {
   State* state_;
 };
 using ReadTxnStateOwner = Owned<ReadTxnState>;
+
+/// Returns `start + span`, rounded up. Beyond about 146,000 years, it returns the first or the last LogTime.
+template <class Rep, class Period>
+constexpr LogTime add_safely(LogTime start, std::chrono::duration<Rep, Period> span) {
+  const double microseconds = std::chrono::duration<double, std::micro>(span).count();
+  if (microseconds < -0x1p62) return LogTime::min();
+  if (!(microseconds < 0x1p62)) return LogTime::max();
+  return start + std::chrono::ceil<std::chrono::microseconds>(span);
+}
+
+/// A timer that has not run yet.
+struct Timer {
+  Bytes id;  ///< see WriteTxn::cancel()
+  LogTime time;
+  std::string command;
+  std::vector<Bytes> args;
+};
 }  // namespace detail
 
 template <class R>
@@ -150,6 +171,7 @@ class Cursor {
 
  private:
   friend class Table;
+  friend struct detail::Ranges;
   explicit Cursor(detail::Owned<detail::CursorState> state);
   detail::CursorState& state() const;  ///< throws if this was moved from
   detail::Owned<detail::CursorState> state_;
@@ -203,6 +225,7 @@ class Range {
 
  private:
   friend class Table;
+  friend struct detail::Ranges;
   Range(Cursor cursor, std::string low, std::optional<std::string> high, bool backward, bool only_low_key);
   bool start();
   bool step();
@@ -249,6 +272,7 @@ class Table {
 
  protected:
   friend class ReadTxn;
+  friend struct detail::TableAccess;
   Table(detail::TxnState* txn, bool in_command, std::uint64_t use, unsigned handle, TableKind kind)
       : txn_(txn), use_(use), handle_(handle), kind_(kind), in_command_(in_command) {}
   /// Returns whether the read transaction of this table has ended, or its command is not running on this thread.
@@ -275,7 +299,7 @@ class WriteResult : public Result<void> {
 /// A command need not check whether its writes succeed. If a write is not allowed, the whole command fails with
 /// invalid_argument or too_many_tables and a message that says why, regardless of what the command returns. A write is
 /// not allowed if a key is empty, if a key, a value or the table's name exceeds its limit, if the table has the other
-/// TableKind, or if there are too many tables.
+/// TableKind, or if there are too many tables. Nor is a write to a table or an index of the stored schema (model.hpp).
 ///
 /// If this member cannot write, the result of the command is ignored as well. On a full disk or map, this member waits
 /// for space and then runs the command again. After other disk errors, this member stops.
@@ -319,6 +343,7 @@ class WriteTable : public Table {
 
  private:
   friend class WriteTxn;
+  friend struct detail::TableAccess;
   using Table::Table;
 };
 
@@ -397,6 +422,9 @@ class ReadTxn {
   TemporaryTable table(std::string_view name) const&&;
   /// Returns the names of all tables, in order.
   std::vector<std::string> tables() const;
+  using Timer = detail::Timer;
+  /// Returns the timers that have not run yet, the earliest first. For the next ones, pass the id of the last as `after`.
+  std::vector<Timer> timers(std::size_t count_max = 1000, std::string_view after = {}) const;
   /// Returns the index of the newest log entry whose effects are visible.
   Index index() const;
   /// Returns a hash of what all commands up to index() did. Members have the same one unless their data has diverged.
@@ -460,12 +488,11 @@ class WriteTxn {
 
   /// Starts a timer, which runs a command once log time has reached `time`:
   ///
-  ///   txn.schedule(txn.time() + std::chrono::minutes(10), "expire", {"sessions", id});
+  ///   txn.schedule(deadline, "expire", {"sessions", id});
   ///
   /// The command runs exactly once, as a log entry, regardless of what happens to the leader and the other members in
   /// the meantime. If `time` has passed, it runs soon. Until then, a timer costs nothing but its space in the database.
-  /// If the command that calls schedule() fails, there is no timer. For "never", start none: a time such as
-  /// sys_seconds::max() overflows when it becomes a LogTime.
+  /// If the command that calls schedule() fails, there is no timer.
   ///
   /// The earliest timers run first. For "as soon as possible", use time(), because an earlier time overtakes other
   /// timers. While one timer waits for a voter, others can be about 100 ms late, or more if very many wait.
@@ -482,6 +509,40 @@ class WriteTxn {
   Bytes schedule(LogTime time, const CallOf<R>& call) {
     return schedule(time, call.name, call.views());
   }
+  /// Do the same for a time in any other unit. One that is too late for a LogTime means never.
+  template <class Duration>
+  Bytes schedule(std::chrono::sys_time<Duration> time, std::string_view command,
+                 std::initializer_list<std::string_view> args) {
+    return schedule(detail::add_safely({}, time.time_since_epoch()), command, args);
+  }
+  template <class Duration>
+  Bytes schedule(std::chrono::sys_time<Duration> time, std::string_view command,
+                 std::span<const std::string_view> args) {
+    return schedule(detail::add_safely({}, time.time_since_epoch()), command, args);
+  }
+  template <class Duration, class R>
+  requires(!std::is_same_v<Duration, LogTime::duration>) Bytes
+      schedule(std::chrono::sys_time<Duration> time, const CallOf<R>& call) {
+    return schedule(time, call.name, call.views());
+  }
+  /// Start a timer that is due `span` after time(). Unlike `time() + span`, this cannot overflow: a span that is too long means
+  /// never.
+  template <class Rep, class Period>
+  Bytes schedule_after(std::chrono::duration<Rep, Period> span, std::string_view command,
+                       std::initializer_list<std::string_view> args) {
+    return schedule(detail::add_safely(time(), span), command, args);
+  }
+  template <class Rep, class Period>
+  Bytes schedule_after(std::chrono::duration<Rep, Period> span, std::string_view command,
+                       std::span<const std::string_view> args) {
+    return schedule(detail::add_safely(time(), span), command, args);
+  }
+  template <class Rep, class Period, class R>
+  Bytes schedule_after(std::chrono::duration<Rep, Period> span, const CallOf<R>& call) {
+    return schedule_after(span, call.name, call.views());
+  }
+  /// See ReadTxn::timers().
+  std::vector<detail::Timer> timers(std::size_t count_max = 1000, std::string_view after = {}) const;
   /// Cancels a timer. Returns false if its command has run, or if the timer was already cancelled.
   bool cancel(std::string_view timer);
 

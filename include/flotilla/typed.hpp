@@ -28,10 +28,13 @@
 //
 // A lambda that can fail needs its return type spelled out, as above.
 //
+// A TableOf has no stored schema, and no indexes. model.hpp has tables with both.
+//
 // encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstddef>
 #include <functional>
 #include <future>
@@ -49,8 +52,11 @@
 #include "flotilla/command.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/key_parts.hpp"
 #include "flotilla/keys.hpp"
+#include "flotilla/member_names.hpp"
 #include "flotilla/schema.hpp"
+#include "flotilla/selection.hpp"
 #include "flotilla/shape.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
@@ -90,42 +96,16 @@ template <class T, class... Outer>
 constexpr bool has_view() {
   if constexpr (IsText<T> || (std::is_same_v<T, Outer> || ...)) {
     return std::is_same_v<T, std::string_view>;
+  } else if constexpr (IsConverted<T>) {
+    return false;
+  } else if constexpr (IsVariant<T>) {
+    return any_has_view<T, Outer...>(std::type_identity<typename Alternatives<T>::type>());
   } else if constexpr (IsOptional<T> || IsSequence<T> || IsMap<T>) {
     return has_view<typename T::value_type, T, Outer...>();
   } else if constexpr (IsTuple<T>) {
     return any_has_view<T, Outer...>(std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>());
   } else if constexpr (IsStructure<T>) {
     return any_has_view<T, Outer...>(std::type_identity<FieldTypes<T>>());
-  } else {
-    return false;
-  }
-}
-
-/// T without any Result or std::optional around it.
-template <class T>
-struct Bare : std::type_identity<T> {};
-template <class T>
-struct Bare<std::optional<T>> : Bare<T> {};
-template <class T>
-struct Bare<Result<T>> : Bare<T> {};
-
-template <class A, class B>
-concept AreLikeTuples = IsTuple<A> && IsTuple<B> && std::tuple_size<A>::value == std::tuple_size<B>::value;
-template <std::size_t I, class T>
-using PartOf = std::decay_t<std::tuple_element_t<I, T>>;
-
-/// Whether a number may change when it becomes a `To`, also within an optional or a tuple.
-template <class Given, class Taken, class From = typename Bare<Given>::type, class To = typename Bare<Taken>::type>
-constexpr bool narrows() {
-  if constexpr (AreLikeTuples<From, To>) {
-    return []<std::size_t... I>(std::index_sequence<I...>) {
-      return (narrows<PartOf<I, From>, PartOf<I, To>>() || ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<To>>());
-  } else if constexpr (std::is_arithmetic_v<From> && std::is_arithmetic_v<To>) {
-    return !requires(From from) {
-      To{from};
-    };
   } else {
     return false;
   }
@@ -188,69 +168,34 @@ std::pair<K, V> decode_row(const KeyValue& row) {
   return {std::move(key), decode_row_value<V>(row.second)};
 }
 
-/// Whether `given` keeps its value as a `To`. Only integers are examined.
-template <class To, class From>
-constexpr bool can_hold(const From& given) {
-  using Held = typename Bare<To>::type;
-  if constexpr (!narrows<From, To>()) {
-    return true;
-  } else if constexpr (!std::is_same_v<From, typename Bare<From>::type>) {
-    return !given.has_value() || can_hold<To>(*given);
-  } else if constexpr (IsTuple<From>) {
-    return [&]<std::size_t... I>(std::index_sequence<I...>) {
-      return (can_hold<PartOf<I, Held>>(std::get<I>(given)) && ...);
-    }
-    (std::make_index_sequence<std::tuple_size_v<From>>());
-  } else if constexpr (std::is_integral_v<From> && std::is_integral_v<Held>) {
-    const auto held = static_cast<Held>(given);
-    return static_cast<From>(held) == given && (held > Held{}) == (given > From{});
-  } else {
-    return true;
-  }
-}
+/// The rows of a TableOf, for a Selection.
+template <class K, class V, class Element>
+struct PlainRows {
+  using Key = K;
+  using Row = Element;
+  static constexpr bool is_index = false;
 
-/// Whether a `From` becomes a `To` only by losing its meaning, as a text that becomes `true` or a fraction that is cut off.
-template <class From, class To>
-concept LosesMeaning = std::is_integral_v<typename Bare<To>::type> &&
-    (std::is_pointer_v<typename Bare<From>::type> || std::is_floating_point_v<typename Bare<From>::type>);
+  std::string_view name;
 
-/// Converts a part of a key. A number that does not fit would select the rows of another one.
-template <class To, class From>
-To key_part(const From& given) {
-  constexpr bool fits = std::is_convertible_v<const From&, std::conditional_t<IsText<To>, std::string_view, To>> &&
-                        !LosesMeaning<std::decay_t<const From>, To>;
-  static_assert(fits, "an argument of prefix() must have the type of its part of the key");
-  if constexpr (fits) {
-    if (!can_hold<To>(given)) throw std::out_of_range("a number in prefix() does not fit its part of the key");
-    return static_cast<To>(given);
-  } else {
-    return {};  // so that the assertion is the only error
+  std::string_view table_name() const { return name; }
+  static std::pair<K, V> row_of(const KeyValue& pair) { return decode_row<K, V>(pair); }
+  template <class... Parts>
+  static KeyStart start_of(const Parts&... parts) {
+    return key_start<K, false>(parts...);
   }
-}
+  static void select_from(Range& range, const KeyStart& start) { Ranges::from(range, start); }
+};
 
-/// Encodes the first parts of a key as if others followed.
-template <class... K, class... Parts>
-Bytes write_parts(std::type_identity<std::tuple<K...>>, const Parts&... parts) {
-  static_assert(sizeof...(Parts) > 0 && sizeof...(Parts) < sizeof...(K), "prefix() takes fewer parts than the key has");
-  KeyWriter out;
-  [&]<std::size_t... I>(std::index_sequence<I...>) {
-    const auto given = std::tie(parts...);
-    (write_key(out, key_part<std::tuple_element_t<I, std::tuple<K...>>>(std::get<I>(given)), false), ...);
+/// Calls the function that update() was given.
+template <class V, class F>
+void change_row(V& row, F& change) {
+  if constexpr (requires { std::function(change); }) {  // templates are not examined
+    static_assert(!std::is_invocable_v<F&, V&&>,
+                  "the function of update() must take the row by reference, or it changes a copy");
   }
-  (std::index_sequence_for<Parts...>());
-  return out.take();
-}
-
-template <class K, class... Parts>
-Bytes key_prefix(const Parts&... parts) {
-  if constexpr (IsText<K>) {
-    static_assert(sizeof...(Parts) == 1, "prefix() takes one string if the key is a string");
-    return Bytes(parts...);
-  } else if constexpr (IsTuple<K>) {
-    return write_parts(std::type_identity<decltype(std::tuple_cat(std::declval<K>()))>(), parts...);
-  } else {
-    return write_parts(std::type_identity<FieldTypes<K>>(), parts...);
-  }
+  static_assert(!std::is_same_v<std::invoke_result_t<F&, V&>, Result<void>>,
+                "update() would ignore the Result of its function: check the row that update() returns instead");
+  change(row);
 }
 
 }  // namespace detail
@@ -271,9 +216,9 @@ template <class R, class... P>
 class Command<R(P...)> {
   static_assert(((std::is_same_v<P, std::remove_cvref_t<P>>)&&...),
                 "the parameters of a Command are values: write Order, not const Order&");
-  static_assert((detail::is_value<std::remove_cvref_t<P>>() && ...),
+  static_assert((detail::is_allowed_or_explained<std::remove_cvref_t<P>>() && ...),
                 "a parameter of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
-  static_assert(std::is_void_v<R> || detail::is_value<std::conditional_t<std::is_void_v<R>, int, R>>(),
+  static_assert(std::is_void_v<R> || detail::is_allowed_or_explained<std::conditional_t<std::is_void_v<R>, int, R>>(),
                 "the result of this Command has a type that cannot be encoded; encoding.hpp lists those that can");
   static_assert(!detail::has_view<R>(), "the result outlives the command: use std::string instead of std::string_view");
 
@@ -374,32 +319,13 @@ class [[nodiscard]] FutureOf {
   std::future<Result<Bytes>> called_;
 };
 
-/// Rows of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. See Range.
-/// Each row is a copy of the type `Row`.
+/// Rows of a typed table, for a loop such as `for (const auto& [key, value] : orders(txn).all())`. selection.hpp describes
+/// its functions. Each row is a copy of the type `Row`.
 template <class K, class V, class Row = std::pair<K, V>>
-class RangeOf {
+class RangeOf : public detail::Selection<detail::PlainRows<K, V, Row>> {
  public:
-  class Iterator {
-   public:
-    explicit Iterator(Range::Iterator at) : at_(at) {}
-    Row operator*() const { return detail::decode_row<K, V>(*at_); }
-    Iterator& operator++() {
-      ++at_;
-      return *this;
-    }
-    friend bool operator==(const Iterator& iterator, std::default_sentinel_t end) { return iterator.at_ == end; }
-
-   private:
-    Range::Iterator at_;
-  };
-
-  explicit RangeOf(Range range) : range_(std::move(range)) {}
-  Iterator begin() & { return Iterator(range_.begin()); }
-  Iterator begin() const& = delete;
-  static std::default_sentinel_t end() { return {}; }
-
- private:
-  Range range_;
+  explicit RangeOf(Range range, detail::PlainRows<K, V, Row> source = {})
+      : detail::Selection<detail::PlainRows<K, V, Row>>(std::move(range), source) {}
 };
 
 /// A typed table in one transaction. `Base` is Table or WriteTable, whose functions have the same meaning. If a row is
@@ -408,7 +334,7 @@ class RangeOf {
 template <class K, class V, class Base>
 class RowsOf {
  public:
-  explicit RowsOf(Base table) : table_(table) {}
+  explicit RowsOf(Base table, std::string_view name = {}) : table_(table), name_(name) {}
 
   /// Rows are returned as copies. In a command they are const, because `get(key)->field += 1` would change nothing in
   /// the table. Use put().
@@ -421,26 +347,38 @@ class RowsOf {
     if (!found) return std::nullopt;
     return detail::decode_row_value<V>(*found);
   }
+  /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
+  Copy<V> at(const K& key) const { return existing(key); }
   bool contains(const K& key) const { return table_.contains(encode_key(key)); }
   std::uint64_t size() const { return table_.size(); }
   bool empty() const { return table_.empty(); }
   Copy<std::optional<std::pair<K, V>>> first() const { return first_of(all()); }
   Copy<std::optional<std::pair<K, V>>> last() const { return first_of(all_backward()); }
 
-  Rows all() const { return Rows(table_.all()); }
-  Rows all_backward() const { return Rows(table_.all_backward()); }
+  Rows all() const { return Rows(table_.all(), {name_}); }
+  Rows all_backward() const { return Rows(table_.all_backward(), {name_}); }
   /// The rows with low <= key < high, or all from `low` on.
-  Rows range(const K& low) const { return Rows(table_.range(encode_key(low))); }
-  Rows range(const K& low, const K& high) const { return Rows(table_.range(encode_key(low), encode_key(high))); }
+  Rows range(const K& low) const { return Rows(table_.range(encode_key(low)), {name_}); }
+  Rows range(const K& low, const K& high) const {
+    return Rows(table_.range(encode_key(low), encode_key(high)), {name_});
+  }
   /// The rows whose keys begin with these parts. Requires: K is a tuple or a structure with more parts, or a string.
   /// Throws std::out_of_range if an integer does not fit its part.
   template <class... Parts>
   Rows prefix(const Parts&... parts) const {
-    return Rows(table_.prefix(detail::key_prefix<K>(parts...)));
+    return Rows(table_.prefix(detail::key_prefix<K>(parts...)), {name_});
   }
 
   void put(const K& key, const V& value) {
     static_cast<void>(writable().put(encode_key(key), detail::encode_row_value(value)));  // the command fails by itself
+  }
+  /// Passes a row that must exist to `change`, stores it, and returns it.
+  template <class F>
+  V update(const K& key, F change) {
+    V row = existing(key);
+    detail::change_row(row, change);
+    put(key, row);
+    return row;
   }
   /// Returns whether the key is new. If the key exists, nothing changes.
   bool insert(const K& key, const V& value) {
@@ -450,6 +388,11 @@ class RowsOf {
   void clear() { static_cast<void>(writable().clear()); }
 
  private:
+  V existing(const K& key) const {
+    const auto found = table_.get(encode_key(key));
+    if (!found) detail::throw_missing(name_, encode_value(key));
+    return detail::decode_row_value<V>(*found);
+  }
   static bool flag(const Result<bool>& done) { return done.value(); }  // it is a Result only with FLOTILLA_API=0
   WriteTable& writable() {
     static_assert(std::is_same_v<Base, WriteTable>, "only a command can write: this table belongs to a ReadTxn");
@@ -460,6 +403,7 @@ class RowsOf {
     return std::nullopt;
   }
   Base table_;
+  std::string_view name_;
 };
 
 /// The name of a table, with the types of its keys and values:
@@ -468,18 +412,25 @@ class RowsOf {
 /// A value that is a std::string is stored as it is, so other programs can read it without this header.
 template <class K, class V>
 class TableOf {
-  static_assert(detail::is_key<K>(), "this type cannot be the key of a TableOf; keys.hpp lists those that can");
+  static_assert(detail::is_allowed_or_explained<K, true>(),
+                "this type cannot be the key of a TableOf; keys.hpp lists those that can");
   static_assert(!detail::has_view<V>(),
                 "a TableOf returns copies of its values: use std::string instead of std::string_view");
-  static_assert(detail::is_value<V>(), "this type cannot be a value of a TableOf; encoding.hpp lists those that can");
+  static_assert(detail::is_allowed_or_explained<V>(),
+                "this type cannot be a value of a TableOf; encoding.hpp lists those that can");
 
  public:
   template <std::size_t Size>
   constexpr explicit TableOf(const char (&name)[Size]) : name_(name, Size - 1) {}
   constexpr std::string_view name() const noexcept { return name_; }
 
-  RowsOf<K, V, WriteTable> operator()(WriteTxn& txn) const { return RowsOf<K, V, WriteTable>(txn.table(name_)); }
-  RowsOf<K, V, Table> operator()(const ReadTxn& txn) const { return RowsOf<K, V, Table>(txn.table(name_)); }
+  RowsOf<K, V, WriteTable> operator()(WriteTxn& txn) const { return RowsOf<K, V, WriteTable>(txn.table(name_), name_); }
+  RowsOf<K, V, Table> operator()(const ReadTxn& txn) const { return RowsOf<K, V, Table>(txn.table(name_), name_); }
+  /// For a model::Reader.
+  template <std::same_as<detail::Reader> Reader>
+  RowsOf<K, V, Table> operator()(Reader txn) const {
+    return RowsOf<K, V, Table>(txn.table(name_), name_);
+  }
   /// Deleted, because a temporary transaction would end before the table is read.
   void operator()(const ReadTxn&&) const = delete;
 

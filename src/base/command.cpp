@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/declarations.hpp"
 
 namespace flotilla {
 
@@ -56,7 +57,18 @@ struct Commands::Rest {
   std::string wrong;                                     ///< what is invalid; empty if nothing is
   std::map<std::string, CommandFn, std::less<>> firsts;  ///< version 1 of each command
   std::set<std::string, std::less<>> replaced;
+  detail::Declarations declarations;
 };
+
+const detail::Declarations& detail::Declarations::of(const Commands& commands) {
+  static const Declarations none;
+  return commands.rest_ ? commands.rest_->declarations : none;
+}
+
+detail::Declarations& detail::Declarations::to_change(Commands& commands) {
+  if (!commands.rest_) commands.rest_ = std::make_unique<Commands::Rest>();
+  return commands.rest_->declarations;
+}
 
 Commands::Commands() = default;
 Commands::Commands(const Commands& other)
@@ -92,11 +104,13 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   const auto at = commands_.try_emplace(std::move(name)).first;
   if (version == 1) rest_->firsts.insert_or_assign(at->first, added.run);
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
-  if (!is_new) rest_->replaced.insert(replaced_.emplace_back(command_label(at->first, version)));
+  if (!is_new && !changes_schema(*this, at->first))
+    rest_->replaced.insert(replaced_.emplace_back(command_label(at->first, version)));
   return *this;
 }
 
 Commands& Commands::add(const Commands& other) {
+  add_all(detail::Declarations::to_change(*this), detail::Declarations::of(other));
   for (const auto& [name, versions] : other.commands_) {
     for (const auto& [version, added] : versions) insert(name, version, added);
   }
@@ -121,7 +135,7 @@ const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcep
 }
 
 std::size_t Commands::size() const noexcept {
-  return commands_.size();
+  return commands_.size() - (changes_schema(*this, schema_command) ? 2 : 0);
 }
 
 const CommandFn* Commands::find(std::string_view name, unsigned version) const {
@@ -137,6 +151,7 @@ bool Commands::removes(std::string_view name, unsigned version) const {
 std::vector<CommandInfo> Commands::describe() const {
   std::vector<CommandInfo> all;
   for (const auto& [name, versions] : commands_) {
+    if (changes_schema(*this, name)) continue;
     CommandInfo& info = all.emplace_back(CommandInfo{name});
     for (const auto& [version, command] : versions) {
       if (command.types) info.types = command.types;
@@ -147,6 +162,8 @@ std::vector<CommandInfo> Commands::describe() const {
 
 Result<void> Commands::check() const {
   if (rest_ && !rest_->wrong.empty()) return fail(Errc::invalid_argument, rest_->wrong);
+  if (std::string wrong = find_wrong(detail::Declarations::of(*this)); !wrong.empty())
+    return fail(Errc::invalid_argument, std::move(wrong));
   std::size_t count = 0;
   for (const auto& [name, versions] : commands_) count += versions.size();
   if (count > commands_max) {

@@ -8,6 +8,13 @@
 
 namespace flotilla {
 
+/// The commands that change the stored schema. A program has them if it declares a table. The second one only removes data.
+inline constexpr std::string_view schema_command = "__schema";
+inline constexpr std::string_view schema_removal_command = "__schema_remove";
+inline bool is_schema_command(std::string_view name) {
+  return name == schema_command || name == schema_removal_command;
+}
+
 struct CommandLabel {
   std::string_view name;
   unsigned version = 1;

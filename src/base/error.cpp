@@ -151,6 +151,34 @@ std::string_view to_string(MemberEvent::Kind kind) noexcept {
   return "?";
 }
 
+std::string_view to_string(Status::Step::Kind kind) noexcept {
+  using enum Status::Step::Kind;
+  switch (kind) {
+    case record: return "record";
+    case layout: return "layout";
+    case index: return "index";
+    case drop_index: return "drop_index";
+    case drop_table: return "drop_table";
+  }
+  return "unknown";
+}
+
+std::string_view to_string(Status::Step::State state) noexcept {
+  using enum Status::Step::State;
+  return state == pending ? "pending" : state == running ? "running" : state == failed ? "failed" : "unknown";
+}
+
+std::string Status::Step::description() const {
+  switch (kind) {
+    case Kind::record: return "record the types of " + table;
+    case Kind::layout: return "convert " + table + " to the layout " + name;
+    case Kind::index: return "build the index " + table + "." + name;
+    case Kind::drop_index: return "drop the index " + table + "." + name;
+    case Kind::drop_table: return "drop the table " + table;
+  }
+  return "change the table " + table;
+}
+
 std::string_view to_string(Unwritten unwritten) noexcept {
   switch (unwritten) {
     case Unwritten::nothing: return "nothing";

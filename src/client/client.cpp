@@ -18,11 +18,13 @@
 #include "client/record.hpp"
 #include "client/retries.hpp"
 #include "client/route.hpp"
+#include "client/until_known.hpp"
 #include "files/file.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/client.hpp"
 #include "net/port/port.hpp"
 #include "services/change.hpp"
+#include "state/schema/migration.hpp"
 
 namespace flotilla {
 namespace detail {
@@ -553,6 +555,20 @@ Result<void> Client::backup(const std::filesystem::path& path,
   auto result = download->result();
   if (auto started = impl_->start(download); !started) return started;
   return result.get();
+}
+
+Result<Bytes> Client::command_until_known(std::string_view name, const std::vector<std::string>& args, CallOptions call,
+                                          std::chrono::milliseconds patience) {
+  const auto attempt = [&](const CallOptions& options) { return command(name, args, options).get(); };
+  const auto timeout = impl_ ? impl_->options().timeout : ClientOptions().timeout;
+  return client::until_known({attempt, timeout, Options().request_memory}, std::move(call), patience);
+}
+
+Result<void> Client::migrate(const detail::MigrateOptions& options) {
+  const auto begin = [this](const state::StepCall& step, const CallOptions& call) {
+    return command(step.command, step.args, call).get();
+  };
+  return state::migrate(state::Migrating::in_real_time([this] { return status(); }, begin), options);
 }
 
 Result<Status> Client::status(CallOptions call) {

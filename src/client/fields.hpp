@@ -56,6 +56,17 @@ void visit_fields(T& connections, Visit&& visit) {
   visit("refused", connections.refused);
 }
 
+template <Is<Status::Step> T, class Visit>
+void visit_fields(T& step, Visit&& visit) {
+  visit("kind", step.kind);
+  visit("table", step.table);
+  visit("name", step.name);
+  visit("state", step.state);
+  visit("rows_done", step.rows_done);
+  visit("rows_total", step.rows_total);
+  visit("failure", step.failure);
+}
+
 template <Is<Status> T, class Visit>
 void visit_fields(T& status, Visit&& visit) {
   visit("cluster_id", status.cluster_id);
@@ -118,6 +129,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("unfit_to_lead", status.unfit_to_lead);
   visit("priority", status.priority);
   visit("only_on_loopback", status.only_on_loopback);
+  visit("steps", status.steps);
 }
 
 template <Is<Distribution> T, class Visit>

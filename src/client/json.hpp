@@ -59,7 +59,8 @@ std::string to_json(const T& value) {
     return fmt::format("\"{:016x}{:016x}\"", value.high, value.low);
   } else if constexpr (std::is_same_v<T, NodeId>) {
     return fmt::format("\"{:016x}\"", value.value);
-  } else if constexpr (std::is_same_v<T, Role> || std::is_same_v<T, Unwritten>) {
+  } else if constexpr (std::is_same_v<T, Role> || std::is_same_v<T, Unwritten> ||
+                       std::is_same_v<T, Status::Step::Kind> || std::is_same_v<T, Status::Step::State>) {
     return json_string(to_string(value));
   } else if constexpr (std::is_same_v<T, Errc>) {
     return json_string(Error(value).message());

@@ -218,6 +218,7 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   auto store = open_store(surroundings, options, *started.directory, commands);
   if (!store) return fail(store.error());
   started.store = std::move(*store);
+  if (auto fits = started.store->check_program(); !fits) return fail(fits.error());
 
   const Fit fit = check_fit(started.store->applied(), started.store->last_checkpoint().installed, *started.log);
   if (fit.finding) return fail(fit.finding->error);

@@ -10,9 +10,11 @@
 #include <fmt/format.h>
 
 #include "base/detached.hpp"
+#include "client/until_known.hpp"
 #include "db/db_impl.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
+#include "state/schema/migration.hpp"
 #include "state/txn/read_value.hpp"
 
 namespace flotilla {
@@ -96,6 +98,23 @@ std::future<Result<Bytes>> DB::command(std::string_view name, std::span<const st
     impl_->command(name, args, member::Done(std::move(promise)), call);
   }
   return future;
+}
+
+Result<Bytes> DB::command_until_known(std::string_view name, const std::vector<std::string>& args, CallOptions call,
+                                      std::chrono::milliseconds patience) {
+  if (!impl_) return fail(moved_from());
+  const auto attempt = [&](const CallOptions& options) { return command(name, args, options).get(); };
+  return client::until_known({attempt, impl_->options().command_timeout, impl_->options().request_memory},
+                             std::move(call), patience);
+}
+
+Result<void> DB::migrate(const detail::MigrateOptions& options) {
+  if (!impl_) return fail(moved_from());
+  if (impl_->forked()) return fail(Error(Errc::forked));
+  const auto begin = [this](const state::StepCall& step, const CallOptions& call) {
+    return command(step.command, step.args, call).get();
+  };
+  return state::migrate(state::Migrating::in_real_time([this] { return status(); }, begin), options);
 }
 
 std::future<Result<Bytes>> DB::command_with_strings(std::string_view name, const std::vector<std::string>& args,

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/data_dir.hpp"
 #include "net/wire/address.hpp"
@@ -82,6 +83,10 @@ Member::Last Member::last() const {
 Result<void> Member::close() {
   if (assembly_) assembly_->loop_ended();
   calls_.refuse_new(Error(Errc::shutting_down, "the database was closed"));  // replaces an earlier reason
+  {
+    const std::lock_guard lock(closing_mutex_);
+    is_closed_ = true;
+  }
   Result<void> synced = data_dir_.close(last().status.fault);
   subscriptions_.reset();  // destroys the handlers
   data_dir_.release();
@@ -104,6 +109,14 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
   const std::chrono::microseconds remembered = std::clamp<std::chrono::milliseconds>(
       call.request_memory.value_or(options_.request_memory), std::chrono::seconds(1), longest);
   const state::RequestName request{call.request_id, static_cast<std::uint64_t>(remembered.count()), until};
+  std::vector<std::string> step;
+  std::vector<std::string_view> step_views;
+  if (is_schema_command(name)) {
+    auto completed = complete_step(name, args);
+    if (!completed) return done(fail(completed.error()));
+    step = std::move(*completed);
+    args = step_views = {step.begin(), step.end()};
+  }
   if (auto refused = refuse(name, args, request)) return done(fail(std::move(*refused)));
   const std::size_t bytes = state::encoded_command_bytes(name, args, request);
   const Duration now = loop_->now();
@@ -120,6 +133,12 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
     static_cast<void>(calls_.take(ticket->id.sequence));
     throw;
   }
+}
+
+Result<std::vector<std::string>> Member::complete_step(std::string_view name, std::span<const std::string_view> args) {
+  const std::lock_guard lock(closing_mutex_);
+  if (is_closed_) return fail(Errc::shutting_down, "the database was closed");
+  return data_dir_.store().complete_step(name, args).value_or(std::vector<std::string>(args.begin(), args.end()));
 }
 
 std::optional<Error> Member::refuse(std::string_view name, std::span<const std::string_view> args,

@@ -14,6 +14,7 @@
 #include <filesystem>
 #include <functional>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -104,6 +105,7 @@ class Member {
  private:
   Member(Options options, datadir::DataDir data_dir);
 
+  Result<std::vector<std::string>> complete_step(std::string_view name, std::span<const std::string_view> args);
   std::optional<Error> refuse(std::string_view name, std::span<const std::string_view> args,
                               const state::RequestName& request) const;
   Duration deadline(const CallOptions& call, Duration now) const;
@@ -114,6 +116,8 @@ class Member {
   datadir::DataDir data_dir_;
   const Index committed_at_start_;
   const std::vector<std::string> command_names_;  ///< sorted
+  std::mutex closing_mutex_;  // keeps close() from releasing the store while complete_step() reads it
+  bool is_closed_ = false;    // guarded by closing_mutex_
   Calls calls_;
   std::atomic<std::size_t> barriers_ = 0;  ///< number of barriers that wait
   Loop* loop_ = nullptr;

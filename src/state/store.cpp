@@ -12,6 +12,7 @@
 
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
+#include "base/declarations.hpp"
 #include "base/log_sink.hpp"
 #include "state/apply/state_machine.hpp"
 #include "state/checkpoints/last_checkpoint.hpp"
@@ -22,6 +23,9 @@
 #include "state/lmdb/writes.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/timers.hpp"
+#include "state/schema/plan.hpp"
+#include "state/schema/steps.hpp"
+#include "state/schema/verify.hpp"
 #include "state/txn/change_rows.hpp"
 #include "state/txn/databases.hpp"
 #include "state/txn/running_command.hpp"
@@ -378,6 +382,7 @@ Result<void> Store::install(const std::filesystem::path& directory, const std::f
         fmt::format("the snapshot ends at entry {}, but the database already includes entry {}; nothing was changed",
                     (*received)->applied().index.value, applied().index.value));
   }
+  if (auto fits = (*received)->check_program(); !fits) return fits;
   return adopt(**received, publish);
 }
 
@@ -420,7 +425,7 @@ Result<ReadTxn> Store::read() {
 
 Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {
   ContentHash hash;
-  for (const std::string& name : txn.tables()) {
+  for (const auto& [name, entry] : detail::ReadTxnState::of(txn).catalog()) {
     const Table table = txn.table(name);
     hash.table(name, table.kind(), table.size());
     for (const auto& [key, value] : table.all()) hash.pair(key, value);
@@ -487,6 +492,31 @@ std::vector<OldVersion> Store::old_versions(Index first_index) const {
     }
   }
   return old;
+}
+
+std::vector<Status::Step> Store::steps() const {
+  return plan_steps(detail::Declarations::of(parts_->commands), *parts_->databases.get()->catalog());
+}
+
+std::optional<std::string> Store::unmet_need(std::string_view command, unsigned version) const {
+  const auto& all = detail::Declarations::of(parts_->commands).needs;
+  const auto versions = all.find(command);
+  if (versions == all.end() || !versions->second.contains(version)) return std::nullopt;
+  return first_unmet(versions->second.at(version), *parts_->databases.get()->catalog());
+}
+
+std::optional<Result<std::vector<std::string>>> Store::complete_step(std::string_view command,
+                                                                     std::span<const std::string_view> args) const {
+  if (!changes_schema(parts_->commands, command)) return std::nullopt;
+  return complete_step_call(detail::Declarations::of(parts_->commands), *parts_->databases.get()->catalog(), args);
+}
+
+Result<void> Store::check_program() {
+  if (!parts_->databases.get()->catalog()->schema) return {};
+  const auto txn = read();
+  if (!txn) return fail(txn.error());
+  const auto checked = state::check_program(*txn, detail::Declarations::of(parts_->commands));
+  return checked || (checked.error() == Errc::damaged && damage()) ? Result<void>() : checked;
 }
 
 bool Store::removes(std::string_view command, unsigned version) const {

@@ -169,7 +169,7 @@ class Store {
 
   /// Replaces this database by the one in `directory`, which must include more of the log, or as much if this database
   /// is fenced. Opens it, then calls
-  /// adopt(). After any error that `publish` did not return, nothing has changed.
+  /// adopt(). After any error that `publish` did not return, nothing has changed. version_unsupported: see check_program().
   [[nodiscard]] Result<void> install(const std::filesystem::path& directory,
                                      const std::function<Result<void>()>& publish);
   /// Replaces this database by that of `other`, which must include at least as much of the log and is closed by this.
@@ -213,6 +213,15 @@ class Store {
   /// The versions of these commands for which this program has newer ones. `first_index` is the oldest entry of
   /// the log.
   std::vector<OldVersion> old_versions(Index first_index) const;
+  /// See Status::steps.
+  std::vector<Status::Step> steps() const;
+  /// Returns an index or a layout for which this version of a command still waits, as of the last commit.
+  std::optional<std::string> unmet_need(std::string_view command, unsigned version) const;
+  /// If a call begins a step, returns the arguments for its entry; see complete_step_call().
+  std::optional<Result<std::vector<std::string>>> complete_step(std::string_view command,
+                                                                std::span<const std::string_view> args) const;
+  /// Fails with version_unsupported unless the tables of this program fit the database. It may also set damage().
+  [[nodiscard]] Result<void> check_program();
   /// Whether the command was registered by Commands::add_removing().
   bool removes(std::string_view command, unsigned version) const;
   /// What the log says about members, as of the last commit. Returns the same object until something changes.

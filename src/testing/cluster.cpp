@@ -10,6 +10,8 @@
 
 #include "db/option_checks.hpp"
 #include "flotilla/testing.hpp"
+#include "state/schema/migration.hpp"
+#include "state/schema/verify.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "testing/machine.hpp"
@@ -66,7 +68,8 @@ struct Cluster::Parts {
   SimNetwork network{scheduler};
   Referee referee;
   std::vector<std::unique_ptr<Machine>> machines;
-  std::vector<Commands> programs;
+  std::vector<Commands> programs;                          ///< for the next start of each member
+  std::vector<Commands> running_programs;                  ///< those of the last start
   std::optional<Error> failed_start;                       ///< of a member that a fault had stopped
   std::shared_ptr<char> calls = std::make_shared<char>();  ///< unfinished calls since the last settle() share it
   std::uint64_t settled = 0;  ///< how often. The repairs of earlier faults must not undo what a test does afterwards
@@ -99,13 +102,16 @@ void Cluster::Parts::add(std::size_t member, const Commands& commands, const Clu
   };
   if (auto valid = db::check_options(machine); !valid) throw std::runtime_error(valid.error().message());
   programs.push_back(commands);
+  running_programs.emplace_back();
   machines.push_back(std::make_unique<Machine>(scheduler, network, std::move(machine)));
 }
 
 Result<void> Cluster::Parts::start(std::size_t member) {
   if (scheduler.current() != nullptr) throw std::logic_error("a completion must not start a member; use after()");
   if (auto valid = programs[member].check(); !valid) return valid;
-  return stopped(member).start(referee.watch(programs[member], fmt::format("member {}", member)));
+  Machine& machine = stopped(member);
+  running_programs[member] = programs[member];
+  return machine.start(referee.watch(programs[member], fmt::format("member {}", member)));
 }
 
 /// The database catches what a completion or a handler throws. That may be a failed check of the test, so pass_time()
@@ -187,6 +193,8 @@ std::optional<std::string> Cluster::Parts::unsettled() const {
       return fmt::format("member {} sees {} voters and {} others", i, voters, status.members.size() - voters);
     }
     if (status.diverged) return fmt::format("member {}: {}", i, status.diverged->message());
+    if (std::ranges::count(status.steps, Status::Step::State::running, &Status::Step::state) > 0)
+      return "a step still runs";
     const ReadResult txn = machines[i]->member().read();
     if (!txn) return fmt::format("member {} cannot be read: {}", i, txn.error().message());
     applied.insert(txn->index());
@@ -259,6 +267,27 @@ Result<Bytes> Cluster::command(std::size_t member, std::string_view name, std::s
   return result.value_or(
       fail(Errc::outcome_unknown,
            fmt::format("member {} ended before the result arrived; the command may still take effect", member)));
+}
+
+Result<void> Cluster::migrate(std::size_t member, const detail::MigrateOptions& options) {
+  const state::Migrating migrating{
+      .status = [&]() -> Result<Status> {
+        if (is_running(member)) return status(member);
+        return fail(Errc::closed, fmt::format("member {} does not run", member));
+      },
+      .call = [&](const state::StepCall& step,
+                  const CallOptions&) { return command(member, step.command, {step.args.at(0)}); },
+      .now = [this] { return now(); },
+      .pause = [this](std::chrono::nanoseconds span) { run_for(span); }};
+  return state::migrate(migrating, options);
+}
+
+void Cluster::begin_step(std::size_t member, Completion done, std::uint32_t rows_per_second) {
+  if (!is_running(member)) return done(fail(Errc::closed, fmt::format("member {} does not run", member)));
+  const std::vector<Status::Step> steps = status(member).steps;
+  if (steps.empty() || steps.front().state == Status::Step::State::running) return done(Bytes());
+  const state::StepCall step = state::step_call(steps.front(), rows_per_second);
+  command(member, step.command, {step.args.at(0)}, std::move(done));
 }
 
 ReadResult Cluster::read(std::size_t member) const {
@@ -385,6 +414,8 @@ Result<void> Cluster::settle() {
     const auto content = state::Store::content_hash(*txn);
     if (!content) return fail(content.error());
     contents.insert(*content);
+    if (auto sound = state::verify_indexes(*txn, detail::Declarations::of(parts.running_programs[i])); !sound)
+      return sound;
   }
   if (contents.size() > 1) return fail(Errc::diverged, "the tables of the members differ");
   return {};

@@ -12,6 +12,8 @@
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
 #include "state/apply/observed_commands.hpp"
+#include "state/schema/migration.hpp"
+#include "state/schema/verify.hpp"
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
@@ -84,6 +86,14 @@ Scratch::Scratch(const Commands& commands) : parts_(std::make_unique<Parts>(comm
   const auto opened =
       parts_->apply(raft::EntryType::session, SharedBytes(state::encode_session({NodeId{1}, 1, session, {}})));
   if (!opened) throw std::runtime_error(opened.error().message());
+  const state::Migrating migrating{
+      .status = [this] { return Status{.steps = parts_->database.store->steps()}; },
+      .call = [this](const state::StepCall& step,
+                     const CallOptions&) { return command(step.command, {step.args.at(0)}); },
+      .now = [this] { return std::chrono::microseconds(parts_->time); },
+      .pause = [this](std::chrono::nanoseconds) { static_cast<void>(pass_time(std::chrono::milliseconds(1))); }};
+  if (auto migrated = state::migrate(migrating, {}); !migrated) throw std::runtime_error(migrated.error().message());
+  parts_->writes.clear();
 }
 Scratch::~Scratch() = default;
 Scratch::Scratch(Scratch&&) noexcept = default;
@@ -102,6 +112,10 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   if (args.size() > state::args_max) {
     return fail(Errc::invalid_argument, fmt::format("a command has at most {} arguments", state::args_max));
   }
+  const auto step = parts_->database.store->complete_step(name, args);
+  if (step && !*step) return fail(step->error());
+  std::vector<std::string_view> step_views;
+  if (step) args = step_views = {(*step)->begin(), (*step)->end()};
   const state::CallId call{session, ++parts_->sequence};
   const unsigned newest = known->second.rbegin()->first;
   auto outcomes =
@@ -171,7 +185,8 @@ Result<void> Scratch::run_again() const {
     rest = rest.last(rest.back().index - again.store->applied_index());
   }
   if (const auto& difference = parts_->referee.difference()) return fail(*difference);
-  return {};
+  const ReadTxn txn = read();
+  return state::verify_indexes(txn, detail::Declarations::of(parts_->commands));
 }
 
 }  // namespace flotilla::testing

@@ -241,7 +241,8 @@ void Applier::install(state::Directory& directory, const state::Applied& receive
     if (failed_) return;
     bool half_way = false;
     auto installed = install_now(directory, received, half_way);
-    if (!installed && half_way) return end(installed.error());
+    // No other copy would fit this program either.
+    if (!installed && (half_way || installed.error() == Errc::version_unsupported)) return end(installed.error());
     show();
     loop_.post([done = std::move(done), installed = std::move(installed)]() mutable { done(std::move(installed)); });
   });

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "state/schema/steps.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -85,7 +86,8 @@ void CommandSets::compare() {
     if (const auto at = inherited_.find(id); at != inherited_.end()) shapes.push_back(&at->second.shapes);
   }
   common_.clear();
-  for (const std::string& label : lists.empty() ? own_ : common_to(lists)) {
+  common_labels_ = lists.empty() ? own_ : common_to(lists);
+  for (const std::string& label : common_labels_) {
     const CommandLabel command = parse_label(label);
     unsigned& newest = common_[std::string(command.name)];
     newest = std::max(newest, command.version);
@@ -127,6 +129,10 @@ void CommandSets::examine(std::string_view command, std::string_view payload) {
 void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters) {
   shapes_.clear();
   mixed_.clear();
+  declarations_.clear();
+  for (const state::Shapes* shapes : voters) {
+    if (const auto at = shapes->find(schema_command); at != shapes->end()) declarations_.insert(at->second);
+  }
   for (const auto& [name, version] : common_) {
     const std::string label = command_label(name, version);
     std::set<std::string_view> texts;
@@ -147,6 +153,26 @@ std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& time
     if (auto fits = shape.check(timer.args); !fits) return fits.error();
   }
   return std::nullopt;
+}
+
+std::optional<Error> CommandSets::refuse_step(std::string_view payload) const {
+  const auto call = state::decode_command(payload);
+  const auto program = call ? state::program_of_step(call->args) : std::nullopt;
+  if (!program || (common_.contains(call->name) && declarations_.size() == 1 && declarations_.contains(*program)))
+    return std::nullopt;
+  return Error(Errc::unknown_command,
+               "not all voters declare the same tables, so no step was begun. Call migrate again when "
+               "all of them run the same program");
+}
+
+unsigned CommandSets::version_before(std::string_view command, unsigned version) const {
+  unsigned newest = 0;
+  for (auto at = std::ranges::lower_bound(common_labels_, command);
+       at != common_labels_.end() && at->starts_with(command); ++at) {
+    const CommandLabel label = parse_label(*at);
+    if (label.name == command && label.version < version) newest = std::max(newest, label.version);
+  }
+  return newest;
 }
 
 Result<unsigned> CommandSets::version(std::string_view command) const {

@@ -41,6 +41,11 @@ class CommandSets {
   /// Returns the newest version of the command that all voters have. Otherwise returns unknown_command with the id of a
   /// voter that lacks it. Requires: update().
   Result<unsigned> version(std::string_view command) const;
+  /// Returns the newest version below this one that all voters have; 0 if there is none. Requires: update().
+  unsigned version_before(std::string_view command, unsigned version) const;
+  /// Returns unknown_command if this call begins a step of the stored schema, and a voter declares other tables than the
+  /// caller. Requires: update().
+  std::optional<Error> refuse_step(std::string_view payload) const;
   /// Returns invalid_argument if a voter or this member cannot decode the arguments of this timer. It must wait then,
   /// because its command would fail and never run again. Requires: update().
   std::optional<Error> refuse_timer(const state::CommandPayload& timer) const;
@@ -62,6 +67,8 @@ class CommandSets {
   const std::vector<std::string> own_;
   const state::Shapes own_shapes_;
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
+  std::vector<std::string> common_labels_;               ///< all versions that all voters have, sorted
+  std::set<std::string, std::less<>> declarations_;      ///< the different fingerprints of the voters' tables
   std::vector<std::string> without_version_;
   std::set<std::string, std::less<>> partial_;  ///< commands that only some voters have, and that nobody has called yet
   std::map<std::string, std::vector<state::Shape>, std::less<>> shapes_;  ///< the different ones of each typed command

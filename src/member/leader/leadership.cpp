@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "member/driver/context.hpp"
 
@@ -33,8 +34,11 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
   const std::string_view name = state::command_name(payload);
-  const auto version = command_sets_.version(name);
-  if (!version) command_sets_.refused(name);
+  if (auto early = is_schema_command(name) ? command_sets_.refuse_step(payload) : std::nullopt)
+    return fail(std::move(*early));
+  const auto common = command_sets_.version(name);
+  if (!common) command_sets_.refused(name);
+  const auto version = common ? usable_version(name, *common) : common;
   if (!version) return fail(version.error());
   command_sets_.examine(name, payload);
   const auto removes = [&] { return parts_.store.removes(name, *version); };
@@ -42,6 +46,23 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
     return fail(std::move(*full));
   }
   return static_cast<std::uint16_t>(*version - 1);
+}
+
+/// Returns the newest version up to `version` that needs nothing which the stored schema still lacks.
+Result<unsigned> Leadership::usable_version(std::string_view name, unsigned version) const {
+  const Index applied = parts_.store.applied_index();  // read first, so that the schema is not older
+  while (const auto need = parts_.store.unmet_need(name, version)) {
+    // The previous leader may have finished the step. The caller tries again.
+    const raft::Core& core = parts_.driver.core();
+    if (core.role() != Role::leader || applied < core.facts().term_start) return fail(Error(Errc::not_leader));
+    version = command_sets_.version_before(name, version);
+    if (version != 0) continue;
+    return fail(Errc::unknown_command,
+                fmt::format("the command '{}' needs {}, so the call was not applied. Call DB::migrate(), "
+                            "then call it again",
+                            name, *need));
+  }
+  return version;
 }
 
 std::vector<services::Refusal> Leadership::append(std::vector<services::ForwardedCall> calls) {

@@ -68,6 +68,7 @@ class Leadership {
  private:
   std::optional<Error> append(services::ForwardedCall& call, std::uint64_t time);
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
+  Result<unsigned> usable_version(std::string_view name, unsigned version) const;
   void update_command_sets();
   void sweep();
   void record_time();

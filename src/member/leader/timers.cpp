@@ -117,11 +117,11 @@ void Timers::append(state::DueTimers due) {
     lacking_.insert(name);
     lacking_since_ = parts_.loop.now();
     if (!reported_.insert(name).second) continue;
-    log_line(
-        log_sink_, LogLevel::warning,
-        "timers of the command '{}' wait, because not every voter has it. They run once all voters are started with a "
-        "program that registers it",
-        name);
+    log_line(log_sink_, LogLevel::warning,
+             "timers of the command '{}' wait, because not every voter has it, or it needs a step. They run once all "
+             "voters are "
+             "started with a program that registers it, and it has migrated",
+             name);
   }
   const bool learned = lacking_.size() != known;  // then the next round looks at all again, but skips these
   // Unless timers that must wait are in the way, each round begins at the front, where commands may have added timers.

@@ -50,6 +50,7 @@ Status Reporting::status() const {
   status.oldest_reader_age = store.oldest_reader_age();
   status.pinned_bytes = store.pinned_bytes();
   status.old_versions = store.old_versions(status.first_index);
+  status.steps = store.steps();
   return status;
 }
 

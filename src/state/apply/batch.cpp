@@ -16,6 +16,7 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/space.hpp"
@@ -70,6 +71,7 @@ Batch::Batch(lmdb::Txn txn, const Parts& parts, const Applied& before)
       applied_(before) {
   if (parts.changes != nullptr) parts.changes->cut(0);
   state_.record_to(parts.changes);
+  state_.serve({&parts.commands, &parts.log_sink});
 }
 
 /// The leader stamps entries with times that never decrease. If a leader failed to do so, all members still agree,
@@ -326,6 +328,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
       ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
   } catch (const std::bad_alloc& exception) {
     ending = {thrown(exception.what()), false, true};
+  } catch (const detail::Rejected& rejected) {
+    ending.result = fail(normalised(rejected.error()));
   } catch (const StopMember& exception) {
     cannot_run = exception.what();
   } catch (const std::exception& exception) {
@@ -417,18 +421,18 @@ Result<BatchStep> Batch::commit() {
   if (parts_.requests.take_damage()) {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
-  const bool made_tables = state_.made_tables();
-  if (made_tables) parts_.database.announce(txn_.id());
+  const bool is_announced = state_.readers_need_catalog();
+  if (is_announced) parts_.database.announce(txn_.id());
   unsigned& refusals = parts_.earlier_runs.refused_commits;
   const auto committed = commit_writes(txn_, parts_.database.environment().reserved(), refusals);
   if (!committed || !*committed) {
-    if (made_tables) parts_.database.withdraw();
+    if (is_announced) parts_.database.withdraw();
     if (!committed) return fail(committed.error());
     ++refusals;
     return BatchStep::again;
   }
   refusals = 0;
-  if (made_tables) parts_.database.publish(state_.staged_catalog());
+  if (state_.changed_catalog()) parts_.database.publish(state_.staged_catalog());
   return BatchStep::done;
 }
 

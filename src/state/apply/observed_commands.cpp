@@ -5,6 +5,7 @@
 
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
+#include "flotilla/model/declaration.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/txn/write_txn_state.hpp"
 #include "state/values/event_list.hpp"
@@ -54,6 +55,7 @@ Result<Bytes> run(std::string_view label, const CommandFn& command, const std::f
 
 Commands wrapped(const Commands& commands, const std::function<CommandFn(const std::string&, const CommandFn&)>& wrap) {
   Commands result;
+  detail::Declarations::to_change(result) = detail::Declarations::of(commands);
   for (const auto& [name, versions] : commands.all()) {
     for (const auto& [number, version] : versions) {
       result.insert(name, number, {wrap(command_label(name, number), version.run), version.removes, version.types});

@@ -79,6 +79,9 @@ Result<Catalog> load_tables(MDB_txn* txn, const Rows& rows) {
   const auto tables = count_tables(txn);
   if (!tables) return fail(tables.error());
   if (*tables != catalog.size() + 1) return fail(Errc::damaged, "the database has tables that are not recorded");
+  auto schema = read_schema(rows);
+  if (!schema) return fail(schema.error());
+  catalog.schema = std::move(*schema);
   return catalog;
 }
 

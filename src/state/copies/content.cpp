@@ -20,6 +20,7 @@
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/rows/timers.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -42,6 +43,7 @@ bool is_sound_row(std::string_view key, std::string_view value) {
     return key.size() == expiry_key(0, Index{}).size() && !value.empty() && value.size() <= request_id_bytes_max;
   }
   if (key.starts_with(timer_prefix)) return is_sound_timer(key, value);
+  if (key.starts_with(schema_prefix)) return decode_stored_table(value).has_value();
   return true;
 }
 

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <functional>
 #include <map>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -29,7 +30,12 @@ struct TableEntry {
   std::size_t created_by = 0;
 };
 
+class StoredSchema;  // values/stored_schema.hpp
+
 /// The application's tables as of one transaction.
-using Catalog = std::map<std::string, TableEntry, std::less<>>;
+struct Catalog : std::map<std::string, TableEntry, std::less<>> {
+  /// nullptr if there is none. For a read transaction, only the position of a running step may be that of another commit.
+  std::shared_ptr<const StoredSchema> schema;
+};
 
 }  // namespace flotilla::state

@@ -9,6 +9,7 @@
 #include "base/crc32c.hpp"
 #include "state/lmdb/writes.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -87,9 +88,9 @@ std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view pr
   return id;
 }
 
-std::string encode_format() {
+std::string encode_format(std::uint32_t version) {
   std::string out;
-  Encoder(out).u32(format_version);
+  Encoder(out).u32(version);
   return out;
 }
 
@@ -233,11 +234,11 @@ Result<Applied> read_applied(const GetRow& get) {
     return fail(lmdb::error_of(code, "read the format row"));
   }
   const auto version = decode_format(bytes);
-  if (version != format_version) {
+  if (version != format_version && version != schema_format_version) {
     return fail(Errc::version_unsupported,
-                fmt::format("the database has format {}, but this build reads only format {}; nothing was changed. Use "
+                fmt::format("the database has format {}, but this build reads only {} and {}; nothing was changed. Use "
                             "a build that reads this format",
-                            version.value_or(0), format_version));
+                            version.value_or(0), format_version, schema_format_version));
   }
   if (const int code = get(applied_key, bytes); code != 0) {
     return fail(lmdb::error_of(code, "read the applied row"));
@@ -262,6 +263,20 @@ Result<Applied> read_applied(const GetRow& get) {
     return fail(lmdb::error_of(code, "read the versions row"));
   }
   return applied;
+}
+
+Result<std::shared_ptr<const StoredSchema>> read_schema(const Rows& rows) {
+  std::shared_ptr<StoredSchema> schema;
+  bool whole = true;
+  const int code = rows.each(schema_prefix, [&](std::string_view key, std::string_view value) {
+    auto table = decode_stored_table(value);
+    if (!schema) schema = std::make_shared<StoredSchema>();
+    if (table) schema->set(std::string(key.substr(schema_prefix.size())), std::move(*table));
+    return whole = table.has_value();
+  });
+  if (code != 0) return fail(lmdb::error_of(code, "read the stored schema"));
+  if (!whole) return fail(Errc::damaged, "a row of the stored schema is malformed");
+  return schema;
 }
 
 }  // namespace flotilla::state

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,7 +19,11 @@
 
 namespace flotilla::state {
 
+class StoredSchema;
+
 inline constexpr std::uint32_t format_version = 5;
+/// The format of a database that has a stored schema. Programs that would bypass the schema cannot open it.
+inline constexpr std::uint32_t schema_format_version = 6;
 
 inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";
@@ -30,6 +35,7 @@ inline constexpr std::string_view node_prefix = "node/";
 inline constexpr std::string_view request_prefix = "request/";
 inline constexpr std::string_view expiry_prefix = "expiry/";
 inline constexpr std::string_view timer_prefix = "timer/";
+inline constexpr std::string_view schema_prefix = "schema/";
 
 std::string table_key(std::string_view name);
 /// In keys, an id is eight bytes with the highest byte first. So rows are sorted by id.
@@ -43,7 +49,7 @@ std::string timer_key(std::uint64_t due, Index index, std::uint64_t number);
 /// The id in the key of a session or node row; nullopt if `key` is not such a key.
 std::optional<std::uint64_t> id_of_key(std::string_view key, std::string_view prefix);
 
-std::string encode_format();
+std::string encode_format(std::uint32_t version = format_version);
 std::optional<std::uint32_t> decode_format(std::string_view bytes);
 
 struct TableRow {
@@ -149,5 +155,7 @@ Result<Applied> read_applied(const GetRow& get);
 inline Result<Applied> read_applied(const Rows& rows) {
   return read_applied([&](std::string_view key, std::string_view& value) { return rows.get(key, value); });
 }
+/// Reads the stored schema; nullptr if there is none. Errors: damaged, or an error of LMDB.
+Result<std::shared_ptr<const StoredSchema>> read_schema(const Rows& rows);
 
 }  // namespace flotilla::state

@@ -1,6 +1,7 @@
 #include "state/rows/timers.hpp"
 
 #include "base/codec.hpp"
+#include "base/command_label.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -53,6 +54,19 @@ int first_due(const Rows& rows, std::uint64_t& time) {
   if (code != lmdb::wrong_row) return code;
   time = 0;  // a wrong time would hold up all later timers, so due_timers() must find it now
   return 0;
+}
+
+int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<detail::Timer>& timers) {
+  return each_timer(rows, timer_key(after.substr(0, timer_key_bytes)), [&](const StoredRow& row) {
+    if (timers.size() == count_max) return false;
+    const std::string_view id = row.key.substr(timer_prefix.size());
+    const SharedBytes payload = encode_timer(id, row.value());
+    const auto call = decode_command(payload.view());
+    if (!call || id == after || is_schema_command(call->name)) return true;
+    const LogTime time{std::chrono::microseconds(static_cast<std::int64_t>(due_time(id)))};
+    timers.push_back({Bytes(id), time, std::string(call->name), {call->args.begin(), call->args.end()}});
+    return true;
+  });
 }
 
 Result<DueTimers> due_timers(const Rows& rows, std::uint64_t time, std::string_view from,

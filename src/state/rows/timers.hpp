@@ -28,6 +28,9 @@ bool is_sound_timer(std::string_view key, std::string_view value);
 /// Finds out when the first timer is due; no_timer if there is none. Returns LMDB's code.
 int first_due(const Rows& rows, std::uint64_t& time);
 
+/// See ReadTxn::timers(). Leaves out those of the stored schema's steps. Returns LMDB's code.
+int list_timers(const Rows& rows, std::size_t count_max, std::string_view after, std::vector<detail::Timer>& timers);
+
 struct DueTimers {
   std::vector<SharedBytes> commands;  ///< the payloads of entries that run them, in order
   /// There may be more, from this key on; empty if the search ended with the last one that is due.

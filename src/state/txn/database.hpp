@@ -49,7 +49,7 @@ class Database {
   /// Bytes of pages that cannot be reused because of open read transactions. Reads LMDB's list of free pages.
   std::uint64_t pinned_bytes() const;
 
-  /// To be called before the commit of transaction `txn_id`, if that creates tables. LMDB shows the data of a commit to
+  /// To be called before the commit of transaction `txn_id`, if that creates tables or changes the stored schema. LMDB shows the data of a commit to
   /// readers a moment before the handles of new tables are valid. So readers that would see that data wait until
   /// publish(); otherwise a table of their own transaction would be missing.
   void announce(std::size_t txn_id);

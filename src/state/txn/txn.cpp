@@ -6,7 +6,11 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "flotilla/selection.hpp"
+#include "state/rows/timers.hpp"
+#include "state/txn/database.hpp"
 #include "state/txn/running_command.hpp"
+#include "state/txn/table_access.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/txn/write_txn_state.hpp"
 
@@ -41,6 +45,14 @@ std::optional<std::string> end_of_prefix(std::string_view prefix) {
   if (end.empty()) return std::nullopt;
   end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
   return end;
+}
+
+std::vector<detail::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
+                                       std::string_view after) {
+  std::vector<detail::Timer> timers;
+  const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.txn(), reserved), count_max, after, timers);
+  if (code != 0) txn.fault(code, "list the timers");
+  return timers;
 }
 
 std::optional<std::string> to_owned(std::optional<std::string_view> view) {
@@ -143,6 +155,45 @@ KeyValue Range::Iterator::operator*() const {
 Range::Iterator& Range::Iterator::operator++() {
   if (!range_->step()) range_ = nullptr;
   return *this;
+}
+
+// --- Ranges
+
+Range detail::Ranges::copy(const Range& range) {
+  Range copy(Cursor(Owned(range.cursor_.state().another())), range.low_, range.high_, range.backward_, false);
+  if (range.only_low_key_) copy.high_ = range.low_ + '\0';
+  return copy;
+}
+
+void detail::Ranges::reverse(Range& range) noexcept {
+  range.backward_ = !range.backward_;
+}
+
+void detail::Ranges::from(Range& range, const KeyStart& start) {
+  range.low_ = std::max(range.low_, start.bytes);
+}
+
+void detail::Ranges::below(Range& range, const KeyStart& start) {
+  range.high_ = range.high_ ? std::min(*range.high_, start.bytes) : start.bytes;
+}
+
+void detail::Ranges::above(Range& range, const KeyStart& start) {
+  const auto end = start.is_whole ? start.bytes + '\0' : end_of_prefix(start.bytes);
+  end ? from(range, {*end}) : below(range, {});
+}
+
+void detail::Ranges::through(Range& range, const KeyStart& start) {
+  if (const auto end = start.is_whole ? start.bytes + '\0' : end_of_prefix(start.bytes)) below(range, {*end});
+}
+
+void detail::Ranges::continue_at(Range& range, std::string_view key) {
+  (range.backward_ ? through : from)(range, {Bytes(key), true});
+}
+
+std::size_t detail::Ranges::count(Range range) {
+  std::size_t count = 0;
+  for (bool found = range.start(); found; found = range.step()) ++count;
+  return count;
 }
 
 // --- Table
@@ -284,7 +335,10 @@ detail::ReadTxnState& ReadTxn::state() const {
 }
 
 Table ReadTxn::table(std::string_view name) const& {
-  detail::ReadTxnState& state = this->state();
+  return detail::TableAccess::open(state(), name);
+}
+
+Table detail::TableAccess::open(ReadTxnState& state, std::string_view name) {
   const auto& catalog = state.catalog();
   const auto at = catalog.find(name);
   if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
@@ -302,8 +356,16 @@ std::vector<std::string> ReadTxn::tables() const {
   const auto& catalog = state().catalog();
   std::vector<std::string> names;
   names.reserve(catalog.size());
-  for (const auto& [name, entry] : catalog) names.push_back(name);
+  for (const auto& [name, entry] : catalog) {
+    const state::KnownTable* const known = catalog.schema ? catalog.schema->find(name) : nullptr;
+    const bool is_dropped = known != nullptr && known->stored.phase == state::StoredTable::Phase::dropped;
+    if (!is_dropped || state().size(entry.dbi) > 0) names.push_back(name);
+  }
   return names;
+}
+
+std::vector<detail::Timer> ReadTxn::timers(std::size_t count_max, std::string_view after) const {
+  return list_timers(state(), state().database().environment().reserved(), count_max, after);
 }
 
 Index ReadTxn::index() const {
@@ -352,6 +414,10 @@ Bytes WriteTxn::schedule(LogTime time, std::string_view command, std::span<const
 
 bool WriteTxn::cancel(std::string_view timer) {
   return value_or_throw(running().cancel(timer));
+}
+
+std::vector<detail::Timer> WriteTxn::timers(std::size_t count_max, std::string_view after) const {
+  return list_timers(running(), running().reserved(), count_max, after);
 }
 
 LogTime WriteTxn::time() const {

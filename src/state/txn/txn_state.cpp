@@ -185,10 +185,21 @@ CursorState::~CursorState() {
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = previous_cursor_;
 }
 
-bool CursorState::open() {
+void CursorState::check_usable() const {
   if (txn_ == nullptr) throw_ended(cursor_ended);
   if (command_ != 0 && command_ != running_command.number) throw_ended("a command's cursor was used in another thread");
   txn_->check_process();
+}
+
+CursorState* CursorState::another() const {
+  check_usable();
+  auto* const cursor = new CursorState(txn_, handle_, kind_);
+  cursor->kept_txn_ = kept_txn_;
+  return cursor;
+}
+
+bool CursorState::open() {
+  check_usable();
   if (txn_->fault()) return false;
   if (cursor_ != nullptr) return true;
   const MDB_dbi dbi = txn_->dbi(handle_);

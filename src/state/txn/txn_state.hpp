@@ -170,6 +170,8 @@ class CursorState {
   CursorState& operator=(const CursorState&) = delete;
   ~CursorState();
 
+  /// Returns a new cursor of the same table, which the caller owns.
+  CursorState* another() const;
   void keep_open(std::shared_ptr<ReadTxnState> txn) noexcept { kept_txn_ = std::move(txn); }
 
   bool first() { return arrive(move(MDB_FIRST)); }
@@ -198,6 +200,7 @@ class CursorState {
     if (txn_ != nullptr) txn_->check_process();
     return valid_;
   }
+  void check_usable() const;
   bool open();
   bool move_to_key(std::string_view key);
   /// Moves to the first pair that is not before the one on which the cursor stood. `same`: whether it is that pair.

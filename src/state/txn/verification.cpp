@@ -19,7 +19,7 @@ Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files
   };
   Neighbors neighbors;
   std::vector<VerifiedTable> tables;
-  for (const std::string& name : txn.tables()) {
+  for (const auto& [name, entry] : state.catalog()) {
     const Table table = txn.table(name);
     ContentHash hash;
     hash.table(name, table.kind(), table.size());

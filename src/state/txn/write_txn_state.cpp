@@ -23,7 +23,8 @@ using Operation = Write::Operation;
 namespace {
 
 // Handles that are not those of LMDB, which are small numbers (at most tables_max + 2).
-constexpr unsigned missing_bit = 1u << 31;                          ///< the other bits are a position in missing_
+constexpr unsigned missing_bit = 1u << 31;  ///< the other bits are a position in missing_
+constexpr unsigned guarded_bit = 1u << 30;  ///< with the bits of any other handle: it must not write
 constexpr unsigned refused = std::numeric_limits<unsigned>::max();  ///< the table cannot be opened in this way
 
 /// Number of commands that this process has begun.
@@ -55,6 +56,7 @@ WriteTxnState::~WriteTxnState() {
 
 MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
   if (handle == refused) return 0;
+  handle = unguarded(handle);
   if ((handle & missing_bit) == 0) return handle;
   const std::size_t position = handle & ~missing_bit;
   return position < missing_.size() ? missing_[position].dbi : 0;
@@ -199,6 +201,45 @@ unsigned WriteTxnState::refuse(const Error& why) {
 }
 
 unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
+  const bool is_guarded = catalog_->schema != nullptr && catalog_->schema->owner_of(name) != nullptr;
+  return open_any_table(name, kind) | (is_guarded ? guarded_bit : 0);
+}
+
+unsigned WriteTxnState::unguarded(unsigned handle) noexcept {
+  return handle == refused ? refused : handle & ~guarded_bit;
+}
+
+Result<void> WriteTxnState::create(unsigned handle) {
+  return check(handle, "k").and_then([&] { return ensure(handle).map([](MDB_dbi) {}); });
+}
+
+// The catalog is copied, because read transactions share it, and because this batch may abort.
+state::Catalog& WriteTxnState::staged() {
+  if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
+  return *staged_;
+}
+
+Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredTable table) {
+  if (fault_) return fail(*fault_);
+  const std::string key = std::string(state::schema_prefix) + name;
+  const std::string row = encode(table);
+  before_write();
+  wrote_ = true;
+  const state::Rows rows(txn_, reserved_);
+  const state::StoredSchema* const before = catalog_->schema.get();
+  int code = before == nullptr ? rows.put(state::format_key, state::encode_format(state::schema_format_version)) : 0;
+  if (code == 0) code = rows.put(key, row);
+  if (code != 0) return failed(code, "store the schema");
+  written_.add(Operation::put, 0, {key, row});
+  const state::KnownTable* const known = before == nullptr ? nullptr : before->find(name);
+  if (known == nullptr || !known->stored.is_like(table)) readers_need_catalog_ = true;
+  auto schema = std::make_shared<state::StoredSchema>(before == nullptr ? state::StoredSchema() : *before);
+  schema->set(name, std::move(table));
+  staged().schema = std::move(schema);
+  return {};
+}
+
+unsigned WriteTxnState::open_any_table(std::string_view name, TableKind kind) {
   if (const auto at = catalog_->find(name); at != catalog_->end()) {
     if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
     table_hashes_.at(at->second.dbi) = state::WrittenHash::table(name, kind);
@@ -231,6 +272,14 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
   if (handle == refused) {
     FLOTILLA_ASSERT(misuse_);
     return fail(*misuse_);
+  }
+  if ((handle & guarded_bit) != 0) {
+    const std::string_view name = name_of(unguarded(handle));
+    return misused(
+        Errc::invalid_argument,
+        fmt::format("table {} belongs to the stored schema, so only a command that uses the declaration of {} "
+                    "can write to it",
+                    name, *catalog_->schema->owner_of(name)));
   }
   if (key_fits(key)) return {};
   return misused(Errc::invalid_argument, fmt::format("a key in table {} has 1 to {} bytes, not {}", name_of(handle),
@@ -278,9 +327,8 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
       code != 0) {
     return failed(code, "record a table");
   }
-  // The catalog is copied, because read transactions share it, and because this batch may abort.
-  if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
-  staged_->emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn_)});
+  readers_need_catalog_ = true;
+  staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn_)});
   missing.dbi = dbi;
   table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
   return dbi;

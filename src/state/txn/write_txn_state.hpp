@@ -16,6 +16,8 @@
 #include <vector>
 
 #include "base/random.hpp"
+#include "flotilla/command.hpp"
+#include "flotilla/options.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/write.hpp"
 #include "state/lmdb/catalog.hpp"
@@ -26,6 +28,7 @@
 #include "state/txn/txn_state.hpp"
 #include "state/values/digest.hpp"
 #include "state/values/event_list.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::detail {
 
@@ -39,6 +42,15 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   bool writable() const noexcept override { return true; }
   MDB_dbi dbi(unsigned handle) const noexcept override;
   std::string_view keep(unsigned handle, std::string_view key, std::string_view bytes) override;
+
+  /// The program whose commands run.
+  struct Program {
+    const Commands* commands = nullptr;
+    const LogSink* log_sink = nullptr;
+  };
+  void serve(const Program& program) noexcept { program_ = program; }
+  const Program& program() const noexcept { return program_; }
+  MDB_dbi reserved() const noexcept { return reserved_; }
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time);
@@ -65,8 +77,16 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   /// To be called before each write of the command, also if that changes nothing. Throws if the command has written too
   /// much. That depends only on what the command did, so all members agree.
   void count_write(std::size_t bytes);
-  /// Returns the handle of the table.
+  /// Returns the handle of the table. If the stored schema has the table, each write through that handle fails.
   unsigned open_table(std::string_view name, TableKind kind);
+  /// Returns a handle of the same table that may write to it, for those who follow the stored schema.
+  static unsigned unguarded(unsigned handle) noexcept;
+  /// Creates the table unless it exists.
+  Result<void> create(unsigned handle);
+  /// Changes what the stored schema says about a table.
+  Result<void> store_schema(const std::string& name, state::StoredTable table);
+  /// Makes the command fail with this error, whatever it returns.
+  void set_misuse(const Error& error);
   Result<void> put(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<bool> insert(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key);
@@ -89,8 +109,9 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   /// Records the checksums of the tables that this transaction has changed. To be called once, before the commit.
   /// Returns LMDB's code.
   int write_checksums() const;
-  /// Whether this transaction has created tables.
-  bool made_tables() const noexcept { return staged_ != nullptr; }
+  /// Whether this transaction has changed the catalog, and whether readers must not see the commit with the old one.
+  bool changed_catalog() const noexcept { return staged_ != nullptr; }
+  bool readers_need_catalog() const noexcept { return readers_need_catalog_; }
   /// All tables as they will be after the commit.
   std::shared_ptr<const state::Catalog> staged_catalog() const noexcept { return catalog_; }
 
@@ -100,7 +121,8 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
     TableKind kind;
     MDB_dbi dbi;  ///< 0 until a write creates the table
   };
-  void set_misuse(const Error& error);
+  unsigned open_any_table(std::string_view name, TableKind kind);
+  state::Catalog& staged();
   /// Returns the handle of a table that cannot be used: each write to it fails.
   unsigned refuse(const Error& why);
   /// For error messages. Takes time in proportion to the number of tables.
@@ -127,7 +149,9 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   state::EventList* recorder_ = nullptr;
   state::KeptViews kept_;
   state::ChecksumChanges checksums_;
-  std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has created a table
+  std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has changed it
+  bool readers_need_catalog_ = false;
+  Program program_;
   bool timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle

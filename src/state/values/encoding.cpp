@@ -60,6 +60,19 @@ void pack_number(Bytes& bytes, unsigned char first, Number value) {
 
 }  // namespace
 
+std::int32_t detail::Conversion<std::chrono::year_month_day>::to(const std::chrono::year_month_day& date) {
+  const auto month = static_cast<unsigned>(date.month()), day = static_cast<unsigned>(date.day());
+  if (month > 99 || day > 99) throw std::out_of_range("a date has a month or a day above 99");
+  return static_cast<int>(date.year()) * 10'000 + static_cast<int>(month * 100 + day);
+}
+
+std::chrono::year_month_day detail::Conversion<std::chrono::year_month_day>::from(std::int32_t number) {
+  const int rest = (number % 10'000 + 10'000) % 10'000;  // the year may be negative
+  const auto year = static_cast<int>((std::int64_t{number} - rest) / 10'000);
+  if (year < -32'768 || year > 32'767) throw std::out_of_range("a date is a number such as 20261231");
+  return {std::chrono::year(year), std::chrono::month(rest / 100), std::chrono::day(rest % 100)};
+}
+
 void ValueWriter::nothing() {
   pack(bytes_, [](auto& to) { to.pack_nil(); });
 }

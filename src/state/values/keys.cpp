@@ -1,5 +1,8 @@
 #include "flotilla/keys.hpp"
 
+#include <bit>
+#include <cmath>
+
 namespace flotilla {
 namespace {
 
@@ -8,10 +11,38 @@ namespace {
 constexpr char zero = 1;
 constexpr char end = 0;
 
+template <class Bits>
+constexpr Bits highest_bit = Bits{1} << (8 * sizeof(Bits) - 1);
+
+/// The bits of positive numbers are in order. Those of negative ones are in reverse order.
+template <class Bits, class Number>
+Bits ordered_bits(Number value) {
+  if (std::isnan(value)) return ~Bits{0};
+  const auto bits = std::bit_cast<Bits>(value == 0 ? Number{0} : value);
+  return (bits & highest_bit<Bits>) != 0 ? ~bits : bits | highest_bit<Bits>;
+}
+
+template <class Bits, class Number>
+bool read_fraction(KeyReader& in, Number& value) {
+  std::uint64_t number = 0;
+  if (!in.number(number, sizeof(Bits))) return false;
+  const auto bits = static_cast<Bits>(number);
+  value = std::bit_cast<Number>((bits & highest_bit<Bits>) != 0 ? bits ^ highest_bit<Bits> : ~bits);
+  return true;
+}
+
 }  // namespace
 
 void KeyWriter::number(std::uint64_t value, std::size_t bytes) {
   for (std::size_t left = bytes; left > 0; --left) key_ += static_cast<char>(value >> (8 * (left - 1)));
+}
+
+void KeyWriter::fraction(float value) {
+  number(ordered_bits<std::uint32_t>(value), sizeof value);
+}
+
+void KeyWriter::fraction(double value) {
+  number(ordered_bits<std::uint64_t>(value), sizeof value);
 }
 
 void KeyWriter::text(std::string_view bytes, bool last) {
@@ -32,6 +63,14 @@ bool KeyReader::number(std::uint64_t& value, std::size_t bytes) {
   for (const char byte : rest_.substr(0, bytes)) value = value << 8 | static_cast<unsigned char>(byte);
   rest_.remove_prefix(bytes);
   return true;
+}
+
+bool KeyReader::fraction(float& value) {
+  return read_fraction<std::uint32_t>(*this, value);
+}
+
+bool KeyReader::fraction(double& value) {
+  return read_fraction<std::uint64_t>(*this, value);
 }
 
 bool KeyReader::text(std::string& bytes, bool last) {

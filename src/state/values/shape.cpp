@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/declarations.hpp"
 #include "base/printable.hpp"
 #include "flotilla/shape.hpp"
 
@@ -69,6 +70,7 @@ class Shape::Parser {
       case '#': return type(of.parts, depth) && type(of.parts, depth);
       case '(':
       case '<': return fields(of, position, depth);
+      case '[': return alternatives(of, depth);
       default: return false;
     }
   }
@@ -86,6 +88,14 @@ class Shape::Parser {
     }
     rest_.remove_prefix(1);
     outer_.pop_back();
+    return true;
+  }
+
+  bool alternatives(Type& of, unsigned depth) {
+    do {
+      if (!type(of.parts, depth)) return false;
+    } while (!rest_.starts_with(']'));
+    rest_.remove_prefix(1);
     return true;
   }
 
@@ -113,9 +123,7 @@ std::optional<Shape> Shape::parse(std::string_view text) {
 Result<void> Shape::check(std::span<const std::string_view> args, std::size_t first) const {
   if (auto count = Args(args).expect(parameters_.size()); !count) return count;
   for (std::size_t i = 0; i < args.size(); ++i) {
-    ValueReader in(args[i]);
-    Fit fit = read(in, types_[parameters_[i]]);
-    if (fit && !in.at_end()) fit = misfit("must be a single value in the MessagePack format");
+    const Fit fit = read_whole(args[i], types_[parameters_[i]]);
     if (fit) continue;
     const Misfit& wrong = fit.error();
     return fail(Errc::invalid_argument,
@@ -123,6 +131,19 @@ Result<void> Shape::check(std::span<const std::string_view> args, std::size_t fi
                             wrong.path.empty() ? "It" : "The value at ", wrong.path, wrong.problem));
   }
   return {};
+}
+
+std::optional<std::string> Shape::problem_of(std::string_view value) const {
+  const Fit fit = read_whole(value, types_[parameters_.at(0)]);
+  if (fit) return std::nullopt;
+  return fmt::format("its value {}{}", fit.error().path.empty() ? "" : "at " + fit.error().path + " ",
+                     fit.error().problem);
+}
+
+Shape::Fit Shape::read_whole(std::string_view value, const Type& type) const {
+  ValueReader in(value);
+  Fit fit = read(in, type);
+  return fit && !in.at_end() ? misfit("must be a single value in the MessagePack format") : fit;
 }
 
 Shape::Fit Shape::misfit(std::string problem) {
@@ -147,6 +168,8 @@ Shape::Fit Shape::must_be(const Type& type) {
     case '<': return misfit("must be a map of its named fields");
     case '(': return misfit(fmt::format("must be a list of its fields ({} in all), in their order", type.parts.size()));
     case 'a': return misfit(fmt::format("must be a list of length {}", type.number));
+    case '[':
+      return misfit(fmt::format("must be a list of an alternative from 0 to {} and its value", type.parts.size() - 1));
     default: return misfit("must be a list");
   }
 }
@@ -168,6 +191,7 @@ Shape::Fit Shape::read(ValueReader& in, const Type& type) const {
     case '{':
     case '#': return read_map(in, type);
     case '<': return read_named(in, type);
+    case '[': return read_variant(in, type);
     default: return read_list(in, type);
   }
 }
@@ -206,6 +230,15 @@ Shape::Fit Shape::read_list(ValueReader& in, const Type& type) const {
   return {};
 }
 
+Shape::Fit Shape::read_variant(ValueReader& in, const Type& type) const {
+  std::size_t size = 0;
+  std::uint64_t position = 0;
+  if (!in.list(size) || size != 2 || !in.natural(position) || position >= type.parts.size()) return must_be(type);
+  if (Fit fit = read(in, types_[type.parts[position]]); !fit) return within("[1]", std::move(fit));
+  in.leave();
+  return {};
+}
+
 Shape::Fit Shape::read_named(ValueReader& in, const Type& type) const {
   std::vector<bool> seen(type.names.size());
   std::size_t size = 0;
@@ -234,6 +267,9 @@ Shapes shapes_of(const Commands& commands) {
       if (command.types) shapes.emplace(command_label(name, version), command.types->shape);
     }
   }
+  // This text is no shape, so only the leader's check of a step looks at it.
+  if (changes_schema(commands, schema_command))
+    shapes.emplace(schema_command, fingerprint_of(detail::Declarations::of(commands)));
   return shapes;
 }
 

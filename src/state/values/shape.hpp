@@ -23,6 +23,8 @@ class Shape {
   /// Returns the error that the typed command would return for arguments that do not fit. `first` is the number
   /// that the error gives to the first argument.
   [[nodiscard]] Result<void> check(std::span<const std::string_view> args, std::size_t first = 1) const;
+  /// Says what is wrong with a value of the first type, such as "its value at [2] must be text"; nullopt if it fits.
+  std::optional<std::string> problem_of(std::string_view value) const;
 
  private:
   /// Types refer to each other by their positions in `types_`, because a structure may contain itself.
@@ -45,6 +47,8 @@ class Shape {
   Fit read(ValueReader& in, const Type& type) const;
   Fit read_map(ValueReader& in, const Type& type) const;
   Fit read_list(ValueReader& in, const Type& type) const;
+  Fit read_variant(ValueReader& in, const Type& type) const;
+  Fit read_whole(std::string_view value, const Type& type) const;
   Fit read_named(ValueReader& in, const Type& type) const;
 
   std::vector<Type> types_;

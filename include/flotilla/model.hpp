@@ -1,0 +1,59 @@
+// Tables with a stored schema, declared indexes and online migrations. docs/tables.md and docs/schema-changes.md teach them.
+//
+//   #include <iostream>
+//   #include <flotilla/flotilla.hpp>
+//   #include <flotilla/model.hpp>
+//
+//   namespace model = flotilla::model;
+//   struct User {
+//     std::string email;
+//     std::string city;
+//   };
+//   static constexpr auto by_email = model::unique("by_email", &User::email);
+//   static constexpr auto by_city = model::index("by_city", &User::city);
+//   static constexpr auto users = model::table<int, User>("users", by_email, by_city);
+//   static constexpr flotilla::Command<void(int, User)> save{"save"};
+//
+//   flotilla::Commands commands;
+//   commands.add(users);
+//   commands.add(save, [](flotilla::WriteTxn& txn, int id, const User& user) { users(txn).put(id, user); });
+//   auto db = flotilla::DB::open(options, commands).value();  // fails if User does not fit the stored rows
+//   if (auto migrated = db.migrate(); !migrated) std::cout << migrated.error().message() << "\n";
+//   if (auto saved = db.call(save, 1, {"alice@example.com", "Oslo"}); !saved) std::cout << saved.error().message() << "\n";
+//
+//   const flotilla::ReadTxn txn = db.read().value();
+//   for (const auto& [id, user] : users(txn).by(by_city, "Oslo")) std::cout << id << ": " << user.email << "\n";
+//
+// The stored schema decides what a write does. A declaration only says what the program can do, and has no effect until
+// DB::migrate() has begun its step. Until then, a new program writes the same bytes as the old one.
+#pragma once
+
+#include "flotilla/model/changes.hpp"
+#include "flotilla/model/errors.hpp"
+#include "flotilla/model/index.hpp"
+#include "flotilla/model/layout.hpp"
+#include "flotilla/model/reader.hpp"
+#include "flotilla/model/sequence.hpp"
+#include "flotilla/model/stored.hpp"
+#include "flotilla/model/table.hpp"
+#include "flotilla/typed.hpp"
+
+namespace flotilla::detail {
+struct MigrateOptions;  // db.hpp
+}
+
+namespace flotilla::model {
+
+using MigrateOptions = detail::MigrateOptions;
+/// selection.hpp describes these.
+template <class V>
+using Found = detail::Found<V>;
+template <class K, class V>
+using Page = detail::PageOf<std::pair<K, V>>;
+
+/// Compares each index with what the functions of this program make from its rows. Reads all of them, in constant memory.
+/// Errors: diverged, and the message names the index and the row; version_unsupported, if the program does not fit the
+/// stored schema.
+[[nodiscard]] Result<void> verify(const ReadTxn& txn, const Commands& commands);
+
+}  // namespace flotilla::model

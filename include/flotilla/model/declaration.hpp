@@ -1,0 +1,88 @@
+// The tables of a program without their C++ types, as the library sees them. Applications must not use this.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "flotilla/types.hpp"
+
+namespace flotilla::detail {
+
+/// FNV-1a, with a zero byte after the text.
+constexpr std::uint64_t hash_of_name(std::string_view name, std::uint64_t hash = 0xcbf29ce484222325) {
+  for (const char byte : name) hash = (hash ^ static_cast<unsigned char>(byte)) * 0x100000001b3;
+  return hash * 0x100000001b3;
+}
+
+/// The three bytes with which the rows of a layout begin, as a number; 0 for rows without a layout. No value in the
+/// MessagePack format begins with 0xc1.
+constexpr std::uint32_t tag_of_layout(std::string_view name) {
+  return name.empty() ? 0 : 0xc10000 | static_cast<std::uint32_t>(hash_of_name(name) >> 48);
+}
+constexpr std::size_t tag_bytes = 3;
+/// Removes the tag from a row, and returns it.
+inline std::uint32_t take_tag(std::string_view& row) {
+  if (row.size() < tag_bytes || row[0] != '\xc1') return 0;
+  const std::uint32_t tag = 0xc10000 | static_cast<unsigned char>(row[1]) << 8 | static_cast<unsigned char>(row[2]);
+  row.remove_prefix(tag_bytes);
+  return tag;
+}
+inline Bytes with_tag(std::uint32_t tag, Bytes row) {
+  if (tag != 0) row.insert(0, {'\xc1', static_cast<char>(tag >> 8), static_cast<char>(tag)});
+  return row;
+}
+
+/// One way to store the rows of a table.
+struct FormatDeclaration {
+  std::string layout;  ///< the name of the step that makes it; empty for the first format that the table ever had
+  std::string row_type;
+  /// Converts a row of the previous format. Neither has its tag. Empty for the first format that the program declares.
+  std::function<Bytes(std::string_view row)> convert;
+};
+
+struct IndexDeclaration {
+  std::string name;
+  std::string key_type;
+  bool is_unique = false;
+  bool has_one_per_row = false;  ///< it is neither partial nor multi-valued
+  bool is_dropped = false;
+  /// Appends the keys that a stored pair has in the index.
+  std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>& keys)> add_keys;
+};
+
+struct TableDeclaration {
+  std::string name;
+  std::string key_type;
+  std::vector<FormatDeclaration> formats;  ///< the oldest first; empty if the table is only named to be dropped
+  std::vector<IndexDeclaration> indexes;
+  bool is_dropped = false;
+
+  void add_to(Commands& commands) &&;
+};
+
+/// What model::needs() returns.
+struct Needs {
+  std::string table;
+  std::vector<std::string> steps;
+
+  void add_to(Commands& commands, std::string_view command, unsigned version) const;
+};
+
+struct Declarations {
+  std::map<std::string, std::shared_ptr<const TableDeclaration>, std::less<>> tables;
+  std::map<std::string, std::map<unsigned, std::vector<Needs>>, std::less<>> needs;  ///< by command and version
+  std::string wrong;  ///< what is invalid; empty if nothing is
+
+  static const Declarations& of(const Commands& commands);
+  static Declarations& to_change(Commands& commands);
+};
+
+}  // namespace flotilla::detail

@@ -1,0 +1,133 @@
+// Declares indexes, which find the rows of a table by something other than their keys.
+//
+//   constexpr auto by_email = model::unique("by_email", &User::email);
+//   constexpr auto by_city = model::index("by_city", &User::city, &User::age);  // composite
+//   constexpr auto by_domain = model::index("by_domain", [](const User& user) { return domain_of(user.email); });
+//
+// Each argument after the name is a field, or a function of the row, or of the key and the row. With several, the key in
+// the index is a tuple of their results. A single one may also give an optional key, which leaves out the rows without
+// one, or a container of keys. Rows with the same key in the index are sorted by their own keys.
+//
+// A function may depend only on its arguments. To change its results, give the index a new name. A key in an index may have
+// 511 bytes, where each text counts 2 more, and where the key of the row counts unless the index is unique.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+
+#include "flotilla/encoding.hpp"
+#include "flotilla/keys.hpp"
+#include "flotilla/model/stored.hpp"
+
+namespace flotilla::detail {
+
+/// The type that owns what T refers to.
+template <class T>
+struct Owning : std::type_identity<T> {};
+template <class T>
+using OwningOf = typename Owning<std::remove_cvref_t<T>>::type;
+template <>
+struct Owning<std::string_view> : std::type_identity<std::string> {};
+template <class... T>
+struct Owning<std::tuple<T...>> : std::type_identity<std::tuple<OwningOf<T>...>> {};
+
+template <class F, class K, class V>
+constexpr decltype(auto) index_part(const F& part, const K& key, const V& row) {
+  if constexpr (std::is_invocable_v<const F&, const K&, const V&>) {
+    return part(key, row);
+  } else if constexpr (std::is_invocable_v<const F&, const V&>) {
+    return std::invoke(part, row);
+  } else if constexpr (std::is_member_pointer_v<F> && std::is_invocable_v<const F&, const K&>) {
+    return std::invoke(part, key);
+  } else {
+    static_assert(sizeof(F) == 0,
+                  "an index takes fields of its table, or functions of `const Row&` or of `const Key&, const Row&`");
+    return 0;
+  }
+}
+
+template <class T>
+concept HasManyKeys = !IsConverted<T> && (IsOptional<T> || (IsSequence<T> && !IsArray<T>::value));
+
+template <bool Unique, class... F>
+struct IndexOf {
+  static constexpr bool is_unique = Unique;
+
+  std::string_view name;
+  std::tuple<F...> parts;
+  bool is_dropped = false;
+
+  template <class K, class V>
+  constexpr decltype(auto) keys_of(const K& key, const V& row) const {
+    if constexpr (sizeof...(F) == 1) {
+      return index_part(std::get<0>(parts), key, row);
+    } else {
+      return std::apply(
+          [&](const F&... part) {
+            return std::tuple<decltype(index_part(part, key, row))...>{index_part(part, key, row)...};
+          },
+          parts);
+    }
+  }
+  /// Calls `add` with each encoded key of a row.
+  template <class K, class V, class Add>
+  void each_key(const K& key, const V& row, const Add& add) const {
+    const auto add_one = [&](const auto& one) {
+      KeyWriter out;
+      write_key(out, one, false);
+      add(out.take());
+    };
+    const auto& keys = keys_of(key, row);
+    using Keys = std::remove_cvref_t<decltype(keys)>;
+    if constexpr (!HasManyKeys<Keys>) {
+      add_one(keys);
+    } else if constexpr (IsOptional<Keys>) {
+      if (keys) add_one(*keys);
+    } else {
+      for (const typename Keys::value_type& one : keys) add_one(one);
+    }
+  }
+};
+
+template <class Index, class K, class V>
+using KeysOfIndex = std::remove_cvref_t<decltype(std::declval<const Index&>().keys_of(std::declval<const K&>(),
+                                                                                      std::declval<const V&>()))>;
+
+template <class Keys>
+struct OneKey : Owning<Keys> {};
+template <HasManyKeys Keys>
+struct OneKey<Keys> : Owning<typename Keys::value_type> {};
+template <class Index, class K, class V>
+using KeyOfIndex = typename OneKey<KeysOfIndex<Index, K, V>>::type;
+
+template <class T>
+struct IsIndex : std::false_type {};
+template <bool Unique, class... F>
+struct IsIndex<IndexOf<Unique, F...>> : std::true_type {};
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+template <class First, class... More>
+constexpr auto index(std::string_view name, First first, More... more) {
+  return detail::IndexOf<false, First, More...>{name, {first, more...}};
+}
+
+/// An index in which no two rows have the same key. A write that would cause that fails with Duplicate.
+template <class First, class... More>
+constexpr auto unique(std::string_view name, First first, More... more) {
+  return detail::IndexOf<true, First, More...>{name, {first, more...}};
+}
+
+/// Stands for an index among the parts of its table, so that DB::migrate() drops it. Until then, it is maintained.
+template <bool Unique, class... F>
+constexpr auto dropped(detail::IndexOf<Unique, F...> index) {
+  index.is_dropped = true;
+  return index;
+}
+
+}  // namespace flotilla::model

@@ -1,0 +1,80 @@
+// The part of a declared table's reads and writes that needs no C++ types. Applications must not use this.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/txn.hpp"
+#include "flotilla/types.hpp"
+
+namespace flotilla::state {
+struct KnownTable;  // src/state/values/stored_schema.hpp
+}
+
+namespace flotilla::detail {
+
+/// The declaration through which a table is opened.
+struct Opener {
+  std::string_view name;
+  std::uint64_t fingerprint;  ///< differs if the types or the names differ
+  const void* declared;
+  TableDeclaration (*describe)(const void* declared);
+};
+
+/// The keys that one row has in the indexes of its table, each with the position of the index in the stored schema.
+using IndexKeys = std::vector<std::pair<std::size_t, Bytes>>;
+
+/// A table in one transaction, with what the stored schema says about it.
+class OpenTable {
+ public:
+  /// `rows` is the table of that name. Throws if the declaration does not fit the stored schema.
+  OpenTable(const Table& rows, const Opener& opener);
+
+  const Table& rows() const noexcept { return rows_; }
+  bool is_recorded() const noexcept { return known_ != nullptr; }
+  /// The tag of the format in which rows are written now; nullopt: the oldest format of the program.
+  std::optional<std::uint32_t> tag() const noexcept { return is_recorded() ? std::optional(tag_) : std::nullopt; }
+
+  bool is_ready(std::string_view index) const;
+  /// Throws model::NotReady unless it is.
+  Table index(std::string_view name) const;
+  /// Returns the row to which a pair of an index points.
+  KeyValue row_of_entry(const KeyValue& entry, bool is_unique) const;
+
+  // ---- only in a command
+
+  bool has_indexes() const noexcept { return has_indexes_; }
+  /// Returns the position of an index if a write of this row must maintain it.
+  std::optional<std::size_t> maintained(std::string_view index, std::string_view key) const;
+  /// Searches all indexes for a row that cannot be read. To be called in the handler of that exception.
+  IndexKeys search_keys(std::string_view key) const;
+  /// Stores or removes a row. If it throws Rejected, nothing has changed. Returns false if there was no row to remove.
+  bool write(std::string_view key, std::optional<std::string_view> row, IndexKeys before, IndexKeys after) const;
+  void clear() const;
+  /// Changes with each write of the command.
+  std::uint64_t writes() const;
+  /// Logs, once in a while, that a row had values for which the stored layout has no room.
+  void warn_of_loss() const;
+
+ private:
+  const state::KnownTable& known() const;
+
+  Table rows_;
+  std::string_view name_;
+  const state::KnownTable* known_ = nullptr;  ///< lives as long as the transaction
+  std::uint32_t tag_ = 0;
+  bool has_indexes_ = false;
+};
+
+/// Maps a key that is one text to its bytes in a recorded table. LMDB has no empty key, so that one is the byte 0. Throws
+/// for the text that is this byte.
+Bytes stored_text_key(Bytes key);
+/// Throws an error that names the row. To be called in the handler of the exception that is the cause.
+[[noreturn]] void throw_unreadable(std::string_view table, std::string_view key_type, std::string_view key);
+
+}  // namespace flotilla::detail

@@ -1,0 +1,110 @@
+// Reads and writes the rows of a declared table in each of its layouts. Applications must not use this.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "flotilla/encoding.hpp"
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/model/type_text.hpp"
+#include "flotilla/typed.hpp"
+
+namespace flotilla::detail {
+
+/// Format 0 is the one before the first layout, and format `newest` is V.
+template <class V, class... Layouts>
+class RowFormats {
+  static_assert(
+      std::is_same_v<
+          std::tuple<typename Layouts::Old..., V>,
+          std::tuple<std::tuple_element_t<0, std::tuple<typename Layouts::Old..., V>>, typename Layouts::New...>>,
+      "each layout of a table must begin with the type that the one before it makes, and the last one must make "
+      "the table's row");
+  static_assert((is_allowed_or_explained<typename Layouts::Old>() && ...), "the old row of a layout cannot be stored");
+
+ public:
+  static constexpr std::size_t newest = sizeof...(Layouts);
+
+  /// `finished`: the layout that has made format 0; empty if there is none.
+  constexpr RowFormats(std::string_view finished, const Layouts&... layouts)
+      : layouts_(layouts...),
+        names_{finished, layouts.name...},
+        tags_{tag_of_layout(finished), tag_of_layout(layouts.name)...} {}
+
+  constexpr const auto& names() const { return names_; }
+  std::size_t format_of(std::uint32_t tag) const {
+    for (std::size_t format = 0; format <= newest; ++format) {
+      if (tags_[format] == tag) return format;
+    }
+    throw std::runtime_error("it is stored in a layout that this program does not declare");
+  }
+
+  V read(std::string_view row) const {
+    if constexpr (IsText<V>) {
+      return V(row);
+    } else {
+      const std::size_t format = format_of(take_tag(row));
+      return read_from<0>(format, row);
+    }
+  }
+  template <std::size_t I = newest>
+  Bytes write(std::size_t format, const auto& row) const {
+    if constexpr (I > 0) {
+      if (format != I) return write<I - 1>(format, Type<I - 1>(std::get<I - 1>(layouts_).down(row)));
+    }
+    return with_tag(tags_[I], encode_row_value(row));
+  }
+
+  template <std::size_t I = 0>
+  void describe(std::vector<FormatDeclaration>& formats) const {
+    formats.push_back({std::string(names_[I]), IsText<Type<I>> ? "bytes" : type_text<Type<I>>(), {}});
+    if constexpr (I > 0) {
+      formats.back().convert = [up = std::get<I - 1>(layouts_).up](std::string_view row) {
+        return encode_value(Type<I>(up(decode_as<I - 1>(row))));
+      };
+    }
+    if constexpr (I < newest) describe<I + 1>(formats);
+  }
+
+ private:
+  template <std::size_t I>
+  using Type = std::tuple_element_t<I, std::tuple<typename Layouts::Old..., V>>;
+
+  template <std::size_t I>
+  static Type<I> decode_as(std::string_view bytes) {
+    Type<I> row{};
+    if (!decode_value(bytes, row)) throw std::runtime_error("it is not of the declared type");
+    return row;
+  }
+  template <std::size_t I>
+  V read_from(std::size_t format, std::string_view bytes) const {
+    if constexpr (I < newest) {
+      if (format != I) return read_from<I + 1>(format, bytes);
+      return up_from<I>(decode_as<I>(bytes));
+    } else {
+      return decode_as<I>(bytes);
+    }
+  }
+  template <std::size_t I>
+  V up_from(const Type<I>& row) const {
+    if constexpr (I + 1 == newest) {
+      return std::get<I>(layouts_).up(row);
+    } else {
+      return up_from<I + 1>(std::get<I>(layouts_).up(row));
+    }
+  }
+
+  std::tuple<Layouts...> layouts_;
+  std::array<std::string_view, newest + 1> names_;
+  std::array<std::uint32_t, newest + 1> tags_;
+};
+
+}  // namespace flotilla::detail

@@ -1,0 +1,31 @@
+// Numbers for new rows.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <string_view>
+
+#include "flotilla/model/reader.hpp"
+#include "flotilla/txn.hpp"
+
+namespace flotilla::model {
+
+/// Gives out 1, 2, 3 and so on, and no number twice, even if its row was removed. A command that fails uses up none. All
+/// sequences are rows of the table `flotilla:sequences`.
+class Sequence {
+ public:
+  template <std::size_t Size>
+  constexpr explicit Sequence(const char (&name)[Size]) : name_(name, Size - 1) {}
+
+  /// Fails the command after 2^63 - 1.
+  std::int64_t next(WriteTxn& txn) const;
+  /// Returns the last number that was given out; 0 before the first.
+  std::int64_t last(Reader txn) const;
+  /// Makes sure that next() returns more than `used`, for a table that already has rows.
+  void skip(WriteTxn& txn, std::int64_t used) const;
+
+ private:
+  std::string_view name_;
+};
+
+}  // namespace flotilla::model

@@ -1,0 +1,225 @@
+// Declares tables with their indexes and layouts. rows.hpp has their functions.
+#pragma once
+
+#include <array>
+#include <cstdint>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <tuple>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/model/index.hpp"
+#include "flotilla/model/layout.hpp"
+#include "flotilla/model/open_table.hpp"
+#include "flotilla/model/reader.hpp"
+#include "flotilla/model/row_formats.hpp"
+#include "flotilla/model/rows.hpp"
+#include "flotilla/model/type_text.hpp"
+#include "flotilla/typed.hpp"
+
+namespace flotilla::detail {
+
+template <class K>
+constexpr bool is_one_text() {
+  if constexpr (IsConverted<K>) {
+    return is_one_text<StoredAs<K>>();
+  } else if constexpr (IsTuple<K> || IsStructure<K>) {
+    if constexpr (std::tuple_size_v<KeyParts<K>> == 1) return is_one_text<std::tuple_element_t<0, KeyParts<K>>>();
+  }
+  return IsText<K>;
+}
+
+/// Some rows of a table, for model::subscribe().
+template <class Declared>
+struct Followed {
+  Declared table;
+  Bytes prefix;
+};
+
+template <class K, class V, class Layouts, class Indexes>
+class DeclaredTable;
+
+/// What model::table() returns.
+template <class K, class V, class... Layouts, class... Indexes>
+class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
+  static_assert(is_allowed_or_explained<K, true>(),
+                "this type cannot be the key of a table; keys.hpp lists those that can");
+  static_assert(!has_view<V>(), "a table returns copies of its rows: use std::string instead of std::string_view");
+  static_assert(is_allowed_or_explained<V>(),
+                "this type cannot be the row of a table; encoding.hpp lists those that can");
+  static_assert((is_allowed_or_explained<KeyOfIndex<Indexes, K, V>, true>() && ...),
+                "an index of this table has a type that cannot be a key; keys.hpp lists those that can");
+
+ public:
+  using Key = K;
+  using Value = V;
+
+  constexpr DeclaredTable(std::string_view name, std::string_view finished, const std::tuple<Layouts...>& layouts,
+                          const std::tuple<Indexes...>& indexes)
+      : name_(name),
+        formats_(std::make_from_tuple<RowFormats<V, Layouts...>>(std::tuple_cat(std::tuple(finished), layouts))),
+        indexes_(indexes) {
+    for (const std::string_view layout : formats_.names()) names_hash_ = hash_of_name(layout, names_hash_);
+    each_index([this](const auto& index) { names_hash_ = hash_of_name(index.name, names_hash_); });
+  }
+
+  constexpr std::string_view name() const noexcept { return name_; }
+
+  DeclaredRows<DeclaredTable, true> operator()(WriteTxn& txn) const& { return {*this, txn.table(name_)}; }
+  DeclaredRows<DeclaredTable, false> operator()(Reader txn) const& { return {*this, txn.table(name_)}; }
+  /// Deleted, because the rows refer to their declaration.
+  void operator()(Reader txn) const&& = delete;
+
+  /// For model::subscribe(): the rows whose keys begin with these parts.
+  template <class... Parts>
+  Followed<DeclaredTable> prefix(const Parts&... parts) const {
+    return {*this, key_prefix<K>(parts...)};
+  }
+
+  // ---- The rest is for the library.
+
+  static constexpr bool has_text_key = is_one_text<K>();
+  template <class Part>
+  static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...);
+
+  constexpr const RowFormats<V, Layouts...>& formats() const noexcept { return formats_; }
+  template <class F>
+  constexpr void each_index(const F& visit) const {
+    std::apply([&](const Indexes&... index) { (visit(index), ...); }, indexes_);
+  }
+
+  static Bytes stored_key(Bytes key, bool is_recorded) {
+    if (has_text_key && is_recorded) return stored_text_key(std::move(key));
+    return key;
+  }
+  K read_key(std::string_view bytes, bool is_recorded) const try {
+    K key{};
+    const bool is_empty = has_text_key && is_recorded && bytes == std::string_view("", 1);
+    if (!decode_key(is_empty ? std::string_view() : bytes, key))
+      throw std::runtime_error("its key is not of the declared type");
+    return key;
+  } catch (...) {
+    throw_unreadable(name_, type_text<K>(), bytes);
+  }
+  V read_row(std::string_view key, std::string_view row) const try { return formats_.read(row); } catch (...) {
+    throw_unreadable(name_, type_text<K>(), key);
+  }
+
+  // For DB::get() and Client::get().
+  static Bytes key(const K& key) {
+    Bytes bytes = encode_key(key);
+    if (has_text_key && bytes.size() <= 1 && bytes[0] == '\0')
+      bytes.resize(1 - bytes.size());  // no row has an empty key
+    return bytes;
+  }
+  Result<std::optional<V>> value(const K& of, const Result<std::optional<Bytes>>& found) const try {
+    if (!found) return fail(found.error());
+    return *found ? std::optional<V>(read_row(key(of), **found)) : std::nullopt;
+  } catch (const std::runtime_error& unreadable) {
+    return fail(Errc::invalid_argument, unreadable.what());
+  }
+
+  Opener opener() const {
+    static const std::uint64_t types_hash = hash_of_name(
+        type_text<std::tuple<K, V, typename Layouts::Old...,
+                             std::pair<KeyOfIndex<Indexes, K, V>, std::array<bool, Indexes::is_unique>>...>>());
+    const auto describe = [](const void* self) {
+      return static_cast<const DeclaredTable*>(self)->flotilla_declaration();
+    };
+    return {name_, types_hash ^ names_hash_, this, describe};
+  }
+  TableDeclaration flotilla_declaration() const {
+    TableDeclaration table{std::string(name_), type_text<K>(), {}, {}};
+    formats_.describe(table.formats);
+    each_index([&]<class Index>(const Index& index) {
+      const auto add_keys = [self = *this, index](std::string_view key, std::string_view row,
+                                                  std::vector<Bytes>& keys) {
+        index.each_key(self.read_key(key, true), self.read_row(key, row),
+                       [&](Bytes one) { keys.push_back(std::move(one)); });
+      };
+      table.indexes.push_back({std::string(index.name), type_text<KeyOfIndex<Index, K, V>>(), Index::is_unique,
+                               !HasManyKeys<KeysOfIndex<Index, K, V>>, index.is_dropped, add_keys});
+    });
+    return table;
+  }
+
+ private:
+  std::string_view name_;
+  RowFormats<V, Layouts...> formats_;
+  std::tuple<Indexes...> indexes_;
+  std::uint64_t names_hash_ = 1;
+};
+
+template <bool IsWanted, class Part>
+constexpr auto tuple_if(const Part& part) {
+  if constexpr (IsWanted) {
+    return std::tuple<Part>(part);
+  } else {
+    return std::tuple<>();
+  }
+}
+
+template <class Declared>
+struct DroppedTable {
+  Declared table;
+
+  TableDeclaration flotilla_declaration() const {
+    TableDeclaration declaration;
+    if constexpr (IsText<Declared>) {
+      declaration.name = table;
+    } else {
+      declaration = table.flotilla_declaration();
+    }
+    declaration.is_dropped = true;
+    return declaration;
+  }
+};
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, and its layouts with the oldest first.
+/// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
+template <class K, class V, class... Parts>
+constexpr auto table(std::string_view name, const Parts&... parts) {
+  static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value ||
+                  std::is_same_v<Parts, detail::FinishedLayout>)&&...),
+                "the parts of a table are indexes and layouts");
+  const auto finished = std::tuple_cat(std::tuple(detail::FinishedLayout()),
+                                       detail::tuple_if<std::is_same_v<Parts, detail::FinishedLayout>>(parts)...);
+  constexpr std::size_t newest = std::tuple_size_v<decltype(finished)> - 1;
+  static_assert(newest == 0 || !detail::IsText<V>, "rows that are plain strings have no layouts: use a new table");
+  auto layouts = std::tuple_cat(detail::tuple_if<detail::IsLayout<Parts>::value>(parts)...);
+  auto indexes = std::tuple_cat(detail::tuple_if<detail::IsIndex<Parts>::value>(parts)...);
+  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes)>(name, std::get<newest>(finished).name,
+                                                                           layouts, indexes);
+}
+
+/// Register this in place of a table, so that DB::migrate() removes its rows and its indexes. Until then, commands can use it.
+template <detail::IsDeclaration Declared>
+constexpr detail::DroppedTable<Declared> dropped(const Declared& table) {
+  return {table};
+}
+/// Does the same for a table that no command of this program uses, or that has no declaration.
+constexpr detail::DroppedTable<std::string_view> dropped(std::string_view table) {
+  return {table};
+}
+
+/// Makes a version of a command wait for indexes and layouts of a table. Until the indexes are ready and the layouts have
+/// begun, the cluster uses the version before it. If there is none, calls fail with unknown_command.
+///
+///   commands.add(payment, 2, pay_by_tier, model::needs(customers, with_tier));
+template <detail::IsDeclaration Declared, class First, class... More>
+detail::Needs needs(const Declared& table, const First& first, const More&... more) {
+  static_assert((Declared::template has_part<First> && ... && Declared::template has_part<More>),
+                "this index or layout belongs to another table");
+  return {std::string(table.name()), {std::string(first.name), std::string(more.name)...}};
+}
+
+}  // namespace flotilla::model

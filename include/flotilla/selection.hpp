@@ -1,0 +1,215 @@
+// What typed tables return: some of their rows, or a row that may be missing. model.hpp has names for these types.
+#pragma once
+
+#include <cstddef>
+#include <iterator>
+#include <optional>
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <type_traits>
+#include <utility>
+#include <vector>
+
+#include "flotilla/encoding.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/key_parts.hpp"
+#include "flotilla/txn.hpp"
+#include "flotilla/types.hpp"
+
+namespace flotilla::detail {
+
+/// What a table throws if it refuses something. A command that does not catch it fails with error(), as if it had returned
+/// that.
+class Rejected : public std::runtime_error {
+ public:
+  Rejected(Errc code, const std::string& message) : std::runtime_error(message), code_(code) {}
+  Error error() const { return {code_, what()}; }
+
+ private:
+  Errc code_;
+};
+
+/// Throws model::Missing. `key` is encoded as a value; empty: a selection has no row.
+[[noreturn]] void throw_missing(std::string_view table, std::string_view key);
+
+/// A row that may be missing. It is like a std::optional, but value() and `*` throw model::Missing if there is no row. A
+/// temporary one gives its row by value, so a loop over it cannot dangle.
+template <class V>
+class Found {
+ public:
+  explicit Found(V row) : row_(std::move(row)) {}
+  /// `key`: see throw_missing().
+  Found(std::string_view table, Bytes key) : table_(table), key_(std::move(key)) {}
+
+  bool has_value() const noexcept { return row_.has_value(); }
+  explicit operator bool() const noexcept { return has_value(); }
+  operator std::optional<V>() const& { return row_; }         // NOLINT: meant to be implicit
+  operator std::optional<V>() && { return std::move(row_); }  // NOLINT
+
+  const V& value() const& {
+    if (!row_) throw_missing(table_, key_);
+    return *row_;
+  }
+  V value() && {
+    if (!row_) throw_missing(table_, key_);
+    return std::move(*row_);
+  }
+  V value() const&& { return value(); }
+  const V& operator*() const& { return value(); }
+  V operator*() && { return std::move(*this).value(); }
+  V operator*() const&& { return value(); }
+  const V* operator->() const& { return &value(); }
+  const V* operator->() const&& {
+    static_assert(sizeof(V) == 0,
+                  "in a loop, this would refer to a row that is gone: write at(key).field or value().field");
+    return nullptr;
+  }
+  V value_or(V other) const& { return row_ ? *row_ : other; }
+  V value_or(V other) && { return std::move(row_ ? *row_ : other); }
+
+  friend bool operator==(const Found& found, std::nullopt_t) { return !found.row_; }
+  friend bool operator==(const Found& found, const V& row) { return found.row_ == row; }
+
+ private:
+  std::optional<V> row_;
+  std::string_view table_;
+  Bytes key_;
+};
+
+/// What Selection::page() returns.
+template <class Row>
+struct PageOf {
+  std::vector<Row> rows;
+  Bytes next;  ///< pass this to page() to get the next rows, also in a later transaction; empty after the last page
+};
+
+/// Changes the bounds of a Range.
+struct Ranges {
+  /// Returns the same range with a cursor of its own.
+  static Range copy(const Range& range);
+  static void reverse(Range& range) noexcept;
+  /// Leave only the keys from, above, below or up to and including those that begin with `start`.
+  static void from(Range& range, const KeyStart& start);
+  static void above(Range& range, const KeyStart& start);
+  static void below(Range& range, const KeyStart& start);
+  static void through(Range& range, const KeyStart& start);
+  /// Leaves out the keys that a loop would visit before this one.
+  static void continue_at(Range& range, std::string_view key);
+  static std::size_t count(Range range);
+};
+
+/// Some rows of a table, in the order of its keys or of an index. It is an input range of the standard library, whose
+/// elements are pairs of a key and a row. They are copies. Each function leaves the selection as it is. It can be used until
+/// its transaction ends, and a loop over it may write to the table; see Range.
+template <class Source>
+class Selection {
+ public:
+  using Row = typename Source::Row;
+  using Pair = std::remove_const_t<Row>;
+
+  template <class At>
+  class IteratorOver {
+   public:
+    using value_type = Pair;
+    using difference_type = std::ptrdiff_t;
+
+    explicit IteratorOver(At at, Source source = Source()) : at_(std::move(at)), source_(std::move(source)) {}
+    Row operator*() const { return source_.row_of(*at_); }
+    IteratorOver& operator++() {
+      ++at_;
+      return *this;
+    }
+    void operator++(int) { ++at_; }
+    friend bool operator==(const IteratorOver& iterator, std::default_sentinel_t end) { return iterator.at_ == end; }
+
+   private:
+    At at_;
+    Source source_;
+  };
+  using Iterator = IteratorOver<Range::Iterator>;
+
+  explicit Selection(Range range, Source source = Source()) : range_(std::move(range)), source_(std::move(source)) {}
+
+  Iterator begin() & { return Iterator(range_.begin(), source_); }
+  IteratorOver<Range::KeepingIterator> begin() const& {
+    return IteratorOver<Range::KeepingIterator>(Ranges::copy(range_).begin(), source_);
+  }
+  static std::default_sentinel_t end() { return {}; }
+
+  /// The same rows in reverse order.
+  [[nodiscard]] Selection backward() const {
+    Selection selection = copy();
+    Ranges::reverse(selection.range_);
+    return selection;
+  }
+  /// These four compare the first parts of each key with their arguments, and keep the rows for which the parts are >=, >,
+  /// < or <=. In a selection by an index, they compare the key of the index.
+  template <class... Parts>
+  [[nodiscard]] Selection from(const Parts&... parts) const {
+    return narrowed(Ranges::from, source_.start_of(parts...));
+  }
+  template <class... Parts>
+  [[nodiscard]] Selection above(const Parts&... parts) const {
+    return narrowed(Ranges::above, source_.start_of(parts...));
+  }
+  template <class... Parts>
+  [[nodiscard]] Selection below(const Parts&... parts) const {
+    return narrowed(Ranges::below, source_.start_of(parts...));
+  }
+  template <class... Parts>
+  [[nodiscard]] Selection through(const Parts&... parts) const {
+    return narrowed(Ranges::through, source_.start_of(parts...));
+  }
+  /// Keeps the rows whose keys begin with these parts, of which the last one is only the beginning of a text.
+  template <class... Parts>
+  [[nodiscard]] Selection starting_with(const Parts&... parts) const {
+    static_assert(IsText<std::tuple_element_t<sizeof...(Parts) - 1, KeyParts<typename Source::Key>>>,
+                  "the last argument of starting_with() must stand for a text in the key");
+    KeyStart start = key_start<typename Source::Key, Source::is_index>(parts...);
+    if (!std::exchange(start.is_whole, false)) start.bytes.resize(start.bytes.size() - 2);  // the end of the text
+    Selection selection = narrowed(Ranges::through, start);
+    source_.select_from(selection.range_, start);
+    return selection;
+  }
+
+  Found<Pair> first() const {
+    Range range = Ranges::copy(range_);
+    for (const KeyValue pair : range) return Found<Pair>(source_.row_of(pair));
+    return {source_.table_name(), {}};
+  }
+  Found<Pair> last() const { return backward().first(); }
+  bool empty() const {
+    Range range = Ranges::copy(range_);
+    return range.begin() == range.end();
+  }
+  /// Visits each key, but decodes no row.
+  std::size_t count() const { return Ranges::count(Ranges::copy(range_)); }
+  /// Returns at most `count` rows. `next` is PageOf::next of the page before.
+  PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
+    Range range = Ranges::copy(range_);
+    if (!next.empty()) Ranges::continue_at(range, next);
+    PageOf<Pair> result;
+    for (const KeyValue pair : range) {
+      if (result.rows.size() == count) {
+        result.next = pair.first;
+        break;
+      }
+      result.rows.push_back(source_.row_of(pair));
+    }
+    return result;
+  }
+
+ private:
+  Selection copy() const { return Selection(Ranges::copy(range_), source_); }
+  Selection narrowed(void (*narrow)(Range&, const KeyStart&), const KeyStart& start) const {
+    Selection selection = copy();
+    narrow(selection.range_, start);
+    return selection;
+  }
+
+  Range range_;
+  Source source_;
+};
+
+}  // namespace flotilla::detail

@@ -1,0 +1,127 @@
+#include "base/declarations.hpp"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+#include "base/printable.hpp"
+#include "flotilla/txn.hpp"
+
+namespace flotilla {
+namespace {
+
+using detail::TableDeclaration;
+
+std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
+  const auto add = [&](const auto&... parts) { ((hash = detail::hash_of_name(fmt::format("{}", parts), hash)), ...); };
+  add(table.name, table.key_type, table.is_dropped, table.formats.size(), table.indexes.size());
+  for (const auto& format : table.formats) add(format.layout, format.row_type);
+  for (const auto& index : table.indexes)
+    add(index.name, index.key_type, index.is_unique, index.has_one_per_row, index.is_dropped);
+  return hash;
+}
+
+bool is_allowed_name(std::string_view name) {
+  return !name.empty() && name.size() <= table_name_bytes_max && !name.starts_with("__") &&
+         name.find('\0') == std::string_view::npos;
+}
+
+std::string wrong_names(const TableDeclaration& table) {
+  if (!is_allowed_name(table.name)) {
+    return fmt::format(
+        "a table is named {}, but a name has 1 to {} bytes, none of them zero, and does not begin with \"__\"",
+        in_quotes(table.name), table_name_bytes_max);
+  }
+  std::vector<std::string_view> steps;
+  std::set<std::uint32_t> tags;
+  for (const auto& format : table.formats) {
+    if (format.convert || !format.layout.empty()) steps.push_back(format.layout);
+    if (!tags.insert(detail::tag_of_layout(format.layout)).second) {
+      return fmt::format("the layout '{}' of the table {} cannot be told from an earlier one; give it another name",
+                         format.layout, table.name);
+    }
+  }
+  for (const auto& index : table.indexes) steps.push_back(index.name);
+  for (const std::string_view step : steps) {
+    if (step.empty() || !is_allowed_name(index_table(table.name, step))) {
+      return fmt::format("the table {} has an index or a layout named {}, which is empty, too long, or has a zero byte",
+                         table.name, in_quotes(step));
+    }
+    if (std::ranges::count(steps, step) > 1)
+      return fmt::format("the table {} has two indexes or layouts named '{}'", table.name, step);
+  }
+  return {};
+}
+
+bool has_step(const TableDeclaration& table, const std::string& step) {
+  return std::ranges::count(table.indexes, step, &detail::IndexDeclaration::name) > 0 ||
+         std::ranges::count(table.formats, step, &detail::FormatDeclaration::layout) > 0;
+}
+
+}  // namespace
+
+std::string index_table(std::string_view table, std::string_view index) {
+  return fmt::format("{}.{}", table, index);
+}
+
+void add_table(detail::Declarations& to, std::shared_ptr<const TableDeclaration> table) {
+  if (to.wrong.empty()) to.wrong = wrong_names(*table);
+  auto& known = to.tables[table->name];
+  if (known && hash_of(*known) != hash_of(*table) && to.wrong.empty())
+    to.wrong = fmt::format("the table {} is registered twice, with different declarations", table->name);
+  known = std::move(table);
+}
+
+void add_all(detail::Declarations& to, const detail::Declarations& other) {
+  if (to.wrong.empty()) to.wrong = other.wrong;
+  for (const auto& [name, table] : other.tables) add_table(to, table);
+  for (const auto& [command, versions] : other.needs) {
+    for (const auto& [version, needs] : versions) to.needs[command][version] = needs;
+  }
+}
+
+std::string find_wrong(const detail::Declarations& declarations) {
+  if (!declarations.wrong.empty()) return declarations.wrong;
+  std::set<std::string> names;
+  for (const auto& [name, table] : declarations.tables) {
+    for (const auto& index : table->indexes) {
+      const std::string own = index_table(name, index.name);
+      if (declarations.tables.contains(own) || !names.insert(own).second)
+        return fmt::format("the index {} has the name of another table or index", own);
+    }
+  }
+  for (const auto& [command, versions] : declarations.needs) {
+    for (const auto& [version, all] : versions) {
+      for (const detail::Needs& needs : all) {
+        const auto table = declarations.tables.find(needs.table);
+        for (const std::string& step : needs.steps) {
+          if (table != declarations.tables.end() && has_step(*table->second, step)) continue;
+          return fmt::format(
+              "the command '{}' needs {}, but no registered table declares that. Pass the table to "
+              "Commands::add()",
+              command_label(command, version), index_table(needs.table, step));
+        }
+      }
+    }
+  }
+  return {};
+}
+
+std::string fingerprint_of(const detail::Declarations& declarations) {
+  std::uint64_t hash = 1;
+  for (const auto& [name, table] : declarations.tables) hash = hash_of(*table, hash);
+  return fmt::format("={:016x}", hash);
+}
+
+bool changes_schema(const Commands& commands, std::string_view name) {
+  return is_schema_command(name) && !detail::Declarations::of(commands).tables.empty();
+}
+
+void detail::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {
+  Declarations::to_change(commands).needs[std::string(command)][version].push_back(*this);
+}
+
+}  // namespace flotilla

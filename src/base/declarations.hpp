@@ -1,0 +1,28 @@
+// Collects and checks the tables that a program declares (flotilla/model/declaration.hpp).
+#pragma once
+
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "flotilla/command.hpp"
+#include "flotilla/model/declaration.hpp"
+
+namespace flotilla {
+
+/// The name of the table that holds an index.
+std::string index_table(std::string_view table, std::string_view index);
+
+/// These two note in Declarations::wrong what is invalid.
+void add_table(detail::Declarations& to, std::shared_ptr<const detail::TableDeclaration> table);
+void add_all(detail::Declarations& to, const detail::Declarations& other);
+/// Returns what is invalid; empty if nothing is.
+std::string find_wrong(const detail::Declarations& declarations);
+
+/// A short text that differs if two programs declare their tables differently.
+std::string fingerprint_of(const detail::Declarations& declarations);
+
+/// Whether this is the name of a command that the library has registered for the program's tables.
+bool changes_schema(const Commands& commands, std::string_view name);
+
+}  // namespace flotilla

@@ -1,0 +1,189 @@
+#include "state/schema/fit.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "state/values/type_tree.hpp"
+
+namespace flotilla::state {
+namespace {
+
+using Problem = std::optional<std::string>;
+
+std::string short_text(const TypeTree& type) {
+  if (type.kind == "struct") return "a structure";
+  if (type.kind == "named") return "a structure with field_names";
+  std::string parts;
+  for (const TypeTree& part : type.parts) parts += (parts.empty() ? "" : ", ") + short_text(part);
+  return type.kind + type.number + (parts.empty() ? "" : "(" + parts + ")");
+}
+
+/// Compares a type of the program with the stored one.
+struct Comparison {
+  std::string whole;  ///< such as "the rows of customer"
+  bool is_key = false;
+
+  std::string place(const std::string& path) const {
+    return path.empty() ? whole : fmt::format("the field {} in {}", path, whole);
+  }
+  static std::string path_of(const std::string& path, const TypeTree& type, std::size_t at) {
+    const std::string& name = type.parts[at].field;
+    return (path.empty() ? "" : path + ".") + (name.empty() ? std::to_string(at + 1) : name);
+  }
+
+  Problem types(const TypeTree& stored, const TypeTree& own, const std::string& path = {}) const {
+    // Names are stored in rows, but never in keys.
+    if (stored.has_fields() && own.has_fields() && (is_key || (stored.kind == "named") == (own.kind == "named")))
+      return fields(stored, own, path);
+    const bool has_all =
+        own.kind == "variant" ? own.parts.size() >= stored.parts.size() : own.parts.size() == stored.parts.size();
+    if (stored.kind != own.kind || stored.number != own.number || !has_all)
+      return fmt::format("the type of {} is {} in this program, but {} in the database", place(path), short_text(own),
+                         short_text(stored));
+    for (std::size_t at = 0; at < stored.parts.size(); ++at) {
+      if (Problem problem = types(stored.parts[at], own.parts[at], path)) return problem;
+    }
+    return std::nullopt;
+  }
+
+  Problem fields(const TypeTree& stored, const TypeTree& own, const std::string& path) const {
+    const auto position_in = [](const TypeTree& type, const std::string& name) {
+      const auto at = name.empty() ? type.parts.end() : std::ranges::find(type.parts, name, &TypeTree::field);
+      return static_cast<std::size_t>(at - type.parts.begin());
+    };
+    for (std::size_t at = 0; at < stored.parts.size(); ++at) {
+      const std::size_t now = position_in(own, stored.parts[at].field);
+      const bool is_gone = now == own.parts.size();
+      if (is_gone && own.parts.size() < stored.parts.size())
+        return fmt::format("this program lacks {}", place(path_of(path, stored, at)));
+      if (is_gone && stored.kind == "named" && !is_key)
+        return fmt::format("{} is stored with its name, which field_names no longer has",
+                           place(path_of(path, stored, at)));
+      if (!is_gone && now != at)
+        return fmt::format("{} has moved from position {} to {}", place(path_of(path, stored, at)), at + 1, now + 1);
+    }
+    for (std::size_t at = 0; at < own.parts.size(); ++at) {
+      if (at < stored.parts.size()) {
+        if (Problem problem = types(stored.parts[at], own.parts[at], path_of(path, own, at))) return problem;
+      } else if (is_key || own.parts[at].kind != "optional" || own.kind == "tuple") {
+        return fmt::format("{} is new{}", place(path_of(path, own, at)),
+                           is_key || own.kind == "tuple" ? "" : ", and is no std::optional");
+      }
+    }
+    // A tuple writes its empty parts at the end, and a structure does not.
+    const bool writes_alike =
+        is_key || stored.kind == own.kind || own.parts.empty() || own.parts.back().kind != "optional";
+    if (writes_alike) return std::nullopt;
+    return fmt::format("the type of {} is {} in this program, but {} in the database", place(path), short_text(own),
+                       short_text(stored));
+  }
+
+  Problem texts(std::string_view stored, std::string_view own, std::string_view advice) const {
+    if (stored == own) return std::nullopt;
+    const auto stored_type = TypeTree::parse(stored), own_type = TypeTree::parse(own);
+    if (!stored_type || !own_type)
+      return fmt::format("the type of {} is one that this version of the library does not know", whole);
+    const Problem problem = types(*stored_type, *own_type);
+    return problem ? Problem(fmt::format("{}. {}", *problem, advice)) : std::nullopt;
+  }
+};
+
+Problem misfit_of_rows(std::string_view table, std::string_view stored, std::string_view own) {
+  return Comparison{fmt::format("the rows of {}", table)}.texts(
+      stored, own,
+      "A row may gain optional fields at its end, and a field may be renamed. Any other change needs a "
+      "model::layout()");
+}
+
+Problem misfit_of_index(const detail::TableDeclaration& table, const StoredIndex& stored) {
+  const detail::IndexDeclaration* const own = find_index(table, stored.name);
+  if (own == nullptr) {
+    return fmt::format(
+        "the table {} has the index {}, which this program does not declare. To remove an index, declare it as "
+        "model::dropped() and migrate",
+        table.name, stored.name);
+  }
+  constexpr std::string_view advice = "To change an index, give it a new name, and drop the old one";
+  if (own->is_unique != stored.is_unique || own->has_one_per_row != stored.has_one_per_row)
+    return fmt::format("the index {}.{} is of another kind in this program. {}", table.name, stored.name, advice);
+  return Comparison{fmt::format("the keys of the index {}.{}", table.name, stored.name), true}.texts(
+      stored.key_type, own->key_type, advice);
+}
+
+}  // namespace
+
+const detail::TableDeclaration* find_table(const detail::Declarations& program, std::string_view name) {
+  const auto at = program.tables.find(name);
+  return at == program.tables.end() ? nullptr : at->second.get();
+}
+
+const detail::FormatDeclaration* find_format(const detail::TableDeclaration& table, std::string_view layout) {
+  const auto at = std::ranges::find(table.formats, layout, &detail::FormatDeclaration::layout);
+  return at == table.formats.end() ? nullptr : &*at;
+}
+
+const detail::IndexDeclaration* find_index(const detail::TableDeclaration& table, std::string_view name) {
+  const auto at = std::ranges::find(table.indexes, name, &detail::IndexDeclaration::name);
+  return at == table.indexes.end() ? nullptr : &*at;
+}
+
+Problem misfit_of_types(std::string_view table, const StoredTable& stored, std::string_view key_type,
+                        std::string_view row_type) {
+  const Comparison keys{fmt::format("the keys of {}", table), true};
+  if (Problem problem = keys.texts(stored.key_type, key_type, "Another key needs a new table")) return problem;
+  return misfit_of_rows(table, stored.format.row_type, row_type);
+}
+
+Problem misfit_of(const detail::TableDeclaration& table, const StoredTable& stored) {
+  if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
+  const detail::FormatDeclaration* const format = find_format(table, stored.format.layout);
+  if (format == nullptr) {
+    return fmt::format("the rows of {} are stored in {}, which this program does not declare", table.name,
+                       stored.format.layout.empty() ? "their first layout" : "the layout " + stored.format.layout);
+  }
+  if (Problem problem = misfit_of_types(table.name, stored, table.key_type, format->row_type)) return problem;
+  for (const auto* later = format + 1; later != table.formats.data() + table.formats.size(); ++later) {
+    if (std::ranges::count(stored.layouts, later->layout) > 0)
+      return fmt::format("the table {} had a layout named {} before. A new layout needs a new name", table.name,
+                         later->layout);
+  }
+  if (stored.previous) {
+    if (!format->convert || (format - 1)->layout != stored.previous->layout) {
+      return fmt::format(
+          "some rows of {} are not yet converted to the layout {}, so the program must still declare how", table.name,
+          stored.format.layout);
+    }
+    if (Problem problem = misfit_of_rows(table.name, stored.previous->row_type, (format - 1)->row_type)) return problem;
+  }
+  for (const StoredIndex& index : stored.indexes) {
+    if (index.phase == StoredIndex::Phase::removing) continue;
+    if (Problem problem = misfit_of_index(table, index)) return problem;
+  }
+  return std::nullopt;
+}
+
+Problem misfit_of(const detail::Declarations& program, std::string_view name, const StoredTable& stored) {
+  if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
+  const detail::TableDeclaration* const table = find_table(program, name);
+  if (table != nullptr) return table->formats.empty() ? std::nullopt : misfit_of(*table, stored);
+  return fmt::format(
+      "it has the table {}, which this program does not register. Pass its declaration to Commands::add(). To "
+      "remove a table, register it as model::dropped() and migrate",
+      name);
+}
+
+Error misfit_error(std::string_view problem) {
+  return {Errc::version_unsupported,
+          fmt::format("this program does not fit the stored schema: {}. No data was changed", problem)};
+}
+
+Result<void> check_fit(const detail::Declarations& program, const StoredSchema* schema) {
+  if (schema == nullptr) return {};
+  for (const auto& [name, known] : schema->tables()) {
+    if (const Problem problem = misfit_of(program, name, known->stored)) return fail(misfit_error(*problem));
+  }
+  return {};
+}
+
+}  // namespace flotilla::state

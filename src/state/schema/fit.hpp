@@ -1,0 +1,31 @@
+// Decides whether a program may run on a database: it must read and write each recorded table as the stored schema says.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "flotilla/error.hpp"
+#include "flotilla/model/declaration.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::state {
+
+/// Says why a table with these types would misread the stored one; nullopt if it would not.
+std::optional<std::string> misfit_of_types(std::string_view table, const StoredTable& stored, std::string_view key_type,
+                                           std::string_view row_type);
+/// The same for a whole declaration.
+std::optional<std::string> misfit_of(const detail::TableDeclaration& table, const StoredTable& stored);
+/// The same for a table of a program, which may lack it.
+std::optional<std::string> misfit_of(const detail::Declarations& program, std::string_view name,
+                                     const StoredTable& stored);
+
+/// Error: version_unsupported. `schema` may be nullptr.
+[[nodiscard]] Result<void> check_fit(const detail::Declarations& program, const StoredSchema* schema);
+Error misfit_error(std::string_view problem);
+
+const detail::TableDeclaration* find_table(const detail::Declarations& program, std::string_view name);
+const detail::FormatDeclaration* find_format(const detail::TableDeclaration& table, std::string_view layout);
+const detail::IndexDeclaration* find_index(const detail::TableDeclaration& table, std::string_view name);
+
+}  // namespace flotilla::state

@@ -1,0 +1,25 @@
+// DB::migrate(): begins one step after the other, and waits for each.
+#pragma once
+
+#include <chrono>
+#include <functional>
+
+#include "flotilla/db.hpp"
+#include "state/schema/steps.hpp"
+
+namespace flotilla::state {
+
+/// A member, a client or a simulation.
+struct Migrating {
+  std::function<Result<Status>()> status;
+  std::function<Result<Bytes>(const StepCall&, const CallOptions&)> call;
+  std::function<std::chrono::nanoseconds()> now;
+  std::function<void(std::chrono::nanoseconds)> pause;
+
+  /// Returns one that waits in real time.
+  static Migrating in_real_time(decltype(status) status, decltype(call) call);
+};
+
+[[nodiscard]] Result<void> migrate(const Migrating& database, const detail::MigrateOptions& options);
+
+}  // namespace flotilla::state

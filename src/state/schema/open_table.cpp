@@ -1,0 +1,201 @@
+#include "flotilla/model/open_table.hpp"
+
+#include <algorithm>
+#include <atomic>
+#include <chrono>
+#include <iterator>
+#include <new>
+#include <stdexcept>
+
+#include <fmt/format.h>
+
+#include "base/log_sink.hpp"
+#include "state/schema/fit.hpp"
+#include "state/txn/table_access.hpp"
+#include "state/values/row_errors.hpp"
+
+namespace flotilla::detail {
+namespace {
+
+using state::StoredIndex;
+using state::StoredTable;
+
+/// In the handler of an exception, returns its text, or throws it again if it is not about the row.
+std::string text_of_exception() {
+  try {
+    throw;
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const StopMember&) {
+    throw;
+  } catch (const std::exception& thrown) {
+    return thrown.what();
+  }
+}
+
+/// Returns the sorted keys that only `these` has.
+IndexKeys only_in(const IndexKeys& these, const IndexKeys& others) {
+  IndexKeys keys;
+  std::ranges::set_difference(these, others, std::back_inserter(keys));
+  return keys;
+}
+
+void sort_distinct(IndexKeys& keys) {
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+}
+
+}  // namespace
+
+OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), name_(opener.name) {
+  const state::StoredSchema* const schema = TableAccess::state_of(rows).catalog().schema.get();
+  const state::KnownTable* const known = schema == nullptr ? nullptr : schema->find(name_);
+  if (known == nullptr || !known->stored.is_guarded()) {
+    const WriteTxnState* const command = TableAccess::command_of(rows);
+    if (command != nullptr && state::find_table(Declarations::of(*command->program().commands), name_) == nullptr)
+      throw Rejected(Errc::invalid_argument,
+                     fmt::format("the table {} is not registered: pass it to Commands::add()", name_));
+    // An index of this name must not be written as if it were a table.
+    if (schema != nullptr && schema->owner_of(name_) != nullptr)
+      throw Rejected(Errc::invalid_argument, fmt::format("the name {} belongs to an index", name_));
+    return;
+  }
+  const StoredTable& stored = known->stored;
+  if (stored.phase == StoredTable::Phase::removing)
+    throw state::not_ready_error(name_, {}, fmt::format("the table {} is being dropped", name_));
+  // The program as a whole fits, but this may be another declaration than the registered one.
+  if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint) {
+    if (const auto problem = state::misfit_of(opener.describe(opener.declared), stored))
+      throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
+    known->accepted.store(opener.fingerprint, std::memory_order_relaxed);
+  }
+  known_ = known;
+  tag_ = tag_of_layout(stored.format.layout);
+  has_indexes_ = !stored.indexes.empty();
+}
+
+const state::KnownTable& OpenTable::known() const {
+  TableAccess::state_of(rows_);  // throws if the transaction has ended
+  return *known_;
+}
+
+bool OpenTable::is_ready(std::string_view index) const {
+  const StoredIndex* const stored = has_indexes_ ? known().stored.index(index) : nullptr;
+  return stored != nullptr && stored->phase == StoredIndex::Phase::ready;
+}
+
+Table OpenTable::index(std::string_view name) const {
+  if (!is_ready(name)) {
+    throw state::not_ready_error(name_, name,
+                                 fmt::format("the index {}.{} is not ready: DB::migrate() has not built it, or has "
+                                             "dropped it",
+                                             name_, name));
+  }
+  return TableAccess::beside(rows_, known_->index_tables[known_->stored.index(name) - known_->stored.indexes.data()]);
+}
+
+KeyValue OpenTable::row_of_entry(const KeyValue& entry, bool is_unique) const {
+  const std::string_view key = state::row_key_of_entry(is_unique, entry.first, entry.second);
+  if (const auto row = rows_.get(key)) return {key, *row};
+  throw std::runtime_error(fmt::format("an index of {} has the row {}, but the table does not", name_,
+                                       state::key_text(known().stored.key_type, key)));
+}
+
+std::optional<std::size_t> OpenTable::maintained(std::string_view index, std::string_view key) const {
+  const StoredTable& stored = known().stored;
+  const StoredIndex* const found = stored.index(index);
+  if (found == nullptr || !stored.covers(*found, key)) return std::nullopt;
+  return found - stored.indexes.data();
+}
+
+IndexKeys OpenTable::search_keys(std::string_view key) const {
+  text_of_exception();
+  const StoredTable& stored = known().stored;
+  IndexKeys keys;
+  for (std::size_t at = 0; at < stored.indexes.size(); ++at) {
+    const StoredIndex& index = stored.indexes[at];
+    if (!stored.covers(index, key)) continue;
+    for (const auto [entry, value] : TableAccess::beside(rows_, known_->index_tables[at]).all()) {
+      if (state::row_key_of_entry(index.is_unique, entry, value) == key)
+        keys.emplace_back(at, entry.substr(0, entry.size() - (index.is_unique ? 0 : key.size())));
+    }
+  }
+  return keys;
+}
+
+bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
+                      IndexKeys after) const {
+  WriteTable table = TableAccess::unguarded(rows_);
+  const auto write_row = [&] { return row ? (table.put(key, *row), true) : table.remove(key); };
+  sort_distinct(before);
+  sort_distinct(after);
+  if (before == after) return write_row();
+
+  const StoredTable& stored = known().stored;
+  const auto index_at = [&](std::size_t at) {
+    return TableAccess::unguarded(TableAccess::beside(rows_, known_->index_tables[at]));
+  };
+  const auto text_of = [&](std::string_view one) { return state::key_text(stored.key_type, one); };
+  IndexKeys added = only_in(after, before);
+  for (const auto& [at, index_key] : added) {
+    const StoredIndex& index = stored.indexes[at];
+    const std::size_t bytes = index_key.size() + (index.is_unique ? 0 : key.size());
+    if (bytes > key_bytes_max) throw state::long_entry_error(name_, index.name, text_of(key), bytes);
+    if (const auto other = index.is_unique ? index_at(at).get(index_key) : std::nullopt)
+      throw state::duplicate_error(name_, index.name, text_of(key), text_of(*other));
+  }
+  const bool existed = write_row();
+  for (auto& [at, index_key] : only_in(before, after)) {
+    const StoredIndex& index = stored.indexes[at];
+    const auto entry = state::index_entry(index.is_unique, std::move(index_key), key);
+    if (key_fits(entry.first) && index_at(at).remove(entry.first, entry.second)) continue;
+    TableAccess::command_of(rows_)->set_misuse(
+        {Errc::command_failed,
+         fmt::format("the index {}.{} lacks the key that this program computes for the row {}. To change "
+                     "an index, give it a new name, and drop the old one",
+                     name_, index.name, text_of(key))});
+  }
+  for (auto& [at, index_key] : added) {
+    const auto entry = state::index_entry(stored.indexes[at].is_unique, std::move(index_key), key);
+    index_at(at).put(entry.first, entry.second);
+  }
+  return existed;
+}
+
+void OpenTable::clear() const {
+  TableAccess::unguarded(rows_).clear();
+  if (!has_indexes_) return;
+  for (const std::string& index : known().index_tables)
+    TableAccess::unguarded(TableAccess::beside(rows_, index)).clear();
+}
+
+std::uint64_t OpenTable::writes() const {
+  return TableAccess::command_of(rows_)->written();
+}
+
+void OpenTable::warn_of_loss() const {
+  static constinit std::atomic<std::int64_t> last_minute = -1;
+  const auto minute =
+      std::chrono::duration_cast<std::chrono::minutes>(std::chrono::steady_clock::now().time_since_epoch()).count();
+  if (last_minute.exchange(minute, std::memory_order_relaxed) == minute) return;
+  log_line(*TableAccess::command_of(rows_)->program().log_sink, LogLevel::warning,
+           "a row of {} was stored without its new fields, because the step of their layout has not begun. Call "
+           "DB::migrate(). "
+           "Register a command that sets them with model::needs()",
+           name_);
+}
+
+Bytes stored_text_key(Bytes key) {
+  if (key.empty()) return Bytes(1, '\0');
+  if (key == std::string_view("", 1))
+    throw Rejected(Errc::invalid_argument, R"(the text "\x00" cannot be a key of a declared table)");
+  return key;
+}
+
+void throw_unreadable(std::string_view table, std::string_view key_type, std::string_view key) {
+  const std::string why = text_of_exception();
+  throw std::runtime_error(
+      fmt::format("the row {} of {} cannot be read: {}", state::key_text(key_type, key), table, why));
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,221 @@
+#include "state/schema/pieces.hpp"
+
+#include <algorithm>
+#include <new>
+#include <optional>
+#include <stdexcept>
+#include <tuple>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/declarations.hpp"
+#include "base/log_sink.hpp"
+#include "state/schema/fit.hpp"
+#include "state/txn/table_access.hpp"
+#include "state/values/row_errors.hpp"
+#include "state/values/shape.hpp"
+#include "state/values/type_tree.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// A row counts as one more for each so many bytes.
+constexpr std::size_t bytes_per_row = 4096;
+
+class Piece {
+ public:
+  Piece(WriteTxn& txn, const detail::Declarations& program, const std::string& name, StoredTable& table,
+        std::uint64_t rows)
+      : txn_(txn), program_(program), name_(name), table_(table), step_(table.step.value()), left_(rows) {}
+
+  void run() {
+    if (step_.phase == RunningStep::Phase::complete) return table_.step.reset();
+    if (step_.phase == RunningStep::Phase::undoing) return drop_index();
+    switch (step_.kind) {
+      case StepKind::record: return check_rows();
+      case StepKind::layout: return convert_rows();
+      case StepKind::index: return build_index();
+      case StepKind::drop_index: return drop_index();
+      case StepKind::drop_table: return drop_table();
+    }
+  }
+
+ private:
+  void spend(std::uint64_t rows) { left_ -= std::min(left_, rows); }
+  std::string text_of(std::string_view key) const { return key_text(table_.key_type, key); }
+  void note_failure(std::string message) {
+    if (!table_.failure) table_.failure = FailedStep{step_.kind, step_.name, std::move(message)};
+  }
+  void fail_at(std::string_view key, std::string_view problem) {
+    note_failure(fmt::format("the row {} of {} {}", text_of(key), name_, problem));
+  }
+
+  /// Visits rows until the piece is full or has failed. Returns whether it has reached the end of the table.
+  template <class Visit>
+  bool scan(const Visit& visit) {
+    for (const auto [key, row] : txn_.table(name_).range(step_.next)) {
+      if (left_ == 0) return step_.next = key, false;
+      spend(1 + row.size() / bytes_per_row);
+      visit(key, row);
+      if (table_.failure) return false;
+      ++step_.rows_done;
+    }
+    return true;
+  }
+
+  /// Runs a function of the application. The text of its exception may differ between members, so it is only logged.
+  template <class F>
+  void call(std::string_view key, std::string_view problem, const F& function) {
+    try {
+      function();
+    } catch (const std::bad_alloc&) {
+      throw;
+    } catch (const StopMember&) {
+      throw;
+    } catch (const std::exception& thrown) {
+      log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "the row {} of {} {}: {}",
+               text_of(key), name_, problem, thrown.what());
+      fail_at(key, fmt::format("{}: the program has thrown an exception, which each member has logged", problem));
+    } catch (...) {
+      fail_at(key, fmt::format("{}: the program has thrown something", problem));
+    }
+  }
+
+  const detail::TableDeclaration& declared() const {
+    const detail::TableDeclaration* const table = find_table(program_, name_);
+    if (table == nullptr || table->formats.empty()) throw StopMember("it needs the declaration of the table " + name_);
+    return *table;
+  }
+
+  void check_rows() {
+    const TypeTree key_type = TypeTree::parse(table_.key_type).value();
+    const TypeTree row_type = TypeTree::parse(table_.format.row_type).value();
+    const Shape shape = Shape::parse(row_type.shape()).value();
+    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+      if (!key_type.value_of_key(key)) return fail_at(key, "has a key of another type than the declared one");
+      if (row_type.kind == "bytes") return;
+      if (detail::take_tag(row) != detail::tag_of_layout(table_.format.layout))
+        return fail_at(key, "is stored in a layout that the program does not declare");
+      if (const auto problem = shape.problem_of(row)) fail_at(key, "is not of the declared type: " + *problem);
+    });
+    if (table_.failure) table_ = StoredTable{.failure = table_.failure};
+    if (is_done) table_.step.reset();
+  }
+
+  void convert_rows() {
+    const auto& convert = find_format(declared(), step_.name)->convert;
+    const std::uint32_t tag = detail::tag_of_layout(step_.name);
+    std::vector<std::pair<std::string_view, Bytes>> converted;
+    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+      if (detail::take_tag(row) == tag) return;
+      Bytes bytes;
+      call(key, "cannot be converted", [&] { bytes = detail::with_tag(tag, convert(row)); });
+      if (bytes.size() > value_bytes_max) fail_at(key, "would be too large in the new layout");
+      spend(bytes.size() / bytes_per_row);
+      if (!table_.failure) converted.emplace_back(key, std::move(bytes));
+    });
+    WriteTable rows = table_for_step(txn_, name_);
+    for (const auto& [key, row] : converted) rows.put(key, row);
+    if (table_.failure) return table_.step.reset();  // both layouts stay readable
+    if (!is_done) return;
+    table_.previous.reset();
+    step_.phase = RunningStep::Phase::complete;
+  }
+
+  void build_index() {
+    StoredIndex& stored = *std::ranges::find(table_.indexes, step_.name, &StoredIndex::name);
+    const auto& add_keys = find_index(declared(), step_.name)->add_keys;
+    std::vector<std::pair<std::pair<Bytes, Bytes>, std::string_view>> entries;
+    std::vector<Bytes> keys;
+    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+      keys.clear();
+      call(key, "cannot be indexed", [&] { add_keys(key, row, keys); });
+      spend(keys.size() - std::min<std::size_t>(keys.size(), 1));
+      for (Bytes& one : keys) {
+        const std::size_t bytes =
+            entries.emplace_back(index_entry(stored.is_unique, std::move(one), key), key).first.first.size();
+        if (bytes > key_bytes_max) note_failure(long_entry_error(name_, step_.name, text_of(key), bytes).what());
+      }
+    });
+    std::ranges::sort(entries);
+    entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
+    WriteTable index = table_for_step(txn_, index_table(name_, step_.name));
+    for (const auto& [entry, key] : entries) {
+      if (table_.failure) break;
+      const auto other = stored.is_unique ? index.get(entry.first) : std::nullopt;
+      if (other) note_failure(duplicate_error(name_, step_.name, text_of(key), text_of(*other)).what());
+      if (!other) index.put(entry.first, entry.second);
+    }
+    if (table_.failure) {
+      stored.phase = StoredIndex::Phase::removing;
+      step_.phase = RunningStep::Phase::undoing;
+      step_.rows_done = 0;
+      step_.rows_total = index.size();
+    } else if (is_done) {
+      stored.phase = StoredIndex::Phase::ready;
+      step_.phase = RunningStep::Phase::complete;
+    }
+  }
+
+  /// Returns whether the table is empty now.
+  bool remove_pairs(std::string_view name) {
+    WriteTable table = table_for_step(txn_, name);
+    for (const auto [key, value] : table.all()) {
+      if (left_ == 0) return false;
+      spend(1 + value.size() / bytes_per_row);
+      table.kind() == TableKind::plain ? table.remove(key) : table.remove(key, value);
+      ++step_.rows_done;
+    }
+    return true;
+  }
+
+  /// Returns whether the index is gone now.
+  bool remove_index(const std::string& index) {
+    const std::string name = index_table(name_, index);
+    if (!remove_pairs(name)) return false;
+    store_table(name, {.phase = StoredTable::Phase::dropped});
+    table_.indexes.erase(std::ranges::find(table_.indexes, index, &StoredIndex::name));
+    return true;
+  }
+
+  void drop_index() {
+    if (remove_index(step_.name)) table_.step.reset();
+  }
+
+  void drop_table() {
+    while (!table_.indexes.empty()) {
+      if (!remove_index(table_.indexes.back().name)) return;
+    }
+    if (remove_pairs(name_)) table_ = {.phase = StoredTable::Phase::dropped};
+  }
+
+  WriteTxn& txn_;
+  const detail::Declarations& program_;
+  const std::string& name_;
+  StoredTable& table_;
+  RunningStep& step_;
+  std::uint64_t left_;
+};
+
+}  // namespace
+
+WriteTable table_for_step(WriteTxn& txn, std::string_view name) {
+  const Catalog& catalog = detail::running_command.state->catalog();
+  const auto at = catalog.find(name);
+  const bool has_duplicates = at != catalog.end() && at->second.kind == TableKind::sorted_duplicates;
+  return detail::TableAccess::unguarded(has_duplicates ? txn.duplicates_table(name) : txn.table(name));
+}
+
+void store_table(const std::string& name, StoredTable table) {
+  const auto stored = detail::running_command.state->store_schema(name, std::move(table));
+  if (!stored) throw std::runtime_error(stored.error().message());
+}
+
+void run_piece(WriteTxn& txn, const detail::Declarations& program, const std::string& name, StoredTable& table,
+               std::uint64_t rows) {
+  Piece(txn, program, name, table, rows).run();
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,23 @@
+// The work of a step, in pieces of bounded size. What a piece writes depends only on its log entry and on the data.
+#pragma once
+
+#include <cstdint>
+#include <string>
+
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/txn.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::state {
+
+/// Does the next piece of the step of `table`, and changes `table` to match. That may end the step. `rows` is the size of the
+/// piece, where a large row, or one with many keys in an index, counts as several. Runs in a command.
+void run_piece(WriteTxn& txn, const detail::Declarations& program, const std::string& name, StoredTable& table,
+               std::uint64_t rows);
+
+/// Returns a table of either kind so that a step can write to it.
+WriteTable table_for_step(WriteTxn& txn, std::string_view name);
+/// Stores what the schema says about a table. Throws after a local fault.
+void store_table(const std::string& name, StoredTable table);
+
+}  // namespace flotilla::state

@@ -1,0 +1,127 @@
+#include "state/values/row_errors.hpp"
+
+#include <cstdint>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "flotilla/encoding.hpp"
+#include "state/values/type_tree.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// An error has two keys, each twice, and must fit into 4 KiB.
+constexpr std::size_t key_text_bytes_max = 300;
+
+/// The length of the character in UTF-8 with which the text begins; 0 if there is none.
+std::size_t character_bytes(std::string_view text) {
+  const auto first = static_cast<unsigned char>(text[0]);
+  const std::size_t bytes = first < 0x80   ? 1
+                            : first < 0xc2 ? 0
+                            : first < 0xe0 ? 2
+                            : first < 0xf0 ? 3
+                            : first < 0xf5 ? 4
+                                           : 0;
+  if (bytes > text.size()) return 0;
+  std::uint32_t code = first & (0x7fu >> bytes);
+  for (std::size_t at = 1; at < bytes; ++at) {
+    if ((text[at] & 0xc0) != 0x80) return 0;
+    code = code << 6 | (text[at] & 0x3f);
+  }
+  const bool is_wrong =
+      (bytes == 3 && (code < 0x800 || code >> 11 == 0x1b)) || (bytes == 4 && (code < 0x10000 || code > 0x10ffff));
+  return is_wrong ? 0 : bytes;
+}
+
+/// Puts a text in quotes. Control characters and bytes that are no UTF-8 become \x0a, which JSON needs as \\x0a.
+std::string quoted_text(std::string_view text, bool as_json = false) {
+  std::string out;
+  for (std::size_t bytes = 0; !text.empty(); text.remove_prefix(std::max<std::size_t>(bytes, 1))) {
+    bytes = character_bytes(text);
+    const std::string character =
+        bytes == 0 ? fmt::format("\\x{:02x}", static_cast<unsigned char>(text[0])) : printable(text.substr(0, bytes));
+    const bool is_escaped = character.size() != bytes;
+    for (const char byte : character) {
+      if (byte == '"' || (byte == '\\' && (!is_escaped || as_json))) out += '\\';
+      out += byte;
+    }
+  }
+  return '"' + out + '"';
+}
+
+bool add_text(ValueReader& in, std::string& out) {
+  if (std::string_view text; in.text(text)) return out += quoted_text(text), true;
+  if (in.nothing()) return out += "null", true;
+  if (bool value = false; in.boolean(value)) return out += value ? "true" : "false", true;
+  if (std::int64_t value = 0; in.integer(value)) return out += std::to_string(value), true;
+  if (std::uint64_t value = 0; in.natural(value)) return out += std::to_string(value), true;
+  if (double value = 0; in.number(value)) return out += fmt::format("{}", value), true;
+  std::size_t size = 0;
+  const bool is_list = in.list(size);
+  if (!is_list && !in.map(size)) return false;
+  out += '(';
+  for (std::size_t at = 0; at < size; ++at) {
+    out += at == 0 ? "" : ", ";
+    if (std::string_view name; (!is_list && !in.text(name)) || !add_text(in, out)) return false;
+  }
+  in.leave();
+  out += ')';
+  return true;
+}
+
+std::string text_of_value(std::string_view value) {
+  ValueReader in(value);
+  std::string text;
+  add_text(in, text);
+  if (text.size() <= key_text_bytes_max) return text;
+  std::size_t end = key_text_bytes_max;
+  while ((text[end] & 0xc0) == 0x80) --end;
+  return text.substr(0, end) + "...";
+}
+
+detail::Rejected with_fields_of(std::string_view name, std::initializer_list<std::string_view> fields,
+                                std::string_view sentence) {
+  std::string list;
+  for (const std::string_view field : fields) list += (list.empty() ? "" : ",") + quoted_text(field, true);
+  return {Errc::command_failed, fmt::format("{} [{}]: {}", name, list, sentence)};
+}
+
+}  // namespace
+
+std::string key_text(std::string_view key_type, std::string_view key) {
+  const auto type = TypeTree::parse(key_type);
+  const auto value = type ? type->value_of_key(key) : std::nullopt;
+  return value ? text_of_value(*value) : in_quotes(key);
+}
+
+detail::Rejected duplicate_error(std::string_view table, std::string_view index, std::string_view key,
+                                 std::string_view other) {
+  return with_fields_of(
+      "duplicate", {table, index, key, other},
+      fmt::format("the rows {} and {} of {} have the same key in the unique index {}", other, key, table, index));
+}
+
+detail::Rejected not_ready_error(std::string_view table, std::string_view index, std::string_view sentence) {
+  return with_fields_of("not_ready", {table, index}, sentence);
+}
+
+detail::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
+                                  std::size_t bytes) {
+  return {Errc::invalid_argument,
+          fmt::format("the row {} of {} has a key of {} bytes in the index {}, but at most {} are allowed", key, table,
+                      bytes, index, key_bytes_max)};
+}
+
+}  // namespace flotilla::state
+
+namespace flotilla::detail {
+
+void throw_missing(std::string_view table, std::string_view key) {
+  const std::string text = state::text_of_value(key);
+  throw state::with_fields_of("missing", {table, text},
+                              key.empty() ? fmt::format("a selection from {} has no row", table)
+                                          : fmt::format("the table {} has no row {}", table, text));
+}
+
+}  // namespace flotilla::detail
