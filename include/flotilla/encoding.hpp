@@ -343,8 +343,8 @@ bool decode_map(ValueReader& in, T& value) {
   if (!in.map(size)) return false;
   value.clear();
   for (; size > 0; --size) {
-    typename T::key_type key{};
-    typename T::mapped_type mapped{};
+    auto key = typename T::key_type();
+    auto mapped = typename T::mapped_type();
     if constexpr (std::is_integral_v<typename T::key_type> && !std::is_same_v<typename T::key_type, bool>) {
       // JSON keys are always strings.
       std::string_view text;
@@ -372,7 +372,7 @@ bool decode_sequence(ValueReader& in, T& value) {
     value.clear();
     if constexpr (requires { value.reserve(size); }) value.reserve(size < 4096 ? size : 4096);
     for (std::size_t left = size; left > 0; --left) {
-      typename T::value_type element{};
+      auto element = typename T::value_type();
       if (!decode(in, element)) return false;
       value.insert(value.end(), std::move(element));
     }
@@ -409,7 +409,7 @@ bool decode_named(ValueReader& in, T& value) {
 template <class T>
 bool decode(ValueReader& in, T& value) {
   if constexpr (IsConverted<T>) {
-    StoredAs<T> stored{};
+    auto stored = StoredAs<T>();
     if (!decode(in, stored)) return false;
     value = Conversion<T>::from(std::move(stored));
     return true;

@@ -142,7 +142,7 @@ bool read_key(KeyReader& in, T& value, bool last) {
     return (read_key(in, parts, last && --left == 0) && ...);
   };
   if constexpr (IsConverted<T>) {
-    StoredAs<T> stored{};
+    auto stored = StoredAs<T>();
     if (!read_key(in, stored, last)) return false;
     value = Conversion<T>::from(std::move(stored));
     return true;

@@ -132,7 +132,7 @@ Result<R> decode_result(const Result<Bytes>& called) {
   if constexpr (std::is_void_v<R>) {
     if (called->empty()) return {};
   } else {
-    R value{};
+    auto value = R();
     if (decode_value(*called, value)) return value;
   }
   return fail(Errc::already_applied, "the command took effect, but its result is not of the type that was declared");
@@ -143,7 +143,7 @@ V decode_row_value(std::string_view bytes) {
   if constexpr (IsText<V>) {
     return V(bytes);
   } else {
-    V value{};
+    auto value = V();
     if (decode_value(bytes, value)) return value;
     throw std::runtime_error(
         "a stored value does not fit the type of its TableOf. A stored structure may only gain std::optional fields at "
@@ -163,7 +163,7 @@ Bytes encode_row_value(const V& value) {
 
 template <class K, class V>
 std::pair<K, V> decode_row(const KeyValue& row) {
-  K key{};
+  auto key = K();
   if (!decode_key(row.first, key)) throw std::runtime_error("a key of the table is not of the type that was declared");
   return {std::move(key), decode_row_value<V>(row.second)};
 }
@@ -444,7 +444,7 @@ class TableOf {
   [[nodiscard]] static Result<std::optional<V>> value(const Result<std::optional<Bytes>>& found) {
     if (!found) return fail(found.error());
     if (!*found) return std::optional<V>();
-    V decoded{};
+    auto decoded = V();
     if constexpr (detail::IsText<V>) {
       decoded = **found;
     } else if (!decode_value(**found, decoded)) {

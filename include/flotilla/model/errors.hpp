@@ -69,7 +69,7 @@ template <class E>
 std::optional<E> error_as(const Error& error) {
   detail::check_error_type<E>();
   const std::optional<Bytes> fields = detail::fields_of_error(error, E::error_name);
-  E why{};
+  auto why = E();
   if (!fields || !decode_value(*fields, why)) return std::nullopt;
   return why;
 }

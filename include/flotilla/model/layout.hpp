@@ -94,7 +94,7 @@ template <class Old, class New, class Fill>
 struct UpByNames {
   Fill fill;
   New operator()(const Old& old) const {
-    New row{};
+    auto row = New();
     pair_fields(old, row, [](const auto& from, auto& to) { to = from; });
     fill(row);
     return row;
@@ -104,7 +104,7 @@ struct UpByNames {
 template <class Old, class New>
 struct DownByNames {
   Old operator()(const New& row) const {
-    Old old{};
+    auto old = Old();
     pair_fields(old, row, [](auto& to, const auto& from) { to = from; });
     return old;
   }

@@ -80,7 +80,7 @@ class RowFormats {
 
   template <std::size_t I>
   static Type<I> decode_as(std::string_view bytes) {
-    Type<I> row{};
+    auto row = Type<I>();
     if (!decode_value(bytes, row)) throw std::runtime_error("it is not of the declared type");
     return row;
   }
