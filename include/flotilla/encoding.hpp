@@ -178,7 +178,7 @@ template <class T>
 constexpr bool is_value(unsigned depth = 0);
 
 template <class... T>
-constexpr bool are_values(std::type_identity<std::tuple<T...>>, unsigned depth) {
+constexpr bool are_values(std::type_identity<std::tuple<T...>>, [[maybe_unused]] unsigned depth) {
   return (is_value<T>(depth) && ...);
 }
 
