@@ -11,6 +11,7 @@ source = here / "mistakes.cpp.in"
 
 
 def errors(*flags, source=source):
+    global output
     command = [*sys.argv[1:], f"-I{root}/include", f"-I{root}/lib", *flags, "-x", "c++", source]
     output = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True).stderr
     return re.findall(r"(?m)^\S+:\d+: (?:fatal )?error: (.*)$", output)
@@ -25,6 +26,8 @@ for text in re.findall(r"// error: (.*)", source.read_text()):
     else:
         problems.append(f"this error is missing: {text}")
 problems += [f"this error is not expected: {error}" for error in left]
+if not re.search(r"WrongField<.*[.:]text\b", output):
+    problems.append("the error about a field does not name it")
 if not any("Flotilla needs C++20" in error for error in errors("-std=c++17", "-E")):
     problems.append("with C++17, no error says that C++20 is needed")
 problems += errors("-std=c++20", "-fsyntax-only", "-Wall", "-Wextra", "-Werror", source=here / "named_options.cpp.in")
