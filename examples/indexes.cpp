@@ -1,60 +1,53 @@
-// Secondary indexes are ordinary tables that a command updates in the same transaction as the row.
+// A table with two indexes, which the library maintains in the same transaction as each row.
 #include <iostream>
 
 #include <flotilla/flotilla.hpp>
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 
 using namespace flotilla;
 
-using UserId = std::uint64_t;
+using UserId = std::int64_t;
 struct User {
   std::string email;
   std::string city;
   int age = 0;
 };
 
-constexpr TableOf<UserId, User> users{"users"};
-constexpr TableOf<std::string, UserId> by_email{"users_by_email"};                       // unique
-constexpr TableOf<std::tuple<std::string, int, UserId>, bool> by_city{"users_by_city"};  // by city, then by age
+constexpr auto by_email = model::unique("by_email", &User::email);
+constexpr auto by_city = model::index("by_city", &User::city, &User::age);  // by city, then by age
+constexpr auto users = model::table<UserId, User>("users", by_email, by_city);
+constexpr model::Sequence user_ids{"user_ids"};
 
-constexpr Command<void(UserId, User)> save_user{"save_user"};
-constexpr Command<bool(UserId)> remove_user{"remove_user"};
+constexpr Command<UserId(User)> sign_up{"sign_up"};
+constexpr Command<void(UserId, std::string)> relocate{"relocate"};
 
-bool run_remove(WriteTxn& txn, UserId id) {
-  const std::optional<User> old = users(txn).get(id);
-  if (!old) return false;
-  by_email(txn).remove(old->email);
-  by_city(txn).remove({old->city, old->age, id});
-  return users(txn).remove(id);
+UserId run_sign_up(WriteTxn& txn, const User& user) {
+  const UserId id = user_ids.next(txn);
+  users(txn).put(id, user);  // fails the command if the email address is taken
+  return id;
 }
 
-Result<void> run_save(WriteTxn& txn, UserId id, const User& user) {
-  run_remove(txn, id);  // rolled back if the email address is taken
-  if (!by_email(txn).insert(user.email, id)) return fail(Errc::command_failed, user.email + " is taken");
-  by_city(txn).put({user.city, user.age, id}, true);
-  users(txn).put(id, user);
-  return {};
+void run_relocate(WriteTxn& txn, UserId id, const std::string& city) {
+  users(txn).update(id, [&](User& user) { user.city = city; });
 }
 
 int main() {
   Commands commands;
-  commands.add(save_user, run_save);
-  commands.add_removing(remove_user, run_remove);  // accepted even when the database is full
+  commands.add(users).add(sign_up, run_sign_up).add(relocate, run_relocate);
   DB db = DB::open({.data_dir = "indexes.data"}, commands).value();
+  if (auto migrated = db.migrate(); !migrated) return std::cerr << migrated.error() << "\n", 1;
 
-  const auto save = [&](UserId id, const User& user) {
-    if (auto saved = db.call(save_user, id, user); !saved) std::cout << saved.error().message() << "\n";
-  };
-  save(1, {"alice@example.com", "Oslo", 101});
-  save(2, {"bob@example.com", "Oslo", 45});
-  save(3, {"carol@example.com", "Oslo", 29});
-  save(2, {"bob@example.com", "Lima", 45});    // Bob moves
-  save(3, {"alice@example.com", "Lima", 29});  // fails, so Carol stays
+  for (const User& user : {User{"alice@example.com", "Oslo", 101}, User{"bob@example.com", "Oslo", 45},
+                           User{"carol@example.com", "Oslo", 29}, User{"alice@example.com", "Lima", 29}}) {
+    const Result<UserId> id = db.call(sign_up, user);
+    if (!id && model::error_as<model::Duplicate>(id.error())) std::cout << user.email << " is taken\n";
+  }
+  if (auto moved = db.call(relocate, 2, "Lima"); !moved) return std::cerr << moved.error() << "\n", 1;
 
   const ReadTxn txn = db.read().value();
-  std::cout << "bob@example.com is user " << by_email(txn).get("bob@example.com").value() << "\n";
-  for (const auto& row : by_city(txn).prefix("Oslo")) {
-    const auto& [city, age, id] = row.first;
-    std::cout << city << ", " << age << ": " << users(txn).get(id)->email << "\n";
+  const auto [id, bob] = users(txn).by(by_email, "bob@example.com").first().value();
+  std::cout << "user " << id << " lives in " << bob.city << "\n";
+  for (const auto& [key, user] : users(txn).by(by_city, "Oslo")) {
+    std::cout << user.city << ", " << user.age << ": " << user.email << "\n";
   }
 }

@@ -39,7 +39,7 @@ std::optional<Job> run_claim(WriteTxn& txn, std::chrono::milliseconds duration) 
   Job job = oldest->second;
   ++job.attempt;
   ready(txn).remove(job.id);
-  const Bytes timer = txn.schedule(txn.time() + duration, expire(job.id));
+  const Bytes timer = txn.schedule_after(duration, expire(job.id));
   leased(txn).put(job.id, {job, timer});
   return job;
 }

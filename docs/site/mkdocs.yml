@@ -23,6 +23,8 @@ nav:
       - examples/README.md
   - Build:
       - docs/commands.md
+      - docs/tables.md
+      - docs/schema-changes.md
       - docs/reading.md
       - docs/services.md
       - docs/testing.md

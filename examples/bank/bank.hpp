@@ -6,14 +6,14 @@
 #include <string>
 
 #include <flotilla/flotilla.hpp>
-#include <flotilla/typed.hpp>
+#include <flotilla/model.hpp>
 
 namespace bank {
 
 using namespace flotilla;
 using Cents = std::int64_t;
 
-inline constexpr TableOf<std::string, Cents> accounts{"accounts"};
+inline constexpr auto accounts = model::table<std::string, Cents>("accounts");
 inline constexpr Command<Cents(std::string, Cents)> deposit{"deposit"};
 inline constexpr Command<Cents(std::string, std::string, Cents)> transfer{"transfer"};
 
@@ -33,11 +33,11 @@ inline Result<Cents> run_transfer(WriteTxn& txn, const std::string& from, const 
   if (amount > balance) return fail(Errc::command_failed, from + " has only " + std::to_string(balance));
   accounts(txn).put(from, balance - amount);
   if (auto paid = run_deposit(txn, to, amount); !paid) return paid;  // an error rolls back the line above, too
-  return *accounts(txn).get(from);
+  return accounts(txn).at(from);
 }
 
 inline Commands commands() {
-  return Commands().add(deposit, run_deposit).add(transfer, run_transfer);
+  return Commands().add(accounts).add(deposit, run_deposit).add(transfer, run_transfer);
 }
 
 }  // namespace bank

@@ -30,17 +30,7 @@ Result<Cents> run_transfer_with_fee(WriteTxn& txn, const std::string& from, cons
 }
 
 Result<Cents> pay(DB& db, const std::string& invoice) {
-  std::optional<Error> unknown;  // a refused retry says nothing about an earlier attempt
-  for (int attempt = 1;; ++attempt) {
-    Result<Cents> left = db.call(transfer("alice", "bob", 25), {.timeout = 5s, .request_id = invoice});
-    if (left || left.error() == Errc::command_failed || left.error() == Errc::already_applied) return left;
-    const Errc why = left.error().errc();
-    if (why == Errc::outcome_unknown) unknown = left.error();
-    const bool transient = why == Errc::outcome_unknown || why == Errc::no_leader || why == Errc::timeout ||
-                           why == Errc::overloaded || why == Errc::session_full;
-    if (!transient || attempt == 10) return fail(unknown.value_or(left.error()));
-    std::this_thread::sleep_for(100ms * attempt);
-  }
+  return db.call_until_known(transfer("alice", "bob", 25), {.request_id = invoice});
 }
 
 /// A member with a port, in which Alice has 100 cents.
