@@ -4,6 +4,7 @@
 
 #include "model/shop.hpp"
 #include "state/rows/rows.hpp"
+#include "state/schema/steps.hpp"
 #include "state/txn/database.hpp"
 
 namespace flotilla::model_test::steps {
@@ -110,6 +111,24 @@ TEST_CASE("a duplicate fails the step of a unique index, names both rows, and lo
   REQUIRE_OK(db.call(0, save, 77, "77", 0));
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.settle());
+}
+
+TEST_CASE("a step does not begin while its table has another one") {
+  Alone db(100, program_2());
+  begin_slowly(db);
+  const state::StepCall second = state::step_call({Status::Step::Kind::index, "users", "by_email"}, 100);
+  REQUIRE_OK(db.command(0, second.command, {second.args.at(0)}));
+  CHECK(db.status(0).steps.at(0).description() == "record the types of users");
+  CHECK(db.status(0).steps.size() == 4);
+}
+
+TEST_CASE("what a step stores is part of the digest") {
+  const auto digest_with = [](const auto& table) {
+    testing::Scratch scratch(Commands().add(table));
+    return scratch.read().digest();
+  };
+  CHECK(digest_with(model::table<int, int>("t")) == digest_with(model::table<int, int>("t")));
+  CHECK(digest_with(model::table<int, int>("t")) != digest_with(model::table<int, long>("t")));
 }
 
 TEST_CASE("a row whose key is too long for an index fails the step") {

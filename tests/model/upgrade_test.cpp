@@ -115,6 +115,24 @@ TEST_CASE("a version that needs steps runs from their end on, whichever member l
   }
 }
 
+TEST_CASE("the end of a step follows an entry that the leader has applied, and a version waits for all of it") {
+  testing::Cluster cluster(program_2());
+  REQUIRE_OK(cluster.call(0, fill, 0, 50));
+  for (std::size_t left = 3; left > 0; --left) {
+    cluster.begin_step(0);
+    REQUIRE(cluster.run_until([&] { return cluster.status(0).steps.size() == left; }));
+  }
+  cluster.begin_step(0, {}, 10);
+  const auto is_ready = [&](std::size_t member) {
+    const ReadTxn txn = cluster.read(member).value();
+    return users_2(txn).ready(by_tier);
+  };
+  for (int call = 0; call < 3; ++call) CHECK(cluster.call(0, promote, 1) == 1);
+  const std::size_t leader = cluster.leader().value();
+  REQUIRE(cluster.run_until([&] { return is_ready(leader); }));
+  for (std::size_t member = 0; member < 3; ++member) CHECK(cluster.status(member).steps.size() == 1);
+}
+
 TEST_CASE("a command whose only version needs a step is refused until then") {
   static constexpr Command<std::size_t()> count{"count"};
   const auto run = [](WriteTxn& txn) { return users_1(txn).by(by_email).count(); };
