@@ -6,7 +6,7 @@ test('histogram', executable('test_histogram', 'histogram_test.cpp', dependencie
 # The snippet at the top of each public header compiles and runs.
 snippets = find_program('snippets.sh')
 snippet_headers = []
-foreach name : ['asio', 'backup', 'client', 'command', 'db', 'error', 'event', 'feed', 'json', 'metrics', 'options', 'replay', 'schema', 'status', 'stream', 'testing', 'txn', 'typed', 'types',
+foreach name : ['asio', 'backup', 'client', 'command', 'db', 'error', 'event', 'feed', 'json', 'metrics', 'model', 'options', 'replay', 'schema', 'status', 'stream', 'testing', 'txn', 'typed', 'types',
   'write']
   snippet_headers += files('../../include/flotilla' / name + '.hpp')
 endforeach

@@ -36,6 +36,7 @@ not done: command put: a table name has 1 to 255 bytes, none of them zero, and d
 alice is admin
 json: {"cluster_id":"
 1 command, p99 below 1 minute: 1
+1: alice@example.com
 alice had 90
 schema: {"type":"array","items":{"anyOf":[{"type":"boolean"},{"type":"null"}]}}
 voter 

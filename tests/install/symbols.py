@@ -16,7 +16,7 @@ FUNCTIONS = {"FunctionDecl", "CXXMethodDecl", "CXXConstructorDecl", "CXXDestruct
 
 def syntax_trees():
     # asio.hpp declares only a template, which service.cpp links.
-    headers = [path for path in root.glob("*/flotilla/*.h*") if path.name != "asio.hpp"]
+    headers = [path for path in root.glob("*/flotilla/**/*.h*") if path.name != "asio.hpp"]
     dump = subprocess.check_output(
         ["clang++", "-std=c++20", f"-I{root}/include", f"-I{root}/lib", "-fsyntax-only", "-Xclang", "-ast-dump=json",
          "-Xclang", "-ast-dump-filter=flotilla", "-x", "c++", "-"],
@@ -27,7 +27,7 @@ def syntax_trees():
 def without_body(nodes):
     for node in nodes:
         inner = node.get("inner", [])
-        if node.get("kind") in ("NamespaceDecl", "CXXRecordDecl", "FriendDecl"):
+        if node.get("kind") in ("NamespaceDecl", "CXXRecordDecl", "ClassTemplateSpecializationDecl", "FriendDecl"):
             yield from without_body(inner)
         elif node.get("kind") in FUNCTIONS and not {"isImplicit", "explicitlyDefaulted", "explicitlyDeleted", "pure", "inline"} & node.keys():
             if all(part.get("kind") != "CompoundStmt" for part in inner):
