@@ -73,7 +73,7 @@ configure() {
 }
 
 if [ "${1:-}" = --packages ]; then
-  echo clang clang-format clang-tidy flake8 git mypy shellcheck
+  echo clang clang-format clang-tidy flake8 git mypy python3-clang shellcheck
   exit
 fi
 root=$(realpath "$(dirname "$0")/..")
@@ -95,10 +95,12 @@ if [ "$*" = --list ]; then
   exit
 fi
 
-sources=() headers=() python=() typed=() shell=()
+sources=() headers=() new_headers=() python=() typed=() shell=()
 while read -r -d '' file; do
+  kind=$(language "$file")
+  [ "$kind" != header ] || new_headers+=("$file")
   [[ $# -eq 0 || -n ${named[$file]:-} ]] || continue
-  case $(language "$file") in
+  case $kind in
     source) sources+=("$file") ;;
     header) headers+=("$file") ;;
     shell) shell+=("$file") ;;
@@ -117,17 +119,7 @@ check flake8 -- "${python[@]}"
 jobs=1 check mypy --strict --follow-imports=silent --cache-dir=build/mypy -- "${typed[@]}"
 if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   configure
-  own=$(printf '%s\n' "${headers[@]}" | sed 's/[^[:alnum:]_/-]/[&]/g' | paste -s -d '|')
-  tidy=(clang-tidy -p "$build" --quiet '--warnings-as-errors=*' "--header-filter=/(${own:-/})\$")
-  for folder in include lib src tests; do tidy+=("--extra-arg=-I$root/$folder"); done
-  current=() for_0_1=()
-  for file in "${sources[@]}"; do
-    if [[ $file == tests/formats/0.1.0/* ]]; then for_0_1+=("$file"); else current+=("$file"); fi
-  done
-  check "${tidy[@]}" -- "${current[@]}"
-  check "${tidy[@]}" --extra-arg={-UFLOTILLA_API,-DFLOTILLA_API=0} -- "${for_0_1[@]}"
-  # A header declares names for others to use.
-  check "${tidy[@]}" --checks=-misc-unused-using-decls,-misc-unused-alias-decls -- "${headers[@]}"
+  tests/lint_tidy.py $build "$jobs" "${new_headers[@]}" -- "${sources[@]}" "${headers[@]}" || failed=1
 fi
 [ $failed -eq 0 ] || exit 1
 echo "lint: ok (new files: $((${#sources[@]} + ${#headers[@]})) C++, ${#python[@]} Python, ${#shell[@]} shell)"

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # In a scratch clone, sees each check of lint.sh fail on a new file, and sees old files stay exempt.
+# It also sees that the cache of clang-tidy hides no finding.
 set -Eeuo pipefail
 source=$(realpath "$(dirname "$0")/..")
 work=$(mktemp -d)
@@ -9,7 +10,8 @@ touch "$work/output"
 git clone --quiet --shared "$source" "$work/clone"
 cd "$work/clone"
 cp "$source"/{.clang-format,.clang-tidy,.flake8} .
-cp "$source/tests/lint.sh" tests
+cp "$source"/tests/{lint.sh,lint_tidy.py} tests
+export XDG_CACHE_HOME=$work/cache
 commit() { git add --all && git -c user.name=test -c user.email=test@example.org commit --quiet --no-gpg-sign -m "$1"; }
 
 # passes FILE TEXT, and fails FINDING FILE TEXT
@@ -34,6 +36,54 @@ passes packaging/planted.py 'def planted(x: int) -> int:\n    return x'
 
 echo 'inline int* planted = 0;' >>include/flotilla/version.h
 passes src/base/planted.cpp '#include "flotilla/version.h"'
+
+# ran COUNT: whether the last lint ran clang-tidy on its file, or found it in the cache.
+ran() { grep -q "clang-tidy ran on $1 of 1 " "$work/output"; }
+user=(src/base/planted.cpp '#include "planted.hpp"\n\n#include <cstddef>\nPointer planted = 0;')
+good_header() { printf '#pragma once\n#ifndef PLANTED\nusing Pointer = int;\n#else\nusing Pointer = int*;\n#endif\n' >src/planted.hpp; }
+rm src/base/planted.hpp
+good_header
+passes "${user[@]}"
+ran 1
+echo '#pragma once' >src/unrelated.hpp
+passes "${user[@]}"
+ran 0
+
+# Another clone shares the cache. An entry that nobody uses goes away.
+git clone --quiet --shared "$source" "$work/other clone"
+cp --parents .clang-{format,tidy} tests/{lint.sh,lint_tidy.py} src/planted.hpp "$work/other clone"
+touch -d '40 days ago' "$XDG_CACHE_HOME"/flotilla/lint/*
+(cd "$work/other clone" && passes "${user[@]}")
+ran 0
+[ "$(find "$XDG_CACHE_HOME/flotilla/lint" -type f | wc -l)" = 1 ]
+
+# The source stays the same, and gets a finding: from a changed header, twice because a failure is not kept, from a header
+# that hides the first one, from the configuration, and from the flags.
+echo 'using Pointer = int*;' >src/planted.hpp
+fails 'planted.cpp.*modernize-use-nullptr' "${user[@]}"
+fails 'planted.cpp.*modernize-use-nullptr' "${user[@]}"
+good_header
+echo 'using Pointer = int*;' >src/base/planted.hpp
+fails 'planted.cpp.*modernize-use-nullptr' "${user[@]}"
+rm src/base/planted.hpp
+printf 'InheritParentConfig: true\nChecks: cppcoreguidelines-avoid-non-const-global-variables\n' >src/.clang-tidy
+fails 'planted.cpp.*non-const-global' "${user[@]}"
+rm src/.clang-tidy
+meson configure build/lint -Dcpp_args=-DPLANTED >"$work/output"
+fails 'planted.cpp.*modernize-use-nullptr' "${user[@]}"
+
+# The scan does not see what the configuration includes, so such a run is not kept.
+printf 'InheritParentConfig: true\nExtraArgsBefore: [-include, planted.hpp]\n' >src/.clang-tidy
+echo 'using Pointer = int;' >src/planted.hpp
+passes src/base/planted.cpp 'Pointer planted = 0;'
+echo 'using Pointer = int*;' >src/planted.hpp
+fails 'planted.cpp.*modernize-use-nullptr' src/base/planted.cpp 'Pointer planted = 0;'
+rm src/.clang-tidy
+
+# A source that includes a header does not show all of its findings.
+echo 'int Planted();' >src/planted.hpp
+passes src/base/planted.cpp '#include "planted.hpp"\n#define CALL Planted()\nint planted = CALL;'
+fails 'planted.hpp.*identifier-naming' src/planted.hpp 'int Planted();'
 
 # An old file moves, is rewritten, and moves again without git's knowledge. A new file takes its first name.
 git mv tests/catalogue.sh tests/moved.sh

@@ -1,0 +1,165 @@
+#!/usr/bin/python3
+"""Runs clang-tidy for lint.sh, unless the same run has passed before. It needs Debian's Python, which has libclang.
+
+Each run that passed leaves an empty file in the cache. Its name is a hash of clang-tidy, its configuration and
+arguments, the compile commands, and all files that the run reads. clang-scan-deps finds these anew each time, so a
+header that begins to hide another one counts too. No hash depends on the directory of the clone.
+
+usage: lint_tidy.py BUILD_DIRECTORY JOBS NEW_HEADER... -- FILE...
+"""
+import contextlib
+import dataclasses
+import functools
+import hashlib
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from clang.cindex import CompilationDatabase
+
+ROOT = Path(__file__).resolve().parents[1]
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "flotilla/lint"
+UNUSED_SECONDS = 30 * 24 * 3600
+TIDY = Path(shutil.which("clang-tidy") or sys.exit("lint: clang-tidy is missing. ./dev lint installs it.")).resolve()
+
+
+@dataclasses.dataclass
+class Run:
+    file: str
+    options: list[str]  # of clang-tidy
+    flags: list[str]  # in addition to those of the build
+    commands: list[list[str]]  # several, if the build compiles the file in several ways
+    inputs: set[str] = dataclasses.field(default_factory=set)  # empty if they are unknown
+    entry: Path | None = None
+
+
+def plan(file: str, database: CompilationDatabase) -> Run:
+    options = ["--quiet", "--warnings-as-errors=*"]
+    flags = [f"-I{ROOT / folder}" for folder in ("include", "lib", "src", "tests")]
+    if file.endswith((".h", ".hpp")):  # a header declares names for others to use
+        options.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls")
+    elif file.startswith("tests/formats/0.1.0/"):
+        flags += ["-UFLOTILLA_API", "-DFLOTILLA_API=0"]
+    # For a file that the build does not compile, libclang borrows the same command as clang-tidy.
+    return Run(file, options, flags, [list(one.arguments) for one in database.getCompileCommands(str(ROOT / file))])
+
+
+@functools.cache
+def real(path: str) -> str:
+    return os.path.realpath(path)
+
+
+@functools.cache
+def digest(path: str) -> str:
+    return hashlib.sha256(Path(path).read_bytes()).hexdigest()
+
+
+@functools.cache
+def configurations(folder: str) -> frozenset[str]:
+    candidates = (above / ".clang-tidy" for above in (Path(folder), *Path(folder).parents))
+    return frozenset(str(file) for file in candidates if file.is_file())
+
+
+def scan(runs: list[Run], build: Path, jobs: int) -> None:
+    """Finds the inputs. A command that fails here gets no rule, and clang-tidy will say what is wrong with it."""
+    def entry(run: Run, command: list[str], target: str) -> dict[str, object]:
+        # Without the whole path of the compiler, the scan gives wrong paths for the standard library.
+        words = [shutil.which(command[0]), *(word for word in command[1:] if word != "--")]
+        return {"directory": str(build), "file": str(ROOT / run.file),
+                "arguments": [*words, *run.flags, "-D__clang_analyzer__", "-MD", "-MT", target]}
+
+    entries = [entry(run, command, f"@{i}.{j}") for i, run in enumerate(runs) for j, command in enumerate(run.commands)]
+    with tempfile.NamedTemporaryFile("w", suffix=".json") as listing:
+        json.dump(entries, listing)
+        listing.flush()
+        scanner = [TIDY.with_name("clang-scan-deps"), f"--compilation-database={listing.name}", f"-j={jobs}"]
+        output = subprocess.run(scanner, capture_output=True, text=True).stdout
+    rules = {}
+    for target, words in re.findall(r"(@\d+\.\d+): (.*)", output.replace("\\\n", " ")):
+        names = (re.sub(r"\\([ #])|\$(\$)", r"\1\2", word) for word in re.findall(r"(?:\\ |\S)+", words))
+        rules[target] = {real(os.path.join(build, name)) for name in names}
+    for i, run in enumerate(runs):
+        found = [rules.get(f"@{i}.{j}") for j in range(len(run.commands))]
+        if all(found):
+            run.inputs = set().union(*found)
+            run.inputs.update(*(configurations(os.path.dirname(path)) for path in run.inputs))
+
+
+def fingerprint(run: Run, tool: list[str], new_headers: tuple[str, ...]) -> str:
+    """The header filter counts only by its effect on these inputs, or each new header would outdate the cache."""
+    def portable(text: str) -> str:
+        return text.replace(str(ROOT), "\0")
+
+    words = [[portable(word) for word in part] for part in (run.options, run.flags, *run.commands)]
+    inputs = sorted((portable(path), digest(path), path.endswith(new_headers)) for path in run.inputs)
+    return hashlib.sha256(json.dumps([tool, run.file, words, inputs]).encode()).hexdigest()
+
+
+def passed_before(run: Run) -> bool:
+    with contextlib.suppress(OSError):
+        if run.entry:
+            os.utime(run.entry)
+            return True
+    return False
+
+
+def check(run: Run, build: Path, header_filter: str, begin: int) -> bool:
+    with tempfile.NamedTemporaryFile("r") as included:
+        listing = ["-Xclang", "-sys-header-deps", "-Xclang", "-header-include-file", "-Xclang", included.name]
+        command = [TIDY, "-p", build, f"--header-filter={header_filter}", *run.options,
+                   *(f"--extra-arg={flag}" for flag in run.flags + listing), ROOT / run.file]
+        result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        read = {real(os.path.join(build, name)) for name in included.read().splitlines()}
+    if result.returncode != 0:
+        sys.stdout.write(f"{result.stdout}\nlint: clang-tidy FAILED on {run.file}\n")
+        sys.stdout.flush()
+        return False
+    # The hash describes this run only if the scan missed no file, and nobody has changed one since.
+    with contextlib.suppress(OSError):
+        if run.entry and read <= run.inputs and all(os.stat(path).st_ctime_ns < begin for path in run.inputs):
+            CACHE.mkdir(parents=True, exist_ok=True)
+            run.entry.touch()
+    return True
+
+
+def forget_unused() -> None:
+    for entry in CACHE.glob("*"):
+        with contextlib.suppress(OSError):
+            if entry.stat().st_mtime < time.time() - UNUSED_SECONDS:
+                entry.unlink()
+
+
+def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
+    begin = time.time_ns()
+    database = CompilationDatabase.fromDirectory(str(build))
+    runs = [plan(file, database) for file in files]
+    scan(runs, build, jobs)
+    version = subprocess.check_output([TIDY, "--version"], text=True)
+    tool = [re.sub(r"Host CPU.*", "", version), digest(str(TIDY)), digest(__file__)]
+    new_headers = tuple("/" + header for header in headers)
+    for run in runs:
+        with contextlib.suppress(OSError):
+            run.entry = CACHE / fingerprint(run, tool, new_headers) if run.inputs else None
+    # The longest runs start first. Each header has a run of its own, even if a source includes it: only that shows a
+    # missing include, or a wrong name that the source uses in a macro.
+    due = sorted((run for run in runs if not passed_before(run)), key=lambda run: -len(run.inputs))
+    forget_unused()
+    header_filter = "/(" + ("|".join(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", name) for name in headers) or "/") + ")$"
+    with ThreadPoolExecutor(jobs) as pool:
+        results = list(pool.map(lambda run: check(run, build, header_filter, begin), due))
+    print(f"lint: clang-tidy ran on {len(due)} of {len(runs)} files; the others have passed before")
+    return all(results)
+
+
+if __name__ == "__main__":
+    if "--" not in sys.argv[3:]:
+        sys.exit(__doc__)
+    split = sys.argv.index("--")
+    sys.exit(not main(ROOT / sys.argv[1], int(sys.argv[2]), sys.argv[3:split], sys.argv[split + 1:]))
