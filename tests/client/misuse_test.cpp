@@ -89,8 +89,12 @@ TEST_CASE("a completion that close() runs can ask for the status") {
     DB db = DB::open(test::test_options(dir / "db"), {}).value();
     std::atomic<int> ended = 0;
     const std::jthread caller([&](const std::stop_token& stop) {
-      while (!stop.stop_requested()) {
-        db.barrier([&](const Result<Index>&) { ended += db.status().node_id ? 1 : 0; });
+      for (int begun = 0; !stop.stop_requested();) {
+        // Where a status takes longer than the pause, close() would otherwise wait behind thousands of completions.
+        if (begun - ended < 32) {
+          ++begun;
+          db.barrier([&](const Result<Index>&) { ended += db.status().node_id ? 1 : 0; });
+        }
         std::this_thread::sleep_for(std::chrono::microseconds(100));
       }
     });

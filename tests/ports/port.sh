@@ -10,9 +10,7 @@ unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has 
 ports='debian12 debian13 newest libcxx aarch64 musl'
 
 # The main tests of the library, what depends on the C library or the processor, the program, and the servers.
-quick_tests=(recovery api demo base surroundings float_sums)
-# Under qemu and without optimisation, these take many minutes, and some of their commands miss their deadlines.
-heavy_tests=(members kill client state raft log content cli_usage http redis)
+main_tests=(members kill client state shapes raft log content recovery api demo base surroundings float_sums cli_usage http redis)
 conda_libraries=(meson ninja pkg-config cli11 cpp-expected doctest fmt libboost-headers lmdb msgpack-cxx nlohmann_json
   openssl tomlplusplus xxhash)
 
@@ -127,6 +125,9 @@ register_qemu() {
   local mask='\xff\xff\xff\xff\xff\xff\xff\x00\xff\xff\xff\xff\xff\xff\xff\xff\xfe\xff\xff\xff'
   mount -t binfmt_misc none /mnt || die "aarch64 needs Linux 6.7 or newer, with binfmt_misc"
   printf '%s' ":aarch64:M::$elf:$mask:/usr/bin/qemu-aarch64:" >/mnt/register
+  # A common server processor. The default one also authenticates each return address, which is slow to emulate.
+  export QEMU_CPU=neoverse-n1
+  export UNDER_QEMU=1  # for the test cases that it cannot run
 }
 
 use_conda() {
@@ -152,7 +153,8 @@ inside() {
   case $name in
     aarch64)
       register_qemu
-      configure_debian "$name" --cross-file tests/ports/aarch64.ini
+      # Under emulation, an unoptimised library is too slow for the deadlines of its commands.
+      configure_debian "$name" --cross-file tests/ports/aarch64.ini -Doptimization=g
       ;;
     musl) configure "$name" -Dlua=enabled --cross-file tests/ports/musl.ini ;;
     *) configure_debian "$name" ;;
@@ -181,10 +183,7 @@ for word in "$@"; do
     *) wanted+=("$word") ;;
   esac
 done
-if [ ${#wanted[@]} -eq 0 ]; then
-  wanted=("${quick_tests[@]}")
-  [ "$name" = aarch64 ] || wanted+=("${heavy_tests[@]}")
-fi
+[ ${#wanted[@]} -gt 0 ] || wanted=("${main_tests[@]}")
 mkdir -p build
 case $stage in
   --install) install_packages ;;

@@ -6,6 +6,7 @@
 #include <sys/time.h>
 #include <unistd.h>
 
+#include <chrono>
 #include <initializer_list>
 #include <string>
 #include <string_view>
@@ -20,6 +21,9 @@
 
 namespace flotilla::test {
 
+/// Ends a wait that would never end. It says nothing about speed, so it suffices for the longest script under emulation.
+inline constexpr std::chrono::seconds redis_patience{120};
+
 class RedisClient {
  public:
   explicit RedisClient(const Address& address) : descriptor_(::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0)) {
@@ -28,7 +32,7 @@ class RedisClient {
     to.sin_port = htons(static_cast<std::uint16_t>(std::stoi(address.substr(address.rfind(':') + 1))));
     to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     REQUIRE(::connect(descriptor_, reinterpret_cast<const sockaddr*>(&to), sizeof to) == 0);
-    const timeval limit{.tv_sec = 20, .tv_usec = 0};
+    const timeval limit{.tv_sec = redis_patience.count(), .tv_usec = 0};
     ::setsockopt(descriptor_, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
   }
   RedisClient(RedisClient&& other) noexcept
@@ -168,6 +172,7 @@ class RedisServer {
     options.listen = "127.0.0.1:0";
     options.connections_per_address_max = 4096;
     options.bootstrap = true;
+    options.command_timeout = redis_patience;
     options.log_sink = [](LogLevel, std::string_view) {};
     return options;
   }

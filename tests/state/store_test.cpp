@@ -3,6 +3,7 @@
 #include <doctest/doctest.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <fstream>
 #include <new>
 
@@ -331,7 +332,9 @@ class LittleMemory {
 
 }  // namespace
 
-TEST_CASE("a command that lacks memory on this member only is applied when there is memory again") {
+// qemu-user ignores RLIMIT_DATA, which would limit the emulator too. tests/ports/port.sh sets the variable.
+TEST_CASE("a command that lacks memory on this member only is applied when there is memory again" *
+          doctest::skip(std::getenv("UNDER_QEMU") != nullptr)) {
   bool is_short = true;
   Rig rig;
   rig.set_body([&](WriteTxn& txn) -> Result<Bytes> {
