@@ -19,6 +19,8 @@ install -D -m 644 -t $tree/usr/lib/python3/dist-packages/flotilla "$source"/lib/
 find $tree/usr/lib -type f -name '*.so.*' -exec chmod 644 {} +
 install -D -m 644 "$source/LICENSE" $tree/usr/share/doc/flotilla/copyright
 gzip -9n <"$source/CHANGELOG.md" >$tree/usr/share/doc/flotilla/NEWS.gz
+# The help and the messages name these pages by their paths in the repository. Uncompressed, their links to each other work.
+(cd "$source" && find SECURITY.md docs -path docs/site -prune -o -type f -exec install -D -m 644 {} "$work/$tree/usr/share/doc/flotilla/{}" \;)
 "$source/packaging/manual.py" $tree/usr/bin/flotilla | gzip -9n | install -D -m 644 /dev/stdin $tree/usr/share/man/man1/flotilla.1.gz
 install -D -m 644 -t $tree/usr/lib/systemd/system "$source/packaging/systemd/flotilla.service"
 install -D -m 644 "$source/packaging/systemd/sysusers.conf" $tree/usr/lib/sysusers.d/flotilla.conf

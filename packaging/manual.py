@@ -8,6 +8,15 @@ from collections.abc import Iterator
 # An indented name and its description. The description may go on in lines that are indented further.
 ENTRY = re.compile(r"(?m)^  (\S.*?)  +(\S.*(?:\n {3,}\S.*)*)$")
 ESCAPES = {"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"': r"\(dq"}
+ENVIRONMENT = {
+    "FLOTILLA": "The addresses of members, with commas between them, if -c is not given.",
+    "FLOTILLA_CLUSTER_ID": "The only cluster to connect to or to accept a backup of, if --cluster-id is not given.",
+    "FLOTILLA_SECRET": "The file with the secret of the cluster, if --secret is not given.",
+    "FLOTILLA_CERTIFICATE": "The file with a certificate to use instead of a secret, if --certificate is not given.",
+    "FLOTILLA_KEY": "The file with the private key of that certificate, if --key is not given.",
+    "FLOTILLA_AUTHORITY": "The file with the authority of the cluster, if --authority is not given.",
+    "TMPDIR": "Where explain keeps its temporary copy of the data. Default: /tmp.",
+}
 
 
 def ask(*words: str) -> str:
@@ -58,9 +67,15 @@ def page() -> Iterator[str]:
         yield f".SS {escaped(usage)}\n{escaped(summary[0].upper() + summary[1:])}."
         for paragraph in details:
             yield from roff(paragraph)
+    yield ".SH ENVIRONMENT"
+    yield escaped("A FLOTILLA variable is the default of an option. serve ignores them all.")
+    for variable, meaning in ENVIRONMENT.items():
+        yield f".TP\n.B {variable}\n{escaped(meaning)}"
     yield ".SH FILES"
     yield ".TP\n.I /etc/flotilla/flotilla.toml\nThe options of the member that\n.B flotilla.service\nruns."
     yield ".TP\n.I /var/lib/flotilla/member\nIts data directory."
+    yield ".TP\n.I /usr/share/doc/flotilla/docs\nThe pages that this manual and the messages of the program name as"
+    yield ".IR docs/NAME.md ."
 
 
 if __name__ == "__main__":

@@ -38,6 +38,13 @@ for verb in '' $verbs; do
   help=$("$flotilla" ${verb:+"$verb"} --help | sed '1,/^Usage: /d' | words)
   [[ -n $help && $manual == *"$help"* ]] || { echo "the manual page differs from: flotilla $verb --help" && false; }
 done
+# It explains each variable that the help names, and each page that the program names is installed.
+environment=$(man flotilla | sed -n '/^ENVIRONMENT$/,/^FILES$/p')
+variables=$(grep -oE '\b(FLOTILLA(_[A-Z_]+)?|TMPDIR)\b' <<<"$manual")
+for variable in $variables; do grep -qE "^ +$variable( |$)" <<<"$environment"; done
+[[ $manual == *' /usr/share/doc/flotilla/docs '* ]]
+pages=$(grep -aoE 'docs/[a-z]+\.md|SECURITY\.md' "$flotilla")
+for page in $pages; do [ -s "$root/usr/share/doc/flotilla/$page" ]; done
 
 sed -E "s#([= ])/(usr|var|etc)/#\1$root/\2/#g" "$unit" >flotilla.service
 # An unknown setting is only a warning.
