@@ -20,7 +20,6 @@ foreach name, parts : {
   ladder += {name: executable(name, parts[0], dependencies: [flotilla_dep, parts[1]], cpp_args: '-O0')}
   ladder_programs += ladder[name]
 endforeach
-alias_target('ladder', ladder_programs)
 
 # docs/start.md uses this to compile a reader's first program.
 configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
@@ -32,4 +31,6 @@ configure_file(input: 'flotilla.pc.in', output: 'flotilla.pc', configuration: {
 })
 
 subdir('catalog')
+subdir('tpcc')
 subdir('bench')
+alias_target('ladder', ladder_programs + tpcc_program)

@@ -3,6 +3,8 @@ bench_checkpoints = executable('checkpoints', 'checkpoints.cpp', dependencies: s
 executable('distance', 'distance.cpp', dependencies: standard_dep)
 executable('timers', 'timers.cpp', dependencies: standard_dep)
 executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
+executable('index', 'index.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])
+subdir('tpcc')
 
 # Workers of compare.py, which run the same workloads on Flotilla and other databases.
 workload = static_library('workload', 'workload.cpp', dependencies: fmt_dep)

@@ -17,3 +17,9 @@ snippet_program = executable('snippets', snippet_source, dependencies: [standard
 test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')
 test('asio', find_program('asio.py'), args: [ladder['chat'], ladder['web']], suite: 'release')
 test('demo', catalog_demo, suite: 'process', timeout: 120, is_parallel: false, priority: -1)
+tpcc_test = executable('test_tpcc', 'tpcc_test.cpp', 'tpcc_upgrade_test.cpp', 'tpcc_process_test.cpp', cpp_args: '-O0',
+  dependencies: [tpcc_dep, catalog_dep, flotilla_testing_dep, test_dep])
+test('tpcc', tpcc_test, args: '-tse=tpcc.processes', suite: 'unit', timeout: 120)
+test('tpcc_processes', tpcc_test, args: '-ts=tpcc.processes', env: {'TPCC_PROGRAM': tpcc_program.full_path()},
+  depends: tpcc_program, suite: 'process', timeout: 120)
+test('tpcc_lines', find_program('tpcc_lines.sh'), suite: 'style')

@@ -1,0 +1,25 @@
+// A loaded database on which the workload of examples/tpcc runs. All functions throw their errors.
+#pragma once
+
+#include <filesystem>
+#include <memory>
+
+#include "tpcc/workload.hpp"
+
+namespace tpcc {
+
+class Contender {
+ public:
+  virtual ~Contender() = default;
+
+  virtual Tally run(Random& random, int in_flight, const GoesOn& goes_on) = 0;
+  /// Writes what is only in the log into the database file.
+  virtual void checkpoint() = 0;
+  virtual bool is_consistent() = 0;
+};
+
+std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Scale& scale);
+std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale);
+std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale);
+
+}  // namespace tpcc
