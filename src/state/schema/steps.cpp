@@ -92,8 +92,7 @@ StoredTable stored_table(std::string_view name) {
   return known == nullptr ? StoredTable() : known->stored;
 }
 
-void work(WriteTxn& txn, StoredTable table, const Pace& pace) {
-  if (table.step) run_piece(txn, running_program(), pace.table, table, pace.rows);
+void store_and_schedule(WriteTxn& txn, StoredTable table, const Pace& pace) {
   if (table.step) {
     const bool waits = is_busy(pace) && table.step->phase != RunningStep::Phase::complete;
     const bool removes = only_removes(table.step->kind) || table.step->phase != RunningStep::Phase::working;
@@ -222,7 +221,10 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request) {
   if (table.step) table.step->begun_by = index;
   Pace pace{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
   pace.rows = rows_in(pace, 0);
-  work(txn, std::move(table), pace);
+  // Only a timer ends a complete step: the leader may have appended this entry before it applied the last piece.
+  if (table.step && table.step->phase != RunningStep::Phase::complete)
+    run_piece(txn, running_program(), pace.table, table, pace.rows);
+  store_and_schedule(txn, std::move(table), pace);
   return Bytes();
 }
 
@@ -235,7 +237,8 @@ Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
   StoredTable table = stored_table(pace.table);
   if (!table.step || table.step->begun_by != pace.begun_by) return Bytes();
   advance(pace, txn);
-  work(txn, std::move(table), pace);
+  run_piece(txn, running_program(), pace.table, table, pace.rows);
+  store_and_schedule(txn, std::move(table), pace);
   return Bytes();
 }
 
