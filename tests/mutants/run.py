@@ -134,7 +134,8 @@ def checks(seeds):
         Check("network", "tests/client/test_network", times=2),
         Check("api", "tests/process/test_api", times=2),
         Check("core_sim", "tests/sim/core/core_sim", [("--seeds", str(50 * seeds))]),
-        Check("member_sim", "tests/sim/member/member_sim", member_seeds),
+        Check("member_sim", "tests/sim/member/member_sim", [(*some, "--steps", "no") for some in member_seeds]),
+        Check("steps_sim", "tests/sim/member/member_sim", [(*some, "--steps", "yes") for some in member_seeds]),
         Check("crash", "tests/crash/crash", [("--images", "3000", "--until-wrong")]),
     ]
 
@@ -342,7 +343,7 @@ def reason(check, code, output):
         run = re.search(r"^seeds (\d+)", output, re.M)
         if said and run:
             return f"after {run[1]} seeds: {said[2]}"
-    if check.name == "member_sim":
+    if check.name in ("member_sim", "steps_sim"):
         said = sorted((int(seed), what) for seed, what in re.findall(r"seed (\d+) FAILED: (.*)", output))
         if said:
             return f"after {said[0][0]} seeds: {said[0][1]}"

@@ -31,6 +31,7 @@ struct Arguments {
   std::optional<FamilySet> families;
   std::optional<flotilla::Duration> until;
   std::optional<Family> planted;
+  std::optional<bool> steps;
   bool shrink = true;
   bool verbose = false;
 
@@ -40,6 +41,7 @@ struct Arguments {
     plan.families = families.value_or(plan.families);
     plan.until = until.value_or(plan.until);
     plan.planted = planted;
+    plan.steps = steps.value_or(plan.steps);
     return plan;
   }
 };
@@ -67,6 +69,9 @@ bool take(const std::string& name, const std::string& value, Arguments& argument
   } else if (name == "--families") {
     arguments.families = families_of(value);
     return arguments.families.has_value();
+  } else if (name == "--steps") {
+    arguments.steps = value == "yes";
+    return value == "yes" || value == "no";
   } else if (name == "--planted") {
     arguments.planted = family_of(value);
     return arguments.planted.has_value();
@@ -190,16 +195,18 @@ int main(int count, char** values) {
   flotilla::set_assert_handler(throw_broken);
   Arguments arguments;
   if (!parse(count, values, arguments)) {
-    fmt::print(stderr,
-               "usage: member_sim [--seeds N] [--from SEED] [--members N] [--families a,b,c|none] [--until 12.5s]\n"
-               "                  [--no-shrink] [--verbose]\n"
-               "  --seeds N       number of seeds to run (50)\n"
-               "  --from SEED     first seed (1)\n"
-               "  --members N     members at the start; each seed chooses from 2 to 5 if this is not given\n"
-               "  --families ...  kinds of faults; each seed chooses if this is not given\n"
-               "  --until TIME    simulated time after which clients and faults end (60s)\n"
-               "  --no-shrink     does not look for a smaller run that fails in the same way\n"
-               "  --verbose       prints the log lines of all members\n");
+    fmt::print(
+        stderr,
+        "usage: member_sim [--seeds N] [--from SEED] [--members N] [--families a,b,c|none] [--until 12.5s]\n"
+        "                  [--steps yes|no] [--no-shrink] [--verbose]\n"
+        "  --seeds N       number of seeds to run (50)\n"
+        "  --from SEED     first seed (1)\n"
+        "  --members N     members at the start; each seed chooses from 2 to 5 if this is not given\n"
+        "  --families ...  kinds of faults; each seed chooses if this is not given\n"
+        "  --until TIME    simulated time after which clients and faults end (60s)\n"
+        "  --steps yes|no  declared tables, with upgrades and migrations; even seeds have them if this is not given\n"
+        "  --no-shrink     does not look for a smaller run that fails in the same way\n"
+        "  --verbose       prints the log lines of all members\n");
     return 2;
   }
   return Runs(arguments).run_all();

@@ -33,6 +33,7 @@ Plan draw_plan(std::uint64_t seed) {
   testing::SimScheduler chance(seed * 2 + 1);
   Plan plan;
   plan.seed = seed;
+  plan.steps = seed % 2 == 0;
   constexpr std::array<std::size_t, 10> sizes = {2, 3, 3, 3, 3, 4, 4, 5, 5, 5};
   plan.members = sizes[chance.below(sizes.size())];
   for (std::size_t i = 0; i < position(Family::program); ++i) plan.families[i] = chance.chance(0.67);
@@ -71,6 +72,7 @@ std::string command_of(const Plan& plan) {
   std::string command =
       fmt::format("./dev sim --seeds 1 --from {} --members {} --families {} --until {}s --no-shrink", plan.seed,
                   plan.members, list.empty() ? "none" : list, std::chrono::duration<double>(plan.until).count());
+  if (plan.steps != draw_plan(plan.seed).steps) command += plan.steps ? " --steps yes" : " --steps no";
   if (plan.planted) command += fmt::format(" --planted {}", to_string(*plan.planted));
   return command;
 }

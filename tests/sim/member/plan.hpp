@@ -64,6 +64,7 @@ struct Plan {
   Duration until = std::chrono::seconds(60);  ///< clients and faults end this long after the cluster was formed
   /// Tests the shrinking of failures: the run fails when this family strikes for the second time.
   std::optional<Family> planted;
+  bool steps = false;  ///< the members have declared tables, and migrate them; see Rollout
 
   friend bool operator==(const Plan&, const Plan&) = default;
 };

@@ -25,6 +25,38 @@ std::string line_of(std::string_view name, const std::vector<Counts>& seeds, con
                      at(0.5), at(0.9), at(1));
 }
 
+/// The lines for the seeds with steps.
+std::string text_of_steps(std::vector<Counts> seeds) {
+  std::erase_if(seeds, [](const Counts& counts) { return !counts.steps; });
+  if (seeds.empty()) return {};
+  std::string text = fmt::format("  in the {} seeds with steps:\n", seeds.size());
+  const auto line = [&](std::string_view name, auto field) {
+    text += line_of(name, seeds,
+                    [field](const Counts& counts) { return static_cast<double>(counts.steps.value().*field); });
+  };
+  line("edits", &StepCounts::edits);
+  line("  during a step", &StepCounts::edits_in_steps);
+  line("  refused duplicates", &StepCounts::duplicates);
+  line("  in version 2", &StepCounts::second_versions);
+  line("  version 2 demanded", &StepCounts::demanded);
+  line("begun: record", &StepCounts::records);
+  line("begun: layout", &StepCounts::layouts);
+  line("begun: index", &StepCounts::indexes);
+  line("  again, after failing", &StepCounts::retries);
+  line("begun: drop index", &StepCounts::index_drops);
+  line("begun: drop table", &StepCounts::table_drops);
+  line("refused as too early", &StepCounts::early);
+  line("faults in a step", &StepCounts::faults);
+  line("elections in a step", &StepCounts::elections);
+  line("snapshots in a step", &StepCounts::installs);
+  line("upgrades", &StepCounts::upgrades);
+  line("rollbacks", &StepCounts::rollbacks);
+  line("too old: no start", &StepCounts::refused_starts);
+  line("too old: stopped", &StepCounts::stops);
+  line("compared with model", &StepCounts::comparisons);
+  return text;
+}
+
 }  // namespace
 
 std::string Report::text() const {
@@ -53,7 +85,7 @@ std::string Report::text() const {
     text += line_of(fmt::format("fault {}", to_string(static_cast<Family>(i))), seeds_,
                     [i](const Counts& counts) { return static_cast<double>(counts.faults[i]); });
   }
-  return text;
+  return text + text_of_steps(seeds_);
 }
 
 std::string Report::missing() const {

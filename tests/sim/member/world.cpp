@@ -49,6 +49,7 @@ World::World(Plan plan, const std::filesystem::path& directory, bool verbose)
   trailing_ = below(3) == 0 ? 100000 : below(40);
   checkpoint_interval_ = 20ms * (1 << below(10));
 
+  if (plan_.steps) rollout_ = std::make_unique<Rollout>(plan_.seed, scheduler_, members_, history_);
   for (std::size_t i = 0; i < plan_.members; ++i)
     add_member(i == 0, i == 0 ? std::vector<Address>{} : addresses(nullptr));
   if (has(Family::stall) && plan_.members > 2) unasked_ = members_.back().get();
@@ -65,13 +66,16 @@ std::string World::run() {
     for (std::size_t i = 0; i < clients; ++i) client(i);
     if (!sudden_.empty()) later(between(0ms, 2s), [this] { fault(); });
     later(2s, [this] { tend_members(); });
+    if (rollout_) roll_out();
     if (has(Family::set_back)) later(between(0s, 20s), [this] { take_image(); });
     const Duration end = formed_ + plan_.until;
     while (!history_.first_broken() && scheduler_.now() < end && scheduler_.step()) watch();
     if (!history_.first_broken()) heal();
     if (!history_.first_broken()) check_end();
     if (!history_.first_broken()) history_.check();
-    if (!history_.first_broken() && plan_ == draw_plan(plan_.seed)) check_effort();
+    Plan drawn = draw_plan(plan_.seed);
+    drawn.steps = plan_.steps;
+    if (!history_.first_broken() && plan_ == drawn) check_effort();
   } catch (const std::exception& thrown) {  // an assertion in the code under test failed
     broken(thrown.what());
   }
@@ -85,11 +89,13 @@ std::string World::run() {
 /// Fails if too little happened in this seed to prove anything.
 void World::check_effort() {
   const std::uint64_t faults = std::accumulate(counts_.faults.begin(), counts_.faults.end(), std::uint64_t{0});
-  if (history_.operations() < commands_min) broken(fmt::format("only {} commands were issued", history_.operations()));
+  const std::uint64_t commands = history_.operations() + (rollout_ ? rollout_->counts().edits : 0);
+  if (commands < commands_min) broken(fmt::format("only {} commands were issued", commands));
   if (faults < faults_min) broken(fmt::format("only {} faults struck", faults));
 }
 
 void World::fired(Family family) {
+  if (rollout_) rollout_->fault_struck();
   if (++counts_.faults[position(family)] == 2 && family == plan_.planted) broken("planted");
 }
 
@@ -105,6 +111,7 @@ void World::count() {
   counts_.truncations = oracle_.truncations();
   counts_.configurations = oracle_.configurations();
   counts_.simulated = scheduler_.now();
+  if (rollout_) counts_.steps = rollout_->counts();
   for (const auto& member : members_) {
     counts_.starts += member->starts();
     counts_.installs += member->snapshots_installed();
@@ -136,7 +143,9 @@ void World::client(std::size_t number) {
   if (healing_) return;
   SimMember& drawn = any();
   SimMember& member = &drawn == unasked_ ? *members_.front() : drawn;
-  if (member.running()) {
+  if (member.running() && rollout_ && rollout_->takes_turn()) {
+    rollout_->client(member);
+  } else if (member.running()) {
     const std::string key = fmt::format("list {}", below(keys));
     const std::uint64_t kind = below(20);
     const auto open = history_.open_requests();
@@ -196,6 +205,7 @@ void World::watch() {
   for (const auto& member : members_) {
     if (!member->running()) continue;
     const Status status = member->status();
+    if (rollout_) rollout_->look(*member, status);
     if (status.fault) watch_fault(*member, *status.fault);
     if (status.applied_index > status.commit_index && status.commit_index) {
       broken(fmt::format("{} applied {} but committed only {}", member->host(), status.applied_index.value,
@@ -229,6 +239,8 @@ std::string World::describe() const {
                         status.leader ? status.leader->address : "none", status.commit_index.value,
                         status.applied_index.value, status.last_index.value, status.stable_index.value,
                         member->pending_calls(), lines);
+    for (const Status::Step& step : status.steps)
+      text += fmt::format("\n      {}: {}, {} rows", step.description(), to_string(step.state), step.rows_done);
   }
   return text + history_.describe_last(members_.size());
 }
@@ -253,6 +265,7 @@ void World::check_end() {
   run_until_healed("a member does not become ready", [this] {
     return std::ranges::all_of(members_, [](const auto& member) { return member->status().not_ready.empty(); });
   });
+  if (rollout_) finish_steps();
   if (has(Family::placement)) check_placement();
   // Every member can write again.
   const std::size_t before = history_.succeeded();

@@ -15,6 +15,7 @@
 #include "member.hpp"
 #include "oracle.hpp"
 #include "plan.hpp"
+#include "rollout.hpp"
 #include "wiretap.hpp"
 
 namespace flotilla::sim {
@@ -36,6 +37,7 @@ struct Counts {
   std::uint64_t compactions = 0;
   Duration simulated{};
   std::array<std::uint64_t, families> faults{};
+  std::optional<StepCounts> steps;
 };
 
 class World {
@@ -96,6 +98,10 @@ class World {
   bool may_be_removed(const SimMember& member) const;
   void leave(SimMember& member);
 
+  // world_steps.cpp
+  void roll_out();
+  void finish_steps();
+
   // world_faults.cpp
   void fault();
   bool strike(Family family, SimMember& member);
@@ -127,6 +133,7 @@ class World {
   History history_;
   Oracle oracle_;
   Wiretap wiretap_;
+  std::unique_ptr<Rollout> rollout_;  ///< only with Plan::steps; the commands of the members refer to it
   std::vector<std::unique_ptr<SimMember>> members_;
   std::unique_ptr<testing::Machine> stray_;
   ClusterId cluster_id_;

@@ -1,0 +1,47 @@
+// The part of the simulated cluster in a Rollout: it restarts the members, and waits for the steps at the end.
+#include <algorithm>
+
+#include "world.hpp"
+
+namespace flotilla::sim {
+
+using namespace std::chrono_literals;
+
+void World::roll_out() {
+  if (healing_) return;
+  SimMember* const member = calm_ ? nullptr : rollout_->operate();
+  // A member in trouble gets its program when that is over.
+  if (member != nullptr && member->running() && !troubles_[member].family && !troubles_[member].set_back) {
+    if (verbose_) note("gets another program", *member);
+    if (scheduler_.chance(0.5)) {
+      member->close([this, member] { up_later(*member, 300ms); });
+    } else {
+      member->kill();
+      up_later(*member, 300ms);
+    }
+  }
+  later(rollout_->pause(), [this] { roll_out(); });
+}
+
+void World::finish_steps() {
+  const auto none_has = [this](auto is_open) {
+    return std::ranges::none_of(members_, [&](const auto& member) {
+      return !member->running() || std::ranges::any_of(member->status().steps, is_open);
+    });
+  };
+  run_until_healed("a step that has begun does not end", [&] {
+    return none_has([](const Status::Step& step) { return step.state == Status::Step::State::running; });
+  });
+  Duration next = scheduler_.now();
+  const auto migrates = [&] {
+    if (scheduler_.now() < next) return false;
+    next = scheduler_.now() + 500ms;
+    if (SimMember& member = any(); member.running()) rollout_->migrate(member);
+    return none_has([](const Status::Step&) { return true; }) && rollout_->is_filled();
+  };
+  run_until_healed("the migration does not end", migrates, 120s);
+  if (history_.first_broken()) return;
+  for (const auto& member : members_) rollout_->check_end(*member);
+}
+
+}  // namespace flotilla::sim
