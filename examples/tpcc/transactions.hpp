@@ -30,7 +30,7 @@ CustomerKey find_customer(Reader txn, const Who& who) {
   if (const Id* const c = std::get_if<Id>(&who.number_or_last_name)) return {who.w, who.d, *c};
   const auto& last = std::get<std::string>(who.number_or_last_name);
   std::vector<Id> found;
-  for (const auto& [key, row] : Schema::customers(txn).by(Schema::by_name, who.w, who.d, last)) found.push_back(key.c);
+  for (const auto& key : Schema::customers(txn).by(Schema::by_name, who.w, who.d, last).keys()) found.push_back(key.c);
   return {who.w, who.d, found.empty() ? 0 : found[(found.size() - 1) / 2]};  // no customer has the number 0
 }
 

@@ -99,6 +99,13 @@ struct Ranges {
   static std::size_t count(Range range);
 };
 
+/// Gives only the keys of the rows of another source.
+template <class Source>
+struct OnlyKeys : Source {
+  using Row = typename Source::Row::first_type;
+  Row row_of(const KeyValue& pair) const { return Source::key_of(pair); }
+};
+
 /// Some rows of a table, in the order of its keys or of an index. It is an input range of the standard library, whose
 /// elements are pairs of a key and a row. They are copies. Each function leaves the selection as it is. It can be used until
 /// its transaction ends, and a loop over it may write to the table; see Range.
@@ -142,6 +149,10 @@ class Selection {
     Selection selection = copy();
     Ranges::reverse(selection.range_);
     return selection;
+  }
+  /// Only the keys of these rows. A selection by an index then reads no row.
+  [[nodiscard]] Selection<OnlyKeys<Source>> keys() const {
+    return Selection<OnlyKeys<Source>>(Ranges::copy(range_), OnlyKeys<Source>{source_});
   }
   /// These four compare the first parts of each key with their arguments, and keep the rows for which the parts are >=, >,
   /// < or <=. In a selection by an index, they compare the key of the index.

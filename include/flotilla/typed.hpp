@@ -161,11 +161,16 @@ Bytes encode_row_value(const V& value) {
   }
 }
 
+template <class K>
+K decode_row_key(std::string_view bytes) {
+  auto key = K();
+  if (!decode_key(bytes, key)) throw std::runtime_error("a key of the table is not of the type that was declared");
+  return key;
+}
+
 template <class K, class V>
 std::pair<K, V> decode_row(const KeyValue& row) {
-  auto key = K();
-  if (!decode_key(row.first, key)) throw std::runtime_error("a key of the table is not of the type that was declared");
-  return {std::move(key), decode_row_value<V>(row.second)};
+  return {decode_row_key<K>(row.first), decode_row_value<V>(row.second)};
 }
 
 /// The rows of a TableOf, for a Selection.
@@ -179,6 +184,7 @@ struct PlainRows {
 
   std::string_view table_name() const { return name; }
   static std::pair<K, V> row_of(const KeyValue& pair) { return decode_row<K, V>(pair); }
+  static K key_of(const KeyValue& pair) { return decode_row_key<K>(pair.first); }
   template <class... Parts>
   static KeyStart start_of(const Parts&... parts) {
     return key_start<K, false>(parts...);

@@ -1,10 +1,10 @@
 # Tables with a stored schema: flotilla/model.hpp.
 model_tests = {
   'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp'],
-  'schema': ['fit_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
+  'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
 }
 foreach name, sources : model_tests
-  test(name, executable('test_' + name, sources, override_options: as_one, dependencies: [flotilla_testing_dep, state_dep, test_dep]), suite: 'unit', timeout: 120)
+  test(name, executable('test_' + name, sources, override_options: as_one, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)
 endforeach
 test('model_calls', executable('test_model_calls', 'calls_test.cpp', dependencies: [flotilla_dep, test_dep]),
   suite: ['unit', 'threads'], timeout: 120)

@@ -248,6 +248,18 @@ TEST_CASE("a table is dropped in pieces, with its indexes, and its name can be u
   CHECK(db.txn().tables() == std::vector<std::string>{"users"});
 }
 
+TEST_CASE("while a step needs the functions of a table, its name alone does not drop it") {
+  Alone db(400, program_1());
+  db.begin_step(0);
+  REQUIRE(db.run_until([&] { return db.status(0).steps.size() == 1; }));
+  begin_slowly(db);
+  CHECK_SAYS(restart(db, 0, Commands().add(model::dropped("users"))), "needs the table's declaration");
+  db.set_program(0, Commands().add(model::dropped(users_1)));
+  REQUIRE_OK(db.start(0));
+  REQUIRE_OK(db.migrate(0));
+  CHECK(db.txn().tables().empty());
+}
+
 TEST_CASE("a table without a declaration is dropped by its name") {
   Commands raw = program_0();
   raw.add("tag",

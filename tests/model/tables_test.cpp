@@ -65,6 +65,8 @@ TEST_CASE("each kind of index finds its rows, in its order") {
   CHECK(keys_of(users(txn).by(by_city).above("Osl").below("Oslo", 101)) == Ids{3, 2});
   CHECK(users(txn).by(by_city, "Oslo").last().value().second.email == "ann@x");
   CHECK(users(txn).by(by_city, "Lima").empty());
+  CHECK(users(txn).by(by_city).keys().from("Oslo").page(9).rows == Ids{3, 2, 1, 5});
+  CHECK(users(txn).by(by_email).keys().last() == 4);
   CHECK(std::ranges::count_if(users(txn).all(), [](const auto& row) { return row.second.age == 45; }) == 2);
   CHECK(age_of(txn, 2) == 45);
   REQUIRE_OK(town.scratch().run_again());
@@ -187,6 +189,7 @@ TEST_CASE("a TableOf has the same selections") {
   const ReadTxn txn = bench.read();
   const auto rows = plain(txn).prefix(0x7fffffff);
   CHECK(rows.count() == 3);
+  CHECK(std::get<1>(rows.keys().first().value()) == "a");
   CHECK(std::get<1>(rows.last().value().first) == "b");
   CHECK(rows.through(0x7fffffff, "a").count() == 1);
   CHECK(rows.starting_with(0x7fffffff, "a").count() == 2);

@@ -45,6 +45,7 @@ class OpenTable {
   Table index(std::string_view name) const;
   /// Returns the row to which a pair of an index points.
   KeyValue row_of_entry(const KeyValue& entry, bool is_unique) const;
+  static std::string_view key_of_entry(const KeyValue& entry, bool is_unique);
 
   // ---- only in a command
 

@@ -32,6 +32,10 @@ struct DeclaredSource {
     if constexpr (is_index) pair = open.row_of_entry(pair, Index::is_unique);
     return {declared->read_key(pair.first, open.is_recorded()), declared->read_row(pair.first, pair.second)};
   }
+  typename Declared::Key key_of(KeyValue pair) const {
+    if constexpr (is_index) pair.first = OpenTable::key_of_entry(pair, Index::is_unique);
+    return declared->read_key(pair.first, open.is_recorded());
+  }
   template <class... Parts>
   KeyStart start_of(const Parts&... parts) const {
     KeyStart start = key_start<Key, is_index>(parts...);

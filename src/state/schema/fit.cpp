@@ -166,7 +166,14 @@ Problem misfit_of(const detail::TableDeclaration& table, const StoredTable& stor
 Problem misfit_of(const detail::Declarations& program, std::string_view name, const StoredTable& stored) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
   const detail::TableDeclaration* const table = find_table(program, name);
-  if (table != nullptr) return table->formats.empty() ? std::nullopt : misfit_of(*table, stored);
+  if (table != nullptr && !table->formats.empty()) return misfit_of(*table, stored);
+  if (table != nullptr) {
+    if (!stored.step || (stored.step->kind != StepKind::layout && stored.step->kind != StepKind::index))
+      return std::nullopt;
+    return fmt::format(
+        "a step of {} runs, and needs the table's declaration. Pass that to model::dropped() instead of the name",
+        name);
+  }
   return fmt::format(
       "it has the table {}, which this program does not register. Pass its declaration to Commands::add(). To "
       "remove a table, register it as model::dropped() and migrate",

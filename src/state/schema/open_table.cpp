@@ -94,8 +94,12 @@ Table OpenTable::index(std::string_view name) const {
   return TableAccess::beside(rows_, known_->index_tables[known_->stored.index(name) - known_->stored.indexes.data()]);
 }
 
+std::string_view OpenTable::key_of_entry(const KeyValue& entry, bool is_unique) {
+  return state::row_key_of_entry(is_unique, entry.first, entry.second);
+}
+
 KeyValue OpenTable::row_of_entry(const KeyValue& entry, bool is_unique) const {
-  const std::string_view key = state::row_key_of_entry(is_unique, entry.first, entry.second);
+  const std::string_view key = key_of_entry(entry, is_unique);
   if (const auto row = rows_.get(key)) return {key, *row};
   throw std::runtime_error(fmt::format("an index of {} has the row {}, but the table does not", name_,
                                        state::key_text(known().stored.key_type, key)));
