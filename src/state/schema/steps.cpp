@@ -291,6 +291,17 @@ Result<std::vector<std::string>> complete_step_call(const detail::Declarations& 
   return std::vector<std::string>{std::string(begin_word), fingerprint_of(program), encode_value(request)};
 }
 
+std::optional<std::string> step_entry_text(std::string_view command, std::span<const std::string_view> args) {
+  if (!is_schema_command(command)) return std::nullopt;
+  if (StepRequest request; program_of_step(args) && decode_value(args[2], request)) {
+    return fmt::format("begin to {}, at {} rows per second",
+                       Status::Step{request.kind, request.table, request.name}.description(), request.rows_per_second);
+  }
+  Pace pace;
+  if (args.size() != 2 || args[0] != piece_word || !decode_value(args[1], pace)) return std::nullopt;
+  return fmt::format("continue the step of {} that entry {} has begun", pace.table, pace.begun_by);
+}
+
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args) {
   return args.size() == 3 && args[0] == begin_word ? std::optional(args[1]) : std::nullopt;
 }

@@ -30,4 +30,7 @@ Result<std::vector<std::string>> complete_step_call(const detail::Declarations& 
 /// If these arguments of an entry begin a step, returns the fingerprint of the program that has made them.
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args);
 
+/// Says in words what an entry does that begins or continues a step; nullopt for any other entry.
+std::optional<std::string> step_entry_text(std::string_view command, std::span<const std::string_view> args);
+
 }  // namespace flotilla::state
