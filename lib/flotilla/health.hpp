@@ -70,6 +70,9 @@ struct Health {
   /// Addresses that were asked and are not in the configuration, where another cluster or a copy of a member answers.
   std::vector<Address> outsiders;
   std::vector<Problem> problems;  ///< the worst first
+  /// The steps of the stored schema that are not done, as the leader reports them. A failed one is also among the problems.
+  std::vector<Status::Step> steps = {};
+  std::vector<Problem> notes = {};  ///< what does not affect `condition`: steps that run or are pending
 };
 
 /// Judges what the members have said. Ask all members of the cluster at about the same time.

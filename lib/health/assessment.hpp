@@ -63,5 +63,7 @@ using Problems = std::vector<Problem>;
 
 /// Appends what the rules for single members find, and those for unlisted addresses.
 void add_member_problems(const Assessment& facts, Problems& problems);
+/// Appends the failed steps to `problems`, and returns notes about the others.
+Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems);
 
 }  // namespace flotilla::symptoms

@@ -243,6 +243,8 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   for (const ClusterRule rule : cluster_warning_rules) add(rule(facts));
   add_member_problems(facts, problems);
   Health health = std::move(facts.health);
+  health.steps = best.steps;
+  health.notes = judge_steps(best.steps, problems);
   health.condition = !facts.available   ? Condition::unavailable
                      : problems.empty() ? Condition::healthy
                                         : Condition::degraded;

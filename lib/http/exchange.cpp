@@ -8,6 +8,7 @@
 
 #include "flotilla/cause.hpp"
 #include "flotilla/long_jobs.hpp"
+#include "flotilla/model/errors.hpp"
 
 namespace flotilla::http {
 
@@ -35,8 +36,10 @@ beast::status status_of(const Error& error) {
 }
 
 Reply make_reply(const Error& error) {
-  Reply reply =
-      make_reply(status_of(error), "application/json", fmt::format("{{\"error\":{}}}\n", json(error.message())));
+  const auto parts = detail::parts_of_error(error);
+  const std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
+  Reply reply = make_reply(status_of(error), "application/json",
+                           fmt::format("{{\"error\":{}{}}}\n", json(error.message()), typed));
   reply.set("Flotilla-Error", std::string(to_string(static_cast<Errc>(error.code().value()))));
   return reply;
 }

@@ -71,6 +71,14 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             static_cast<std::uint64_t>(status.command_running / std::chrono::seconds(1)));
   out.gauge("flotilla_log_waiting_seconds", "For how long the oldest unfinished write to the log has been waiting.",
             static_cast<std::uint64_t>(status.log_waiting / std::chrono::seconds(1)));
+  const auto steps = [&](Status::Step::State state) {
+    return std::ranges::count(status.steps, state, &Status::Step::state);
+  };
+  out.gauge("flotilla_steps_pending", "Steps of the stored schema that have not begun.",
+            steps(Status::Step::State::pending));
+  out.gauge("flotilla_steps_running", "Steps of the stored schema that run.", steps(Status::Step::State::running));
+  out.gauge("flotilla_steps_failed", "Steps of the stored schema that have failed.",
+            steps(Status::Step::State::failed));
   out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
   out.gauge("flotilla_term", "The term of this member.", status.term.value);
   out.gauge("flotilla_commit_index", "Newest log entry that is known to be committed.", status.commit_index.value);

@@ -64,12 +64,17 @@ std::string verdict(const Health& health, std::uint64_t entries) {
     }
     next = health.problems.front().next;
     command = take_command(next);
+  } else if (!health.notes.empty()) {
+    next = health.notes.front().what + " " + health.notes.front().next;
+    command = take_command(next);
   } else if (health.members.size() == 1) {
     sentence = "There is one member, so there is no second copy.";
     next = "To survive the loss of a machine, start two more members:";
     command = fmt::format("flotilla serve DIR --listen HOST:PORT --join {}", health.members.front().info.address);
     if (entries == 0) state = "empty";
   }
+  for (std::size_t i = health.problems.empty() ? 1 : 0; i < health.notes.size(); ++i)
+    more += (more.empty() ? "" : ",") + json(health.notes[i].what + " " + health.notes[i].next);
   return fmt::format(R"({{"state":{},"lead":{},"sentence":{},"next":{},"command":{},"more":[{}]}})", json(state),
                      json(lead), json(sentence), json(next), command.empty() ? "null" : json(command), more);
 }

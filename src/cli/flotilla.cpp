@@ -107,7 +107,7 @@ int run(int count, char** words, const Commands& commands) {
   program.group = "Data";
   for (const auto add : {add_data, add_watch, add_import}) add(program);
   program.group = "Upkeep";
-  for (const auto add : {add_upkeep, add_verify, add_secret, add_completion}) add(program);
+  for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_completion}) add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_skip, add_recover, add_restore, add_log, add_explain, add_replay})
     add(program);

@@ -102,6 +102,7 @@ Result<OldDatabase> read_old_database(files::File& data_file, const state::MetaP
   });
   if (!applied) return fail(applied.error());
   content->applied = std::move(*applied);
+  content->format = old_format;
   return OldDatabase{std::move(*content), std::move(rows)};
 }
 

@@ -23,6 +23,7 @@
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/lmdb/lock_file.hpp"
+#include "state/schema/fit.hpp"
 #include "state/store.hpp"
 
 namespace flotilla::repair {
@@ -257,6 +258,19 @@ class Examiner {
     found_.runs = content->runs;
     found_.checkpointed_configuration = content->applied.configuration;
     found_.content = std::move(*content);
+    if (options_.commands != nullptr && found_.content->schema) look_at_schema(**file, *options_.commands);
+  }
+
+  void look_at_schema(files::File& file, const Commands& commands) {
+    const detail::Declarations& program = detail::Declarations::of(commands);
+    if (const auto fits = state::check_fit(program, found_.content->schema.get()); !fits) {
+      then("needs {}", program.tables.empty() ? "a program that declares the tables of the stored schema"
+                                              : "another program, because " + fits.error().message());
+    }
+    if (found_.has_damaged_tables()) return;  // an index that differs would only be a symptom
+    auto indexes = examine_indexes(file, *found_.content, commands);
+    if (!indexes) return problem("database", indexes.error());
+    found_.indexes = std::move(*indexes);
   }
 
   bool start_verifies() const {

@@ -21,6 +21,7 @@
 #include "log/log.hpp"
 #include "log/recovery.hpp"
 #include "raft/configuration.hpp"
+#include "repair/indexes.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/checkpoint.hpp"
 
@@ -66,6 +67,7 @@ struct Examination {
   /// As of the checkpoint, except for its configuration, which is the newest one. For a live member, all is the newest.
   std::optional<state::Content> content;
   raft::Configuration checkpointed_configuration;  ///< empty without `content`
+  std::vector<ExaminedIndex> indexes;              ///< as of the checkpoint; see ExamineOptions::commands
 
   /// The last entry of this member. It may be uncommitted.
   struct Last {
@@ -104,6 +106,12 @@ struct Examination {
   bool is_fit() const { return sound() && (live || !has_old_identity()); }
   /// Whether a command has ended several runs. The files are sound then, so this is not among the problems.
   bool has_fatal_entry() const { return interruption && interruption->is_repeated(); }
+  /// Whether an index differs from its rows. A start rarely notices that, so it is not among the problems.
+  bool has_wrong_index() const {
+    return std::ranges::any_of(indexes, [](const ExaminedIndex& index) { return !index.problem.empty(); });
+  }
+  /// Whether `flotilla doctor` has found nothing.
+  bool is_flawless() const { return is_fit() && !has_fatal_entry() && !has_wrong_index(); }
   /// Whether a start would fail.
   bool refused() const {
     return std::any_of(problems.begin(), problems.end(), [](const Problem& problem) { return problem.refused; });
@@ -116,6 +124,8 @@ struct ExamineOptions {
   std::uint64_t verify_bytes_max = Options().verify_bytes_max;
   /// A start requires a complete log and correct checksums. A recovery does not, because it saves whatever is left.
   bool for_recovery = false;
+  /// If set, indexes are compared with their rows, and the stored schema with the tables that these declare.
+  const Commands* commands = nullptr;
 };
 
 /// Examines `data_dir` without changing it. Blocks for as long as it takes to read the log and, with `content`, the

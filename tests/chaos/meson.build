@@ -17,6 +17,8 @@ test('chaos_weakened', chaos, args: [meson.project_build_root(), '--weakened'], 
   timeout: 60, priority: 1)
 if not sanitized  # a sanitizer must be the first library of a process
   test('redis_wrong_clock', find_program('../redis/wrong_clock.py'), args: [flotilla_program, chaos_clock], suite: 'release', timeout: 120)
+  test('cli_schema', find_program('../cli/schema_test.py'), args: [flotilla_program, declared_tables], depends: chaos_clock,
+       env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
   test('cli_time_ahead', find_program('../cli/time_ahead_test.py'), args: fatal_commands, depends: chaos_clock, suite: 'process',
     env: {'PYTHONDONTWRITEBYTECODE': '1'}, timeout: 180)
 endif

@@ -1,11 +1,13 @@
 #include "cli/common/report.hpp"
 
+#include <algorithm>
 #include <ctime>
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
 #include "client/json.hpp"
 #include "flotilla/call_json.hpp"
+#include "state/schema/plan.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -106,10 +108,17 @@ std::string json(const state::Content& content) {
   return object({{"index", json(content.applied.index.value)},
                  {"term", json(content.applied.term.value)},
                  {"transaction", json(std::uint64_t{content.txn_id})},
+                 {"format", json(std::uint64_t{content.format})},
                  {"members", list(content.applied.configuration.members, member)},
                  {"tables", list(content.tables, table)},
                  {"pages", or_null(content.pages, pages)},
                  {"hash", or_null(content.hash, [](auto hash) { return json_text(fmt::format("{:016x}", hash)); })}});
+}
+
+std::string step_text(const Status::Step& step) {
+  const std::string text = printable(step.description());
+  if (step.state != Status::Step::State::running) return text;
+  return fmt::format("{}: {} of {} rows", text, step.rows_done, std::max(step.rows_done, step.rows_total));
 }
 
 void add_member(Lines& lines, const MemberInfo& member) {
@@ -124,9 +133,13 @@ void add_content(Lines& lines, const state::Content& content) {
     lines.add("", "{} pages of {} bytes in use, {} free", content.pages->used, content.pages->bytes,
               content.pages->free);
   }
+  lines.add("format", "{}{}", content.format, content.schema ? ", with a stored schema" : "");
   for (const MemberInfo& member : content.applied.configuration.members) add_member(lines, member);
   for (const auto& table : content.tables)
     lines.add("table", "{}: {} pairs, {}", printable(text_or_escaped(table.name)), table.pairs, name_of(table.kind));
+  state::Catalog catalog;
+  catalog.schema = content.schema;
+  for (const Status::Step& step : state::plan_steps({}, catalog)) lines.add("step", "{}", step_text(step));
   if (content.hash) lines.add("hash", "{:016x}", *content.hash);
 }
 

@@ -72,6 +72,8 @@ class Lines {
   std::string out_;
 };
 
+/// Such as "build the index users.by_city: 1200 of 5000 rows".
+std::string step_text(const Status::Step& step);
 void add_member(Lines& lines, const MemberInfo& member);
 void add_content(Lines& lines, const state::Content& content);
 

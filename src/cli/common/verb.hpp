@@ -57,6 +57,7 @@ void add_members(Program& program);
 void add_data(Program& program);
 void add_watch(Program& program);
 void add_import(Program& program);
+void add_migrate(Program& program);
 void add_upkeep(Program& program);
 void add_bench(Program& program);
 void add_completion(Program& program);

@@ -13,6 +13,11 @@ It verifies:
   - that the log continues the database, and names the same members
   - the structure of every database page in use: its place, kind and bounds, the order of keys, and all counts
   - the checksum of every table, which shows a changed byte in a key or value
+  - each index of the stored schema, against its rows
+
+The installed program lacks the functions of the indexes. It checks that each pair is well-formed and points to a row, and
+that an index with one key per row has each row once. A program with the application's tables also compares the keys.
+The header flotilla/replay.hpp shows how to build it.
 
 If the member has crashed or was killed during a command, it names that command and its entry. If that has happened
 twice in the same entry, the directory does not count as sound: see `flotilla skip`.
@@ -30,17 +35,19 @@ struct DoctorWords {
   bool no_content = false;
 };
 
-int run_doctor(const DoctorWords& words) {
-  const repair::Examination found = repair::examine(words.directory, {.content = !words.no_content});
+int run_doctor(const DoctorWords& words, const Commands& commands) {
+  const repair::Examination found =
+      repair::examine(words.directory, {.content = !words.no_content, .commands = &commands});
   print(stdout, words.json ? doctor_json(found) : doctor_text(found));
-  return found.is_fit() && !found.has_fatal_entry() ? Exit::done : Exit::refused;
+  return found.is_flawless() ? Exit::done : Exit::refused;
 }
 
 }  // namespace
 
 void add_doctor(Program& program) {
+  const auto run = [&commands = program.commands](const DoctorWords& words) { return run_doctor(words, commands); };
   auto [verb, words] = program.add<DoctorWords>(
-      "doctor", "examine the data directory of a member, and say what a start would do", doctor_details, run_doctor);
+      "doctor", "examine the data directory of a member, and say what a start would do", doctor_details, run);
   add_path(verb, "DIR", words.directory, "the data directory");
   verb.add_flag("--json", words.json, "print one JSON object; src/cli/offline/doctor_report.hpp describes it");
   verb.add_flag("--no-content", words.no_content,

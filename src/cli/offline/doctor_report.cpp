@@ -57,6 +57,12 @@ std::string json(const repair::Examination::Problem& problem) {
                  {"message", json_text(problem.error.message())}});
 }
 
+std::string json(const repair::ExaminedIndex& index) {
+  return object({{"name", json_text(index.name)},
+                 {"with_functions", json(index.with_functions)},
+                 {"problem", index.problem.empty() ? "null" : json_text(index.problem)}});
+}
+
 std::string json(const state::UnfinishedCommand& command, std::uint64_t ended_runs) {
   return object({{"entry", json_text(state::to_text(command.entry))},
                  {"index", json(command.entry.index.value)},
@@ -103,12 +109,30 @@ void add_versions(Lines& lines, const repair::Examination& found) {
   }
 }
 
+void add_indexes(Lines& lines, const repair::Examination& found) {
+  for (const repair::ExaminedIndex& index : found.indexes) {
+    if (!index.problem.empty()) continue;
+    lines.add("index", "{}: {}", printable(index.name),
+              index.with_functions ? "has the keys that this program computes"
+                                   : "fits its rows, but this program lacks the functions to check its keys");
+  }
+  for (const repair::ExaminedIndex& index : found.indexes) {
+    if (index.problem.empty()) continue;
+    lines.add("PROBLEM",
+              "{}. Drop the index and build it again: declare it as model::dropped() and migrate, then declare it as "
+              "before and migrate",
+              printable(index.problem));
+  }
+}
+
 std::string_view verdict(const repair::Examination& found) {
   if (found.sound() && found.live) return "nothing wrong was seen, but only a stopped member can be verified";
   if (found.sound() && found.has_old_identity())
     return "the member would stop right after its start; nothing was changed";
   if (found.sound() && found.has_fatal_entry())
     return "the files are intact, but a command would probably stop the member again, see PROBLEM; nothing was changed";
+  if (found.sound() && found.has_wrong_index())
+    return "the files are intact, but an index differs from its rows, see PROBLEM; nothing was changed";
   if (found.sound() && found.log && found.log->garbled_synced)
     return "a start would succeed, but the log may have lost its end";
   if (found.sound()) return "sound";
@@ -144,6 +168,7 @@ std::string doctor_text(const repair::Examination& found) {
   if (found.content) add_content(lines, *found.content);
   add_versions(lines, found);
   for (const std::string& step : found.start) lines.add("a start", "{}", step);
+  add_indexes(lines, found);
   for (const auto& problem : found.problems) lines.add("PROBLEM", "{}: {}", problem.part, problem.error.message());
   if (found.interruption) lines.add(found.has_fatal_entry() ? "PROBLEM" : "WARNING", "{}", found.interruption->text());
   if (found.running) {
@@ -160,7 +185,7 @@ std::string doctor_json(const repair::Examination& found) {
   const auto print = [](const auto& value) { return json(value); };
   const std::string live = object({{"process", fmt::to_string(found.holder)}});
   return object({{"directory", json_text(found.directory.string())},
-                 {"sound", json(found.is_fit() && !found.has_fatal_entry())},
+                 {"sound", json(found.is_flawless())},
                  {"live", found.live ? live : "null"},
                  {"locked", json(found.locked)},
                  {"identity", or_null(found.identity, print)},
@@ -170,6 +195,7 @@ std::string doctor_json(const repair::Examination& found) {
                  {"leftovers", list(found.leftovers, [](const std::string& name) { return json_text(name); })},
                  {"checkpoint", or_null(found.checkpoint, print)},
                  {"content", or_null(found.content, print)},
+                 {"indexes", list(found.indexes, print)},
                  {"start", list(found.start, [](const std::string& step) { return json_text(step); })},
                  {"unfinished", unfinished_json(found)},
                  {"problems", list(found.problems, print)}}) +

@@ -4,8 +4,8 @@
 // names, but never give one another meaning.
 //
 //   directory     the argument of the command
-//   sound         true if there are no problems, `start` does not say that the member stops, and `ended_runs` of
-//                 `unfinished` is below 2
+//   sound         true if there are no problems, also in `indexes`, `start` does not say that the member stops, and
+//                 `ended_runs` of `unfinished` is below 2
 //   live          null, or {process}: this process has the directory open. Then log is null, start is empty, and
 //                 content describes the newest transaction, without pages and hash
 //   locked        true if data/LOCK was held during the examination, so that no member could start
@@ -16,11 +16,14 @@
 //   database      "state.N"
 //   leftovers     [name]: files of interrupted changes, which a start usually removes
 //   checkpoint    {index, term, transaction, installed}
-//   content       {index, term, transaction, members, tables, pages, hash}, all as of the checkpoint
+//   content       {index, term, transaction, format, members, tables, pages, hash}, all as of the checkpoint
+//                 format: 5, or 6 with a stored schema; 1 for version 0.1.0
 //                 members: [{node_id, address, voter}]
 //                 tables: [{name, kind, pairs}], kind is "plain" or "sorted_duplicates"
 //                 pages: {bytes, used, free}
 //                 hash: the same on all members with the same content at the same index
+//   indexes       [{name, with_functions, problem}]: those that were compared with their rows. with_functions is false if
+//                 this program could not compute their keys; problem is null or a text
 //   start         [text]: what a start would do
 //   unfinished    null, or {entry, index, command, ended_runs}: a command that has begun and has not returned. entry is
 //                 its id for `flotilla skip`. ended_runs counts the runs of the member that have ended in it; for a

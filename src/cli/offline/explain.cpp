@@ -5,6 +5,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "flotilla/replay.hpp"
+#include "state/schema/steps.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -60,7 +61,11 @@ void add_effect(Lines& lines, const Explanation& explained, bool typed, std::siz
 
 void add_command(Lines& lines, const Explanation& explained, bool typed, std::size_t bytes_max) {
   lines.add("command", "{}", explained.command);
+  const std::vector<std::string_view> args(explained.args.begin(), explained.args.end());
+  const auto step = state::step_entry_text(explained.command, args);
+  if (step) lines.add("step", "{}", printable(*step));
   for (const Bytes& argument : explained.args) {
+    if (step) break;
     lines.add(&argument == &explained.args.front() ? "arguments" : "", "{}", value_text(argument, typed, bytes_max));
   }
   if (!explained.request_id.empty() && explained.timer)

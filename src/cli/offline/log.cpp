@@ -5,11 +5,13 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/redis_entry.hpp"
 #include "repair/history.hpp"
+#include "state/schema/steps.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::cli {
@@ -23,6 +25,8 @@ An entry may have several Redis commands. Each gets a line with the number of it
 --command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
 Changes of users and settings have other names, such as redis_set_user.
 
+The steps of `flotilla migrate` are the commands __schema and __schema_remove. Their arguments are printed in words.
+
 Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
 
 struct LogWords {
@@ -35,6 +39,11 @@ struct LogWords {
 constexpr std::size_t argument_bytes_max = 40;
 constexpr std::size_t line_bytes_max = 160;
 
+std::string line_with(const raft::Entry& entry, std::string_view call) {
+  return fmt::format("{:>10}  {}  {}\n", entry.index.value,
+                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), call);
+}
+
 std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args,
                     bool typed = false) {
   std::string arguments;
@@ -46,8 +55,7 @@ std::string line_of(const raft::Entry& entry, std::string_view name, std::span<c
     }
     arguments += value_text(argument, typed, argument_bytes_max);
   }
-  return fmt::format("{:>10}  {}  {}({})\n", entry.index.value,
-                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), name, arguments);
+  return line_with(entry, fmt::format("{}({})", name, arguments));
 }
 
 /// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
@@ -55,6 +63,8 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
                      const Commands& commands) {
   const std::string label = command_label(command.name, entry.version());
   const bool all = wanted.empty() || command.name == wanted || label == wanted;
+  if (const auto step = state::step_entry_text(command.name, command.args))
+    return all ? line_with(entry, fmt::format("{}: {}", label, printable(*step))) : "";
   const auto redis = decode_redis_entry(command.name, command.args);
   if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";
   std::string lines;

@@ -255,6 +255,8 @@ int run_recover(const RecoverWords& words) {
     print(stdout, "The damaged keys or values count as right from now on. Check the data of these tables:\n");
     for (const std::string& table : found.content->damaged_tables)
       print(stdout, fmt::format("  {}\n", in_quotes(table)));
+    if (found.content->schema)
+      print(stdout, "Indexes may differ from their rows now. Run `doctor` with the application's program.\n");
     if (found.last->index > found.checkpoint->index) {
       print(stdout,
             fmt::format(

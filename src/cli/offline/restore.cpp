@@ -2,6 +2,7 @@
 
 #include <chrono>
 
+#include "base/command_label.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/backup_cluster.hpp"
@@ -21,7 +22,7 @@ Start each member with DIR as its data directory, and any others with empty dire
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
 --reset-time is for a cluster whose time is far ahead, because a clock was wrong. Use it on one machine only, whose
-clock is right. Request ids and Redis keys keep the time that they had left. Times that the application has stored
+clock is right. Request ids and Redis keys keep the time that they had left, and a step of a migration goes on. Times that the application has stored
 do not change. See docs/disasters.md#clocks-were-wrong.
 
 Exit status: 0 restored; 1 refused or damaged, and nothing was restored; 64 wrong usage.)";
@@ -37,7 +38,8 @@ struct RestoreWords {
 int restore_at_present(const RestoreWords& words, const state::Backup& backup, std::chrono::microseconds ahead) {
   const repair::TimeReset reset{.span = static_cast<std::uint64_t>(ahead.count()),
                                 .moves_timer = [&](std::string_view command) -> std::optional<bool> {
-                                  if (flotilla::detail::is_redis_timer(command)) return true;
+                                  if (flotilla::detail::is_redis_timer(command) || is_schema_command(command))
+                                    return true;
                                   return words.timers.empty() ? std::nullopt : std::optional(words.timers == "move");
                                 },
                                 .move_stored_times =

@@ -24,10 +24,12 @@ Some faults show late. A member notices a failed disk only when it uses it, so a
 command. It takes 10 seconds to report a follower that answers, but stores no new entries. For 10 seconds after a
 follower starts, failed connections between it and other followers are not reported, so use --wait after a restart.
 
+It also shows the steps of `flotilla migrate` that run or are pending. Only a failed one makes the cluster degraded.
+
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
 of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.
 
-JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems (what, next) and members. Each
+JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems (what, next), steps and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.
 
@@ -124,6 +126,7 @@ std::string json_of(const Survey::Result& survey) {
                  {"cluster_id", health.cluster_id ? json_text(health.cluster_id.text()) : "null"},
                  {"leader", to_json(health.leader)},
                  {"problems", list(health.problems, problem)},
+                 {"steps", to_json(health.steps)},
                  {"members", list(health.members, member)}}) +
          "\n";
 }
@@ -212,10 +215,12 @@ std::string status_text(const Survey::Result& survey) {
   }
   if (health.cluster_id) text += fmt::format("cluster id {}\n", health.cluster_id.text());
   if (!health.members.empty()) text += member_table(survey) + activity(survey);
-  for (const Problem& problem : health.problems) {
-    text += wrapped("! " + problem.what, "  ");
+  const auto add = [&text](const char* mark, const Problem& problem) {
+    text += wrapped(mark + problem.what, "  ");
     if (!problem.next.empty()) text += wrapped("  " + problem.next, "  ");
-  }
+  };
+  for (const Problem& problem : health.problems) add("! ", problem);
+  for (const Problem& note : health.notes) add("- ", note);
   return text;
 }
 

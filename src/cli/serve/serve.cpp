@@ -39,6 +39,7 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
+If it declares tables, the member logs the steps that are pending, and leaves them to `flotilla migrate`.
 SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
 Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
 come from a pipe, and the start then waits for its writer.
@@ -227,10 +228,23 @@ bool wait_for_own_cluster(DB& db, const sigset_t& end) {
   return true;
 }
 
+/// A member does not migrate by itself, because that would end the time in which its program can be rolled back.
+void log_steps(const Status& status) {
+  for (const Status::Step& step : status.steps) {
+    if (step.state == Status::Step::State::running) continue;
+    log_to_stderr(LogLevel::warning,
+                  fmt::format("the step to {} {}. When all voters have this program, run `flotilla migrate`",
+                              step_text(step), step.failure.empty() ? "is pending" : "has failed: " + step.failure));
+  }
+}
+
 /// Returns when a signal of `end` arrives, or the member has stopped.
 void wait_for_end(DB& db, const sigset_t& end) {
-  while (!arrives(end, std::chrono::seconds(1))) {
-    if (db.status().fault) return;
+  for (bool was_ready = false; !arrives(end, std::chrono::seconds(1));) {
+    const Status status = db.status();
+    if (status.fault) return;
+    // Before that, the member may lack the entries of steps that are done.
+    if (status.not_ready.empty() && !std::exchange(was_ready, true)) log_steps(status);
   }
 }
 

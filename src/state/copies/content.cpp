@@ -348,7 +348,7 @@ Result<void> Walk::take_table(std::uint64_t number, std::string_view name, std::
     if (!is_table_name(name) || content_.tables.size() == tables_max)
       return damage(number, in, "a table has an invalid name, or there are too many tables");
     content_.tables.push_back(
-        {std::string(name), sorted ? TableKind::sorted_duplicates : TableKind::plain, tree.entries});
+        {std::string(name), sorted ? TableKind::sorted_duplicates : TableKind::plain, tree.entries, 0, tree});
     hash_.table(name, content_.tables.back().kind, tree.entries);
   }
   return walk(tree, sorted ? Kind::sorted_duplicates : Kind::plain, fmt::format("table {}", name));
@@ -383,7 +383,13 @@ Result<void> Walk::read_rows() {
   if (!applied) return fail(applied.error());
   content_.applied = std::move(*applied);
   std::map<std::string, TableRow, std::less<>> recorded;
+  content_.format = decode_format(rows_.find(format_key)->second).value();
+  std::shared_ptr<StoredSchema> schema;
   for (const auto& [key, value] : rows_) {
+    if (key.starts_with(schema_prefix)) {
+      if (!schema) content_.schema = schema = std::make_shared<StoredSchema>();
+      schema->set(key.substr(schema_prefix.size()), decode_stored_table(value).value());
+    }
     if (key.starts_with(table_prefix)) recorded.emplace(key.substr(table_prefix.size()), decode_table(value).value());
     const auto node = id_of_key(key, node_prefix);
     if (!node) continue;
@@ -446,6 +452,12 @@ Result<Content> read_live_content(const std::filesystem::path& directory) {
   auto applied = read_applied(rows);
   if (!applied) return fail(applied.error());
   Content content{.txn_id = txn->id(), .applied = std::move(*applied)};
+  auto schema = read_schema(rows);
+  if (!schema) return fail(schema.error());
+  content.schema = std::move(*schema);
+  std::string_view format;
+  if (const int code = rows.get(format_key, format); code != 0) return failure(code);
+  content.format = decode_format(format).value();
   int found = 0;
   const int code = rows.each(table_prefix, [&](std::string_view key, std::string_view value) {
     const std::string name(key.substr(table_prefix.size()));

@@ -8,6 +8,7 @@
 #include <filesystem>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
@@ -19,6 +20,8 @@
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 #include "state/lmdb/data_file.hpp"
+#include "state/lmdb/page.hpp"
+#include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/applied.hpp"
 
@@ -32,6 +35,7 @@ struct Content {
     TableKind kind = TableKind::plain;
     std::uint64_t pairs = 0;
     std::uint64_t checksum = 0;  ///< of the pairs that were found; 0 if a process has the database open
+    TreeRecord tree = {};        ///< empty if a process has the database open
   };
   struct Pages {
     std::uint32_t bytes = 0;  ///< size of a page
@@ -41,8 +45,10 @@ struct Content {
 
   std::size_t txn_id = 0;
   Applied applied;
-  std::set<NodeId> removed;   ///< removed members
-  std::vector<Table> tables;  ///< the application's tables, in order of their names
+  std::set<NodeId> removed;                         ///< removed members
+  std::vector<Table> tables;                        ///< the application's tables, in order of their names
+  std::uint32_t format = 0;                         ///< see FORMAT.md
+  std::shared_ptr<const StoredSchema> schema = {};  ///< nullptr if there is none
   // Only set if no process has the database open:
   std::map<NodeId, Run> runs = {};  ///< the newest run of each member
   std::optional<Pages> pages;

@@ -1,0 +1,118 @@
+// The verb `migrate`.
+#include <unistd.h>
+
+#include <algorithm>
+#include <chrono>
+#include <cstdint>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto migrate_details =
+    R"(Runs the steps that the members' program declares, one after the other: it records the types of tables, builds
+indexes, converts rows and drops what is marked as dropped. Commands and reads go on. All voters must run the same program.
+This one needs no declarations. See docs/schema-changes.md.
+
+After the first step, versions before 1.1 cannot open the data. After each step, a program that lacks it cannot start.
+
+If you interrupt this, the step that has begun goes on by itself. Run it again for the later ones, or to give the running
+one another pace. If a step fails, the output names the row, and nothing is lost. Correct it, and run this again.
+
+Exit status: 0 done, or nothing to do; 1 refused or failed, and the output says why; 64 wrong usage.)";
+
+struct MigrateWords {
+  ConnectionWords connection;
+  bool dry_run = false;
+  std::uint32_t rows_per_second = detail::MigrateOptions().rows_per_second;
+};
+
+/// A terminal shows each line in place of the one before. A file gets one for each step, and one every ten seconds.
+class StepProgress {
+ public:
+  void show(const Status::Step& step) {
+    if (::isatty(STDERR_FILENO) != 0) {
+      has_line_ = true;
+      return print(stderr, "\r\x1b[K" + step_text(step));
+    }
+    const auto now = std::chrono::steady_clock::now();
+    const bool is_same = std::exchange(step_, step.description()) == step.description();
+    if (is_same && now - printed_ < std::chrono::seconds(10)) return;
+    printed_ = now;
+    print(stderr, step_text(step) + "\n");
+  }
+  void end() const {
+    if (has_line_) print(stderr, "\r\x1b[K");
+  }
+
+ private:
+  std::string step_;
+  std::chrono::steady_clock::time_point printed_;
+  bool has_line_ = false;
+};
+
+/// During an upgrade, the member that was asked may run the old program, which has nothing to do.
+int confirm_nothing_to_do(const MigrateWords& words, const Status& asked) {
+  const Survey::Result survey = Survey(client_options(words.connection)).ask();
+  for (const MemberHealth& member : survey.health.members) {
+    if (!member.status || member.status->steps.empty() || member.status->applied_index < asked.applied_index) continue;
+    return refuse(
+        Error(Errc::unknown_command,
+              fmt::format("The program of {} has no steps, but that of {} has one to {}. Nothing was changed. "
+                          "Run this again when all members have the same program.",
+                          asked.listen, member.info.address, member.status->steps.front().description())));
+  }
+  print(stdout, "There is nothing to do.\n");
+  return Exit::done;
+}
+
+int run_migrate(const MigrateWords& words) {
+  auto client = connect(words.connection);
+  if (!client) return refuse(client.error());
+  // After a linearizable read, the member knows of all steps that have ended.
+  const auto status = client->tables().and_then([&](const auto&) { return client->status(); });
+  if (!status) return refuse(status.error());
+  if (status->steps.empty()) return confirm_nothing_to_do(words, *status);
+  Lines lines;
+  for (const Status::Step& step : status->steps) {
+    lines.add(to_string(step.state), "{}", step_text(step));
+    if (!step.failure.empty()) lines.add("", "{}", printable(step.failure));
+  }
+  print(stdout, lines.take());
+  if (words.dry_run) return Exit::done;
+  StepProgress progress;
+  const auto migrated = client->migrate(
+      {.rows_per_second = words.rows_per_second, .progress = [&](const Status::Step& step) { progress.show(step); }});
+  progress.end();
+  if (migrated) {
+    print(stdout, "All steps are done.\n");
+    return Exit::done;
+  }
+  refuse(migrated.error());
+  if (migrated.error() == Errc::command_failed)
+    print(stderr, "The step has failed, and nothing is lost. Correct the cause, and run this again.\n");
+  return Exit::refused;
+}
+
+}  // namespace
+
+void add_migrate(Program& program) {
+  auto [verb, words] = program.add<MigrateWords>(
+      "migrate", "bring the stored schema up to what the members' program declares", migrate_details, run_migrate);
+  add_connection(verb, words.connection);
+  verb.add_flag("--dry-run", words.dry_run, "only list the steps");
+  verb.add_option("--rows-per-second", words.rows_per_second,
+                  fmt::format("the pace of a step while other commands run. Default: {}", words.rows_per_second))
+      ->option_text("N")
+      ->check(at_least_one());
+}
+
+}  // namespace flotilla::cli

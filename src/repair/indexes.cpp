@@ -1,0 +1,152 @@
+#include "repair/indexes.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <new>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/declarations.hpp"
+#include "base/printable.hpp"
+#include "state/copies/stored_tree.hpp"
+#include "state/rows/checksums.hpp"
+#include "state/schema/fit.hpp"
+#include "state/values/row_errors.hpp"
+#include "state/values/stored_schema.hpp"
+#include "state/values/type_tree.hpp"
+
+namespace flotilla::repair {
+namespace {
+
+state::StoredTree tree_named(files::File& file, const state::Content& content, const std::string& name) {
+  const auto table = std::ranges::find(content.tables, name, &state::Content::Table::name);
+  return {file, content.pages.value().bytes, table == content.tables.end() ? state::TreeRecord() : table->tree};
+}
+
+/// Reads the index and its table in order, and compares sums of hashes. Looking up each pair is far slower, so that is only
+/// done to name a row, or if there is nothing to sum.
+class IndexComparison {
+ public:
+  /// `declared` is nullptr if the program lacks the functions.
+  IndexComparison(state::StoredTree rows, state::StoredTree pairs, const state::StoredTable& table,
+                  const state::StoredIndex& index, const detail::IndexDeclaration* declared)
+      : rows_(std::move(rows)), pairs_(std::move(pairs)), table_(table), index_(index), declared_(declared) {}
+
+  /// Returns what is wrong with the index; empty if nothing is.
+  Result<std::string> run() {
+    const bool has_sums = declared_ != nullptr || index_.has_one_per_row;
+    each(pairs_, &IndexComparison::add_pair);
+    if (has_sums) each(rows_, &IndexComparison::subtract_row);
+    if (!has_sums || sum_ != 0) each(pairs_, &IndexComparison::find_row);
+    if (declared_ != nullptr && sum_ != 0) each(rows_, &IndexComparison::find_pairs);
+    if (error_) return fail(*error_);
+    if (problem_.empty() && has_sums && sum_ != 0) return std::string("lacks a row, or has one twice");
+    return problem_;
+  }
+
+ private:
+  using Entries = std::vector<std::pair<Bytes, Bytes>>;
+
+  bool is_over() const { return error_ || !problem_.empty(); }
+  void each(state::StoredTree& tree, void (IndexComparison::*check)(std::string_view, std::string_view)) {
+    if (is_over()) return;
+    const auto read = tree.each([&](std::string_view key, std::string_view value) {
+      (this->*check)(key, value);
+      return !is_over();
+    });
+    if (!read) error_ = read.error();
+  }
+  std::optional<std::string_view> get(state::StoredTree& tree, std::string_view key) {
+    const auto found = tree.get(key);
+    if (!found) error_ = found.error();
+    return found.value_or(std::nullopt);
+  }
+  void report(std::string_view what, std::string_view key, std::string_view rest = {}) {
+    if (problem_.empty()) problem_ = fmt::format("{} the row {}{}", what, state::key_text(table_.key_type, key), rest);
+  }
+
+  Entries entries_of(std::string_view key, std::string_view row) {
+    std::vector<Bytes> keys;
+    try {
+      if (table_.covers(index_, key)) declared_->add_keys(key, row, keys);
+    } catch (const std::bad_alloc&) {
+      throw;
+    } catch (const std::exception& thrown) {
+      report("cannot be computed for", key, fmt::format(": {}", thrown.what()));
+    }
+    std::ranges::sort(keys);
+    keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+    Entries entries;
+    for (Bytes& one : keys) entries.push_back(state::index_entry(index_.is_unique, std::move(one), key));
+    return entries;
+  }
+
+  void add_pair(std::string_view entry, std::string_view value) {
+    const std::string_view key = state::row_key_of_entry(index_.is_unique, entry, value);
+    const std::string_view own = entry.substr(0, entry.size() - (index_.is_unique ? 0 : key.size()));
+    // With a number behind it, the key is read as one that is not the last part.
+    const bool is_well_formed = !key.empty() && key_type_ && key_type_->value_of_key(Bytes(own) + '\1') &&
+                                state::index_entry(index_.is_unique, Bytes(own), key).second == value;
+    if (!is_well_formed) problem_ = "has a malformed pair with the key " + in_quotes(entry);
+    sum_ += declared_ != nullptr ? state::checksum_of({entry, value}) : state::checksum_of({key});
+  }
+  void subtract_row(std::string_view key, std::string_view row) {
+    if (declared_ != nullptr) {
+      for (const auto& [entry, value] : entries_of(key, row)) sum_ -= state::checksum_of({entry, value});
+    } else if (table_.covers(index_, key)) {
+      sum_ -= state::checksum_of({key});
+    }
+  }
+  void find_row(std::string_view entry, std::string_view value) {
+    const std::string_view key = state::row_key_of_entry(index_.is_unique, entry, value);
+    const auto row = get(rows_, key);
+    if (!row) return report("has a key for", key, ", which does not exist");
+    if (!table_.covers(index_, key)) return report("has a key for", key, ", which its step has not reached");
+    if (declared_ != nullptr && std::ranges::count(entries_of(key, *row), Entries::value_type(entry, value)) == 0)
+      report("has a key that this program does not compute for", key);
+  }
+  void find_pairs(std::string_view key, std::string_view row) {
+    for (const auto& [entry, value] : entries_of(key, row)) {
+      if (get(pairs_, entry) != value) report("lacks a key that this program computes for", key);
+    }
+  }
+
+  state::StoredTree rows_;
+  state::StoredTree pairs_;
+  const state::StoredTable& table_;
+  const state::StoredIndex& index_;
+  const detail::IndexDeclaration* const declared_;
+  const std::optional<state::TypeTree> key_type_ = state::TypeTree::parse(fmt::format("tuple({},u8)", index_.key_type));
+  std::uint64_t sum_ = 0;
+  std::string problem_;
+  std::optional<Error> error_;
+};
+
+}  // namespace
+
+Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const state::Content& content,
+                                                   const Commands& commands) {
+  std::vector<ExaminedIndex> examined;
+  if (!content.schema) return examined;
+  for (const auto& [name, known] : content.schema->tables()) {
+    const state::StoredTable& stored = known->stored;
+    const detail::TableDeclaration* const table = state::find_table(detail::Declarations::of(commands), name);
+    const bool fits = table != nullptr && !state::misfit_of(*table, stored);
+    for (const state::StoredIndex& index : stored.indexes) {
+      if (index.phase == state::StoredIndex::Phase::removing) continue;
+      const detail::IndexDeclaration* const declared = fits ? state::find_index(*table, index.name) : nullptr;
+      const std::string own = index_table(name, index.name);
+      const auto problem =
+          IndexComparison(tree_named(file, content, name), tree_named(file, content, own), stored, index, declared)
+              .run();
+      if (!problem) return fail(problem.error());
+      examined.push_back(
+          {own, declared != nullptr, problem->empty() ? "" : fmt::format("the index {} {}", own, *problem)});
+    }
+  }
+  return examined;
+}
+
+}  // namespace flotilla::repair

@@ -1,0 +1,27 @@
+// Compares the indexes in the data file of a stopped member with their rows.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "files/file.hpp"
+#include "flotilla/command.hpp"
+#include "flotilla/error.hpp"
+#include "state/copies/content.hpp"
+
+namespace flotilla::repair {
+
+struct ExaminedIndex {
+  std::string name;  ///< "table.index"
+  /// If true, the index was compared with the keys that the program computes. If false, the program lacks its functions. Then
+  /// each pair must be of the stored type and point to a row, and an index with one pair per row must have each row once.
+  bool with_functions = false;
+  std::string problem = {};  ///< the first one; empty if there is none
+};
+
+/// `content` is what read_unchecked_content() has found in `file`. Leaves out the indexes that are being removed. Needs
+/// memory for a few pages and one row.
+[[nodiscard]] Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const state::Content& content,
+                                                                 const Commands& commands);
+
+}  // namespace flotilla::repair

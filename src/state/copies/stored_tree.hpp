@@ -1,0 +1,47 @@
+// Reads one plain table of a data file without LMDB, which cannot open a checkpoint without changing the directory.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "files/file.hpp"
+#include "flotilla/error.hpp"
+#include "state/lmdb/page.hpp"
+
+namespace flotilla::state {
+
+/// Keeps one page for each level of the tree. It checks only that it stays inside the pages, so use it after
+/// read_content(). Errors: damaged, or one of the file.
+class StoredTree {
+ public:
+  StoredTree(files::File& file, std::uint32_t page_bytes, const TreeRecord& tree)
+      : file_(file), page_bytes_(page_bytes), root_(tree.root), levels_(tree.depth) {}
+
+  /// Visits the pairs in order, until `visit` returns false. `visit` must not use this object.
+  using Visit = std::function<bool(std::string_view key, std::string_view value)>;
+  [[nodiscard]] Result<void> each(const Visit& visit);
+  /// The value is valid until the next call.
+  [[nodiscard]] Result<std::optional<std::string_view>> get(std::string_view key);
+
+ private:
+  struct Level {
+    std::uint64_t number = no_page;
+    std::string page;
+    std::vector<PageNode> nodes;
+  };
+  Result<void> load(std::size_t level, std::uint64_t number);
+  Result<std::string_view> value_of(const PageNode& node);
+  Result<bool> visit_below(std::size_t level, std::uint64_t number, const Visit& visit);
+
+  files::File& file_;
+  const std::uint32_t page_bytes_;
+  const std::uint64_t root_;
+  std::vector<Level> levels_;  ///< the root first
+  std::string large_value_;
+};
+
+}  // namespace flotilla::state

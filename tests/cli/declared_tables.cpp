@@ -1,0 +1,139 @@
+// The program `flotilla` with declared tables. VERSION in the environment chooses among the programs of one application:
+//   (none)   the tables without indexes
+//   indexes  adds three indexes to `users`
+//   changed  the same, but the function of by_city gives other keys for the user 42, as it must not
+//   dropped  drops by_email
+//   layout   has no indexes, and adds a field to the users
+#include <chrono>
+#include <cstdlib>
+#include <limits>
+#include <map>
+#include <optional>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "flotilla/model.hpp"
+#include "flotilla/redis.hpp"
+#include "flotilla/replay.hpp"
+#include "flotilla/standard.hpp"
+
+using namespace flotilla;
+
+namespace shop {
+
+struct User {
+  std::string email;
+  std::string city;
+  std::vector<std::string> tags;
+};
+struct RankedUser {
+  std::string email;
+  std::string city;
+  std::vector<std::string> tags;
+  int rank = 0;
+};
+struct Place {
+  std::uint8_t floor = 0;
+  std::string room;
+};
+struct Part {
+  std::string name;
+  std::vector<Part> parts;
+};
+struct Thing {
+  float weight = 0;
+  double price = 0;
+  std::uint64_t serial = 0;
+  std::map<int, std::string> labels;
+  std::map<std::string, bool> flags;
+  std::variant<int, Place> origin;
+  Part part;
+  std::optional<std::string> note;
+};
+struct SoldOut {
+  int item = 0;
+  std::string why;
+  static constexpr std::string_view error_name = "sold_out";
+};
+
+}  // namespace shop
+
+namespace {
+
+using namespace shop;
+
+bool is_version(std::string_view name) {
+  static const char* const version = std::getenv("VERSION");
+  return version != nullptr && name == version;
+}
+
+constexpr auto by_email = model::unique("by_email", &User::email);
+constexpr auto by_city = model::index("by_city", [](const int& id, const User& user) {
+  return id == 42 && is_version("changed") ? std::string("elsewhere") : user.city;
+});
+constexpr auto by_tag = model::index("by_tag", &User::tags);
+constexpr auto with_rank = model::layout<User, RankedUser>("with_rank");
+
+constexpr auto plain_users = model::table<int, User>("users");
+constexpr auto indexed_users = model::table<int, User>("users", by_email, by_city, by_tag);
+constexpr auto users_without_email = model::table<int, User>("users", model::dropped(by_email), by_city, by_tag);
+constexpr auto ranked_users = model::table<int, RankedUser>("users", with_rank);
+constexpr auto things = model::table<Place, Thing>("things");
+constexpr auto words = model::table<std::string, std::string>("words");
+
+template <const auto& Users>
+void add_users(Commands& commands) {
+  commands.add(Users);
+  commands.add(Command<void(int, User)>{"save"}, [](WriteTxn& txn, int id, const User& user) {
+    Users(txn).put(id, {user.email, user.city, user.tags});
+  });
+  commands.add(Command<void(int)>{"erase"}, [](WriteTxn& txn, int id) { Users(txn).remove(id); });
+  commands.add(Command<void(int)>{"fill"}, [](WriteTxn& txn, int count) {
+    for (int id = 0; id < count; ++id) {
+      const std::string number = std::to_string(id);
+      const std::string tag = "tag" + number;
+      // Some rows need pages of their own.
+      const std::vector<std::string> tags(id % 100 == 99 ? 2000 : 1, tag);
+      Users(txn).put(id, {"mail" + number, "city" + std::to_string(id % 10), tags});
+    }
+  });
+}
+
+/// While its timer runs, a step keeps to its pace. A negative pause ends it.
+void add_ticks(Commands& commands) {
+  commands.add("tick", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    if (args.size() == 1) txn.table("ticks").put("pause", args[0]);
+    const std::chrono::milliseconds pause(std::stoi(std::string(txn.table("ticks").get("pause").value())));
+    if (pause.count() >= 0) txn.schedule_after(pause, "tick", std::span<const std::string_view>());
+    return Bytes();
+  });
+}
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  Commands commands = standard_commands();
+  commands.add(redis::data_types().for_database());
+  if (is_version("indexes") || is_version("changed")) {
+    add_users<indexed_users>(commands);
+  } else if (is_version("dropped")) {
+    add_users<users_without_email>(commands);
+  } else if (is_version("layout")) {
+    add_users<ranked_users>(commands);
+  } else {
+    add_users<plain_users>(commands);
+  }
+  add_ticks(commands);
+  commands.add(things, words);
+  commands.add(Command<void(Place, Thing)>{"store"}, [](WriteTxn& txn, const Place& place, Thing thing) {
+    if (thing.note == "priceless") thing.price = std::numeric_limits<double>::infinity();
+    things(txn).put(place, thing);
+  });
+  commands.add(Command<void(std::string, std::string)>{"define"},
+               [](WriteTxn& txn, const std::string& word, const std::string& text) { words(txn).put(word, text); });
+  commands.add(Command<void(int)>{"buy"}, [](WriteTxn&, int item) -> Result<void> {
+    return model::reject(SoldOut{item, "a \"quoted\" ]"});
+  });
+  return run_command_line(count, arguments, commands);
+}
