@@ -37,6 +37,7 @@ namespace flotilla {
 namespace detail {
 class ClientImpl;
 class RemoteFeed;
+struct SchemaRows;  // model/recorded.hpp
 }  // namespace detail
 
 struct ClientOptions {
@@ -221,6 +222,7 @@ class Client : public TypedCalls<Client> {
                                                  CallOptions call = CallOptions());
 
  private:
+  friend struct detail::SchemaRows;
   explicit Client(std::shared_ptr<detail::ClientImpl> impl);
   std::shared_ptr<detail::ClientImpl> impl_;
 };

@@ -15,6 +15,13 @@ constexpr std::chrono::milliseconds job_time_max{50};
 
 }  // namespace
 
+void WantedRows::use(TypedRows rows) {
+  table = rows.range.table;
+  from = rows.range.low;
+  to = rows.range.high;
+  typed = std::move(rows);
+}
+
 RowText::RowText(std::shared_ptr<const ReadTxn> txn, WantedRows wanted, std::string beginning)
     : txn_(std::move(txn)),
       wanted_(std::move(wanted)),
@@ -27,11 +34,14 @@ void RowText::read_piece(std::chrono::steady_clock::duration time) {
   const auto end = std::chrono::steady_clock::now() + time;
   do {
     complete_ = !value_ && !begin_row();
-    if (!value_) return;
-    value_->append_to(text_, piece_bytes);
-    if (!value_->done()) continue;
-    text_.append("}").append(wanted_.after);
-    value_.reset();
+    if (complete_) return;
+    if (value_) {
+      value_->append_to(text_, piece_bytes);
+      if (!value_->done()) continue;
+      text_ += '}';
+      value_.reset();
+    }
+    text_.append(wanted_.after);
     ++count_;
     ++at_;
   } while (text_.size() < piece_bytes && (count_ % 16 != 0 || std::chrono::steady_clock::now() < end));
@@ -44,9 +54,19 @@ bool RowText::begin_row() {
   more_ = count_ >= wanted_.limit && key != last_key_;
   if (more_) return false;
   last_key_ = key;
-  text_ += fmt::format(R"({}{}{{"key":{},"value":)", count_ > 0 ? wanted_.between : "", wanted_.before, json(key));
-  value_.emplace(value);
+  text_.append(count_ > 0 ? wanted_.between : "").append(wanted_.before);
+  text_ += wanted_.typed ? typed_object(key, value) : fmt::format(R"({{"key":{},"value":)", json(key));
+  if (!wanted_.typed) value_.emplace(value);
   return true;
+}
+
+std::string RowText::typed_object(std::string_view key, std::string_view value) const {
+  const auto& [table, range] = *wanted_.typed;
+  const std::string_view row_key = range.row_key(key, value);
+  const auto row = range.is_index ? txn_->table(table.name()).get(row_key) : value;
+  model::JsonRow shown = table.json(row_key, row);
+  if (!row) shown.error = json("the index has this row, but the table does not");
+  return shown.object();
 }
 
 std::string RowText::take() {

@@ -9,6 +9,7 @@
 #include <string_view>
 
 #include "http/exchange.hpp"
+#include "http/typed_rows.hpp"
 
 namespace flotilla::http {
 
@@ -22,6 +23,10 @@ struct WantedRows {
   std::string_view before = {};
   std::string_view after = {};
   std::string_view between = {};
+  std::optional<TypedRows> typed = {};
+
+  /// Selects these rows instead, and shows them with their types.
+  void use(TypedRows rows);
 };
 
 /// Thread: any, one at a time.
@@ -36,16 +41,19 @@ class RowText {
   bool is_complete() const { return complete_; }
   /// Whether the limit has left out rows.
   bool has_more() const { return more_; }
+  /// The key of the first pair that was left out. Requires: has_more().
+  std::string_view next_key() const { return (*at_).first; }
 
  private:
   bool begin_row();
+  std::string typed_object(std::string_view key, std::string_view value) const;
 
   const std::shared_ptr<const ReadTxn> txn_;
   const WantedRows wanted_;
   const Table table_;
   Range range_;
   Range::Iterator at_ = range_.begin();
-  std::optional<JsonPieces> value_;  ///< of the row that has begun
+  std::optional<JsonPieces> value_;  ///< of the untyped row that has begun
   std::string_view last_key_;
   std::size_t count_ = 0;
   std::string text_;

@@ -11,6 +11,7 @@
 #include "http/admission.hpp"
 #include "http/exchange.hpp"
 #include "http/page.hpp"
+#include "http/typed_rows.hpp"
 
 namespace flotilla {
 namespace http {
@@ -42,6 +43,7 @@ asio::awaitable<void> answer(Exchange& exchange, Page& page) {
   if (path == "tables") return answer_tables(exchange);
   if (path == "commands" || (path == "openapi.json" && exchange.target.second.empty()))
     return answer_commands(exchange);
+  if (path == "schema" && exchange.target.second.empty()) return answer_schema(exchange);
   if (path == "batch" && exchange.target.second.empty()) return answer_batch(exchange);
   if (path == "members" || path == "transfer") return answer_members(exchange);
   if (path == "backup" && exchange.target.second.empty()) return answer_backup(exchange);

@@ -46,8 +46,8 @@ Reply value_of(const Exchange& exchange, const ReadTxn& txn) {
   return reply;
 }
 
-asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of) {
-  Result<ReadTxn> txn = co_await open_read(exchange);
+asio::awaitable<void> read_and_send(Exchange& exchange, ReplyOf reply_of, std::string_view parameters = "consistency") {
+  Result<ReadTxn> txn = co_await open_read(exchange, parameters);
   Reply reply = read_reply(exchange, txn, reply_of);
   co_await exchange.send(std::move(reply));
 }
@@ -64,10 +64,16 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   } else if (lines) {
     limit = SIZE_MAX;
   }
-  Result<ReadTxn> opened = co_await open_read(exchange, "consistency, from, to, prefix, limit, reverse, watch");
+  const std::string_view parameters =
+      target.flag("typed") ? "consistency, from, to, prefix, limit, reverse, watch, typed, key, index, next"
+                           : "consistency, from, to, prefix, limit, reverse, watch, typed";
+  Result<ReadTxn> opened = co_await open_read(exchange, parameters);
   const auto held = exchange.listings.hold(std::move(opened));
   if (!held) co_return co_await exchange.send(held.error());
   const std::shared_ptr<const ReadTxn>& txn = *held;
+  std::optional<Result<TypedRows>> typed;
+  if (target.flag("typed")) typed = select_typed(*txn, target, true);
+  if (typed && !*typed) co_return co_await exchange.send(typed->error());
   const char* const type = lines ? "application/x-ndjson" : "application/json";
   if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, type, "");
   const std::string prefix = target.value("prefix").value_or("");
@@ -79,13 +85,15 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
                     .after = lines ? "\n" : "",
                     .between = lines ? "" : ","};
   if (const auto end = target.value("to"); end && (!wanted.to || *end < *wanted.to)) wanted.to = end;
+  if (typed) wanted.use(**typed);
   const auto rows = std::make_shared<RowText>(
       txn, std::move(wanted), lines ? "" : fmt::format("{{\"index\":{},\"rows\":[", txn->index().value));
   co_await exchange.begin_stream(type);
   co_await send_rows(exchange, rows);
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing
   std::string text = rows->take();
-  if (!lines) text += fmt::format("],\"more\":{}}}\n", rows->has_more());
+  const std::string next = typed && rows->has_more() ? ",\"next\":" + json(next_token(rows->next_key())) : "";
+  if (!lines) text += fmt::format("],\"more\":{}{}}}\n", rows->has_more(), next);
   co_await exchange.write(std::move(text));
   co_await exchange.end_stream();
 }
@@ -159,7 +167,8 @@ asio::awaitable<void> answer_tables(Exchange& exchange) {
         Error(Errc::invalid_argument, "the key is empty. To list the table, leave out the last slash"));
   }
   if (exchange.reads() && !has_key) co_return co_await list_rows(exchange);
-  if (exchange.reads()) co_return co_await read_and_send(exchange, value_of);
+  const ReplyOf one_row = target.flag("typed") ? typed_row_of : value_of;
+  if (exchange.reads()) co_return co_await read_and_send(exchange, one_row, "consistency, typed");
   const bool changes = exchange.is(beast::verb::put) || exchange.is(beast::verb::delete_);
   if (changes && has_key) co_return co_await change_value(exchange);
   co_await exchange.refuse_method(has_key ? "GET, HEAD, PUT, DELETE" : "GET, HEAD");

@@ -17,8 +17,19 @@ namespace {
 
 constexpr std::size_t waiting_bytes_max = 4u << 20;
 
+/// If a row does not fit, a step may have changed the layout, so this reads the stored schema again.
+std::string typed_change(DB& db, model::RecordedTable& table, const Event& event) {
+  const auto row = event.operation == Write::Operation::put ? std::optional(event.value) : std::nullopt;
+  const model::JsonRow shown = table.json(event.key, row);
+  if (shown.error.empty()) return shown.object();
+  const Result<ReadTxn> txn = db.read();
+  const auto newer = txn ? typed_table(*txn, table.name()) : fail(txn.error());
+  if (newer && newer->json(event.key, row).error.empty()) table = *newer;
+  return table.json(event.key, row).object();
+}
+
 /// `id`: empty, unless this is the last event of its log entry.
-std::string text_of(const Event& event, const std::string& id) {
+std::string text_of(DB& db, std::optional<TypedRows>& typed, const Event& event, const std::string& id) {
   const auto head = [&](std::string_view name) {
     return fmt::format("event: {}\n{}data: ", name, id.empty() ? id : "id: " + id + "\n");
   };
@@ -32,6 +43,12 @@ std::string text_of(const Event& event, const std::string& id) {
     text += end;
     return text;
   };
+  const bool is_put = event.operation == Write::Operation::put;
+  if (typed && (is_put || event.operation == Write::Operation::remove)) {
+    // The subscription also has the longer texts that begin with a key.
+    if (!typed->range.contains(event.key)) return id.empty() ? id : fmt::format("id: {}\n\n", id);
+    return fmt::format("{}{}\n\n", head(is_put ? "put" : "remove"), typed_change(db, typed->table, event));
+  }
   switch (event.operation) {
     case Write::Operation::put: return with_value("put");
     case Write::Operation::remove: return fmt::format("{}{{\"key\":{}}}\n\n", head("remove"), json(event.key));
@@ -58,8 +75,9 @@ std::size_t largest_entry_bytes(const flotilla::News& news) {
 class News : public std::enable_shared_from_this<News> {
  public:
   /// `from`: what the client knows already.
-  News(AsioStream& client, Listings listings, const std::optional<FeedPosition>& from)
+  News(AsioStream& client, Listings listings, const std::optional<FeedPosition>& from, std::optional<TypedRows> typed)
       : listings_(std::move(listings)),
+        typed_(std::move(typed)),
         wake_(client.get_executor()),
         memory_(client.stream()),
         position_(from.value_or(FeedPosition())) {}
@@ -85,7 +103,7 @@ class News : public std::enable_shared_from_this<News> {
       if (event.index <= shown_.index) continue;  // the content has it already
       // A client that was cut off within an entry hears all of the entry again.
       const bool last = i + 1 == news.events.size() || news.events[i + 1].index != event.index;
-      texts_.push_back(text_of(event, last ? id_of(news.after(event)) : std::string()));
+      texts_.push_back(text_of(db, typed_, event, last ? id_of(news.after(event)) : std::string()));
       bytes_ += texts_.back().size();
       memory_.set(bytes_);
       if ((last && bytes_ > waiting_max) || memory_.is_expelled()) break;
@@ -151,7 +169,8 @@ class News : public std::enable_shared_from_this<News> {
 
  private:
   const Listings listings_;
-  asio::steady_timer wake_;  ///< thread: that of the connection
+  std::optional<TypedRows> typed_;  ///< thread: that of the feed
+  asio::steady_timer wake_;         ///< thread: that of the connection
   std::mutex mutex_;
   detail::HeldMemory memory_;  ///< of texts_
   FeedPosition position_;
@@ -163,12 +182,13 @@ class News : public std::enable_shared_from_this<News> {
 };
 
 asio::awaitable<void> send_content(Exchange& exchange, std::shared_ptr<const ReadTxn> txn, const std::string& prefix,
-                                   const std::string& id) {
+                                   const std::optional<TypedRows>& typed, const std::string& id) {
   WantedRows wanted{.table = exchange.target.second,
                     .from = prefix,
                     .to = end_of_prefix(prefix),
                     .before = "event: put\ndata: ",
                     .after = "\n\n"};
+  if (typed) wanted.use({typed_table(*txn, typed->table.name()).value_or(typed->table), typed->range});
   // This id makes a client that reconnects begin again. After an empty one, it would use the `from` of its URL.
   const auto rows = std::make_shared<RowText>(txn, std::move(wanted), "event: reset\nid: reset\ndata: {}\n\n");
   co_await send_rows(exchange, rows);
@@ -205,11 +225,21 @@ asio::awaitable<void> watch(Exchange& exchange) {
   }
   wanted.from = parse_id(from);
   // A member that is behind, or has just lost its disk, must not call its old table complete.
+  std::optional<TypedRows> typed;
   {
-    const Result<ReadTxn> current = co_await open_read(exchange, "watch, prefix, from, consistency");
+    const bool is_typed = exchange.target.flag("typed");
+    const std::string_view parameters =
+        is_typed ? "watch, prefix, from, consistency, typed, key" : "watch, prefix, from, consistency, typed";
+    const Result<ReadTxn> current = co_await open_read(exchange, parameters);
     if (!current) co_return co_await refuse(exchange, current.error());
+    if (is_typed) {
+      const Result<TypedRows> selected = select_typed(*current, exchange.target, false);
+      if (!selected) co_return co_await refuse(exchange, selected.error());
+      typed = *selected;
+      wanted.prefix = typed->range.low;
+    }
   }
-  const auto news = std::make_shared<News>(exchange.client, exchange.listings, wanted.from);
+  const auto news = std::make_shared<News>(exchange.client, exchange.listings, wanted.from, typed);
   const auto subscription =
       exchange.db.subscribe(wanted, [&db = exchange.db, news](const flotilla::News& heard) { news->hear(db, heard); });
   if (!subscription) co_return co_await exchange.send(subscription.error());
@@ -222,7 +252,7 @@ asio::awaitable<void> watch(Exchange& exchange) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {
       const std::string id = id_of({news->position().cluster_id, content->index(), content->digest()});
-      co_await send_content(exchange, content, wanted.prefix, id);
+      co_await send_content(exchange, content, wanted.prefix, typed, id);
       if (content->error()) co_return exchange.client.close();
       continue;
     }

@@ -22,6 +22,7 @@
 #include "files/file.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/model/recorded.hpp"
 #include "net/port/port.hpp"
 #include "services/change.hpp"
 #include "state/schema/migration.hpp"
@@ -532,6 +533,13 @@ Result<Page> Client::read(std::string_view table, Rows rows, CallOptions call) {
 
 Result<std::vector<std::string>> Client::tables(Consistency consistency, CallOptions call) {
   return decode<std::vector<std::string>>(ask(impl_, client::Ask::tables, {static_cast<char>(consistency)}, call));
+}
+
+Result<std::vector<std::string>> detail::SchemaRows::of(Client& client, std::string_view only,
+                                                        Consistency consistency) {
+  std::string body;
+  Encoder(body).u8(static_cast<std::uint8_t>(consistency)).bytes(only);
+  return decode<std::vector<std::string>>(ask(client.impl_, client::Ask::schema, body, CallOptions()));
 }
 
 Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler handler) {

@@ -31,6 +31,7 @@ enum class Ask : std::uint8_t {
   backup = 12,
   content = 13,
   relay = 14,
+  schema = 15,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

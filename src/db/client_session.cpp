@@ -18,6 +18,7 @@
 #include "db/client_feed.hpp"
 #include "db/client_relay.hpp"
 #include "db/db_impl.hpp"
+#include "flotilla/model/recorded.hpp"
 #include "services/change.hpp"
 #include "state/lmdb/read_ahead.hpp"
 #include "state/txn/read_value.hpp"
@@ -229,6 +230,15 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
         return Result<std::string>(client::encode_record(txn->tables()));
       });
       break;
+    case Ask::schema: {
+      const auto consistency = static_cast<Consistency>(in.u8());
+      read(request, consistency, [this, only = std::string(in.bytes())](const Turn&) {
+        const auto txn = db_.read_local();
+        if (!txn) return Result<std::string>(fail(txn.error()));
+        return Result<std::string>(client::encode_record(detail::SchemaRows::of(*txn, only)));
+      });
+      break;
+    }
     case Ask::status: answer(request, client::encode_record(db_.status())); break;
     case Ask::metrics: answer(request, client::encode_record(db_.metrics())); break;
     case Ask::change: change(request, in); break;

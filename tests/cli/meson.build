@@ -22,4 +22,6 @@ test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'pro
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
+test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_program, declared_tables],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 test('cli_outside', find_program('outside_test.sh'), args: flotilla_program, suite: 'process', timeout: 180, priority: 2)

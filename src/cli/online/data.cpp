@@ -12,8 +12,10 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/key_type.hpp"
 #include "cli/common/report.hpp"
+#include "cli/online/typed_rows.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/cause.hpp"
+#include "flotilla/model/declaration.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -25,7 +27,14 @@ In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
 '[1,2]'. What is no JSON is text, so a text that looks like a number needs quotes: '"5"'.
 
-A typed table encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
+`get` and `ls` print the rows of a declared table as JSON, once `flotilla migrate` has recorded its types. A key of several
+parts is a JSON array. `ls` also takes its first parts. A text that stands alone has no quotes:
+
+  flotilla get district '[1,7]'
+  flotilla ls district 1
+  flotilla ls --index by_city users Oslo
+
+A TableOf encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
 Use u8 for a bool, and the underlying integer for an enumeration, a time or a duration. A key of several parts is a JSON array:
 
   flotilla get --key-type u64 orders 7
@@ -37,6 +46,8 @@ struct DataWords {
   ConnectionWords connection;
   std::string table;
   std::string key;  ///< `ls`: the prefix
+  bool has_prefix = false;
+  std::string index;
   std::string value;
   std::vector<std::string> arguments;
   std::string request_id;
@@ -66,7 +77,9 @@ Result<Bytes> run_command(Client& client, const DataWords& words, std::string_vi
 }
 
 std::string json_of(const DataWords& words, std::string_view value) {
-  return words.typed ? without_controls(json_result(Bytes(value), true)) : json_bytes(value);
+  if (!words.typed) return json_bytes(value);
+  detail::take_tag(value);
+  return without_controls(json_result(Bytes(value), true));
 }
 
 void print_value(const DataWords& words, std::string_view value) {
@@ -112,19 +125,49 @@ int run_put(const DataWords& words) {
   return put ? int{Exit::done} : refuse(put.error());
 }
 
-int missing(const DataWords& words) {
+/// Returns nullopt for a table without a stored schema, and if the options say how to read it.
+Result<std::optional<model::RecordedTable>> types_of(const DataWords& words, Client& client) {
+  if (words.key_type || words.typed || words.table.empty()) return std::nullopt;
+  const auto tables = tables_with_types(client, words.table, words.consistency());
+  if (!tables) return fail(tables.error());
+  return tables->empty() ? std::nullopt : std::optional(tables->front());
+}
+
+int missing(const DataWords& words, bool is_recorded = false) {
   const bool is_number = words.key.find_first_not_of("-0123456789") == std::string::npos;
   return refuse(
       Error(Errc::not_found,
             fmt::format("the table {} has no key {}{}", words.table, in_quotes(words.key),
                         words.key_type             ? " of this type"
+                        : is_recorded              ? ""
                         : is_number || words.typed ? ". If it is a typed table, see --key-type in `flotilla get --help`"
                                                    : "")));
+}
+
+int get_recorded(const DataWords& words, Client& client, const model::RecordedTable& table) {
+  const auto range = table.select(words.key);
+  if (!range) return refuse(range.error());
+  if (!range->is_one_row)
+    return refuse(
+        Error(Errc::invalid_argument, "the key lacks parts. `flotilla ls` lists the rows that begin with these"));
+  const auto row = client.get(words.table, range->low, words.consistency());
+  if (!row) return refuse(row.error());
+  if (!*row) return missing(words, true);
+  if (words.raw || table.has_text_rows()) return print_value(words, **row), Exit::done;
+  const model::JsonRow shown = table.json(range->low, **row);
+  if (!shown.error.empty())
+    return refuse(Error(Errc::invalid_argument, "the row is not of the stored type. --raw prints its bytes"));
+  print(stdout, without_controls(shown.value) + "\n");
+  if (shown.has_previous_layout) print(stderr, "This row still has the previous layout.\n");
+  return Exit::done;
 }
 
 int run_get(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
+  const auto types = types_of(words, *client);
+  if (!types) return refuse(types.error());
+  if (*types) return get_recorded(words, *client, **types);
   const auto key = words.stored_key(false);
   if (!key) return refuse(key.error());
   const auto value = client->get(words.table, *key, words.consistency());
@@ -152,23 +195,40 @@ int list_tables(const DataWords& words, Client& client) {
   return Exit::done;
 }
 
+Result<model::StoredRange> range_of(const DataWords& words, const std::optional<model::RecordedTable>& types) {
+  if (types) return select_by_prefix(*types, words.has_prefix ? std::optional(words.key) : std::nullopt, words.index);
+  if (!words.index.empty())
+    return fail(Errc::invalid_argument, fmt::format("the table {} has no stored schema, and so no index", words.table));
+  return words.stored_key(true).map([&](const Bytes& prefix) {
+    return model::StoredRange{.table = words.table, .low = prefix, .high = end_of_prefix(prefix)};
+  });
+}
+
+Result<std::string> plain_line(const DataWords& words, std::string_view key, std::string_view value) {
+  const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
+  if (!shown) return shown;
+  if (words.json) return object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n";
+  return fmt::format("{}  {}\n", *shown, words.typed ? json_of(words, value) : in_quotes(value));
+}
+
 int run_ls(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
   if (words.table.empty()) return list_tables(words, *client);
-  const auto prefix = words.stored_key(true);
-  if (!prefix) return refuse(prefix.error());
-  Rows rows{.low = *prefix, .high = end_of_prefix(*prefix), .consistency = words.consistency()};
+  const auto types = types_of(words, *client);
+  if (!types) return refuse(types.error());
+  const auto range = range_of(words, *types);
+  if (!range) return refuse(range.error());
+  Rows rows{.low = range->low, .high = range->high, .consistency = words.consistency()};
   for (std::size_t left = words.count_max;;) {
     rows.count_max = std::min<std::size_t>(left, 1000);
-    const auto page = client->read(words.table, rows);
+    const auto page = client->read(range->table, rows);
     if (!page) return refuse(page.error());
     for (const auto& [key, value] : page->rows) {
-      const auto shown = words.key_type ? words.key_type->decode(key) : words.json ? json_bytes(key) : in_quotes(key);
-      if (!shown) return refuse(shown.error());
-      print(stdout, words.json
-                        ? object({{"key", *shown}, {"value", json_of(words, value)}}) + "\n"
-                        : fmt::format("{}  {}\n", *shown, words.typed ? json_of(words, value) : in_quotes(value)));
+      const auto line = *types ? typed_line(*client, **types, *range, {key, value}, words.consistency(), words.json)
+                               : plain_line(words, key, value);
+      if (!line) return refuse(line.error());
+      print(stdout, *line);
     }
     left -= std::min(left, page->rows.size());
     if (!page->more || page->rows.empty()) return Exit::done;
@@ -274,13 +334,21 @@ void add_data(Program& program) {
 
   const Part ls = add("ls", "list the tables, or the keys and values of a table", run_ls);
   ls.verb.add_option("TABLE", ls.words.table, "the table. Default: list all tables");
-  ls.verb.add_option("PREFIX", ls.words.key, "only keys that begin with this");
+  ls.verb.add_option("PREFIX", ls.words.key, "only keys that begin with this")->each([ls](const std::string&) {
+    ls.words.has_prefix = true;
+  });
   ls.words.count_max = 1000;
   ls.verb.add_option("--count", ls.words.count_max, "largest number of keys. Default: 1000")
       ->option_text("N")
       ->check(at_least_one());
   add_local(ls);
   add_typed(ls);
+  ls.verb
+      .add_option("--index", ls.words.index,
+                  "read a declared table through this index. PREFIX is then a key of the index")
+      ->option_text("NAME")
+      ->needs("TABLE")
+      ->excludes("--key-type", "--typed");
   ls.verb.add_flag("--json", ls.words.json, "print one JSON object per line");
 }
 

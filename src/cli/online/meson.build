@@ -1,2 +1,2 @@
 cli_sources += files('bench.cpp', 'compare.cpp', 'data.cpp', 'members.cpp', 'migrate.cpp', 'quorum.cpp', 'status.cpp', 'top.cpp',
-  'upkeep.cpp', 'watch.cpp')
+  'typed_rows.cpp', 'upkeep.cpp', 'watch.cpp')

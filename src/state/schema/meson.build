@@ -1,2 +1,2 @@
-state_sources += files('fit.cpp', 'migration.cpp', 'open_table.cpp', 'pieces.cpp', 'plan.cpp', 'sequence.cpp', 'steps.cpp',
+state_sources += files('fit.cpp', 'migration.cpp', 'open_table.cpp', 'pieces.cpp', 'plan.cpp', 'recorded.cpp', 'sequence.cpp', 'steps.cpp',
   'verify.cpp')

@@ -26,6 +26,7 @@ std::map<std::string, Example> examples(const std::string& own) {
   const std::string other = R"({"id":"00000000000000ab","address":"127.0.0.1:1","voter":false})";
   const std::string unknown = R"({"id":"00000000000000cd","address":"127.0.0.1:2"})";
   return {
+      {"schema", {"/schema"}},
       {"list_tables", {"/tables"}},
       {"list_rows", {"/tables/t"}},
       {"put_value", {"/tables/t/k", "1", 204}},
