@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <charconv>
 #include <map>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -101,10 +102,13 @@ Result<Bytes> compare_and_remove(WriteTxn& txn, const Args& args) {
   return flag(table.remove(args[1]));
 }
 
-bool remove_key(WriteTxn& txn, std::string_view table_name, std::string_view key) {
+/// Each attempt counts towards command_write_bytes_max, so only the first key of a table is removed even if it is missing. That
+/// is enough for a table of the stored schema to refuse.
+bool remove_key(WriteTxn& txn, std::string_view table_name, std::string_view key, bool is_first = true) {
   WriteTable table = txn.table(table_name);
-  // First, because a write with a key that is not allowed would fail the command. Such a key does not exist.
-  return table.contains(key) && table.remove(key);
+  // A write with a key that is not allowed would fail the command. Such a key does not exist.
+  const bool is_allowed = !key.empty() && key.size() <= key_bytes_max;
+  return is_allowed && (is_first || table.contains(key)) && table.remove(key);
 }
 
 Result<Bytes> remove(WriteTxn& txn, const Args& args) {
@@ -179,9 +183,10 @@ Result<Bytes> batch(WriteTxn& txn, const Args& args) {
   const auto failed =
       std::find_if(steps->begin(), steps->end(), [&](const Step& step) { return !holds(txn, step, tags); });
   if (failed != steps->end()) return flag(false) + std::to_string(failed - steps->begin());
+  std::set<std::string_view> tables;
   for (const Step& step : *steps) {
     if (step.word == "put") txn.table(step.table).put(step.key, step.value);
-    if (step.word == "remove") remove_key(txn, step.table, step.key);
+    if (step.word == "remove") remove_key(txn, step.table, step.key, tables.insert(step.table).second);
   }
   return flag(true);
 }

@@ -151,7 +151,8 @@ class Steps(SchemaCase):
             refusal = f'table {table} belongs to the stored schema'
             batch = json.dumps([{'op': 'put', 'table': table, 'key': 'k', 'value': 'v'}])
             for request in (('PUT', f'/tables/{table}/k', 'v'), ('DELETE', f'/tables/{table}/k'), ('POST', '/batch', batch),
-                            ('PUT', f'/tables/{table}/k', 'v', 'If-None-Match:*')):
+                            ('PUT', f'/tables/{table}/k', 'v', 'If-None-Match:*'),
+                            ('POST', '/batch', json.dumps([{'op': 'remove', 'table': table, 'key': 'k'}]))):
                 status, body, _ = member.http(*request)
                 self.assertEqual(status, 400, request)
                 self.assertIn(refusal, body)
