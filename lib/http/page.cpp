@@ -7,6 +7,7 @@
 
 #include <fmt/format.h>
 
+#include "http/typed_rows.hpp"
 #include "page_text.hpp"
 
 namespace flotilla::http {
@@ -296,6 +297,24 @@ asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
   }
 }
 
+/// Returns the fields that a row of a recorded table has in addition.
+std::string shown_json(const model::JsonRow& row) {
+  std::string value = row.value;
+  std::size_t end = std::min(value.size(), shown_bytes);
+  while (end < value.size() && (value[end] & 0xc0) == 0x80) --end;  // keeps a character of UTF-8 whole
+  if (end < value.size()) value.replace(end, value.size(), "...");
+  if (row.has_previous_layout) value += " (previous layout)";
+  if (!row.error.empty()) value += " error: " + row.error;
+  return fmt::format(R"(,"json":{{"key":"{}","value":"{}"}})", base64(row.key), base64(value));
+}
+
+/// While somebody types a key of a recorded table, it is often malformed. No row has such a key.
+model::StoredRange shown_range(const model::RecordedTable* table, const std::string& prefix) {
+  if (table == nullptr || table->has_text_keys() || prefix.empty())
+    return {.low = prefix, .high = end_of_prefix(prefix)};
+  return table->select(prefix).value_or(model::StoredRange{.high = Bytes()});
+}
+
 Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
   const Target& target = exchange.target;
   std::string body = "[";
@@ -309,12 +328,15 @@ Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
   }
   std::size_t count = 0;
   bool more = false;
-  Range range = txn.table(target.rest).prefix(target.value("prefix").value_or(""));
+  const Result<model::RecordedTable> recorded = typed_table(txn, target.rest);
+  const bool is_typed = target.flag("typed") && !target.rest.empty() && recorded;
+  const model::StoredRange wanted = shown_range(is_typed ? &*recorded : nullptr, target.value("prefix").value_or(""));
+  Range range = txn.table(target.rest).range(wanted.low, wanted.high);
   for (const auto& [key, value] : range) {
     more = count == shown_rows;
     if (more) break;
-    body += fmt::format(R"({}{{"key":"{}","value":"{}"}})", count++ > 0 ? "," : "", base64(key),
-                        base64(value.substr(0, shown_bytes)));
+    body += fmt::format(R"({}{{"key":"{}","value":"{}"{}}})", count++ > 0 ? "," : "", base64(key),
+                        base64(value.substr(0, shown_bytes)), is_typed ? shown_json(recorded->json(key, value)) : "");
   }
   body = fmt::format(R"({{"rows":{}],"more":{}}})", body, more);
   return make_reply(beast::status::ok, "application/json", std::move(body));

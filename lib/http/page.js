@@ -481,6 +481,8 @@ function renderTables() {
     </table>`);
 
   const form = forms[tools.form.value];
+  // A row of a recorded table is JSON already. Parsing it here would round its large numbers.
+  const shownValue = (row) => row.json && form !== forms.hex ? text(decode(row.json.value)) : form(decode(row.value));
   if (rows.length === 0) {
     const why = tools.prefix.value ? `No key in ${name} begins with “${tools.prefix.value}”.` : `${name} is empty.`;
     return show('rows', html`<p class="soft">${why}</p>`);
@@ -488,10 +490,10 @@ function renderTables() {
   show('rows', html`
     <table>
       <thead><tr><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
-      <tbody>${rows.map(({ key, value }) => html`
+      <tbody>${rows.map((row) => html`
         <tr>
-          <th scope="row"><code>${text(decode(key))}</code></th>
-          <td><details><summary><code>${form(decode(value))}</code></summary></details></td>
+          <th scope="row"><code>${text(decode((row.json ?? row).key))}</code></th>
+          <td><details><summary><code>${shownValue(row)}</code></summary></details></td>
         </tr>`)}</tbody>
     </table>
     <p class="soft">
@@ -555,7 +557,7 @@ const member = {
     stream.addEventListener('status', ({ data }) => hear('status', JSON.parse(data)));
   },
   tables: () => ask('/status/tables'),
-  rows: (table, prefix) => ask(`/status/tables/${encodeURIComponent(table)}?prefix=${encodeURIComponent(prefix)}`),
+  rows: (table, prefix) => ask(`/status/tables/${encodeURIComponent(table)}?typed&prefix=${encodeURIComponent(prefix)}`),
 };
 member.listen((kind, message) => {
   if (kind === 'history') {

@@ -24,13 +24,13 @@ function smallDisk(directory) {
 }
 
 class Member {
-  constructor(directory, address, words) {
-    Object.assign(this, { directory, address, words });
+  constructor(directory, address, words, served) {
+    Object.assign(this, { directory, address, words, served });
     this.url = `http://${address}/`;
   }
   start() {
     const log = openSync(`${this.directory}.log`, 'a');
-    const words = [program, 'serve', this.directory, '--http', '--listen', this.address, ...this.words];
+    const words = [this.served, 'serve', this.directory, '--http', '--listen', this.address, ...this.words];
     const [command, ...rest] = [...this.small ? smallDisk(this.directory) : [], ...words];
     this.process = spawn(command, rest, { stdio: ['ignore', log, log] });
     this.ended = new Promise((ended) => this.process.on('exit', ended));
@@ -61,13 +61,17 @@ export class Cluster {
   directory = mkdtempSync(join(tmpdir(), 'flotilla-page-'));
   members = [];
 
+  /// `served`: the program of its members.
+  constructor(served = program) {
+    this.served = served;
+  }
   async start(count) {
     const addresses = [];
     while (addresses.length < count) addresses.push(await freeAddress());
     for (const address of addresses) this.add(address, ['--cluster', addresses.join(',')]).start();
   }
   add(address, words) {
-    const member = new Member(join(this.directory, `${this.members.length + 1}`), address, words);
+    const member = new Member(join(this.directory, `${this.members.length + 1}`), address, words, this.served);
     this.members.push(member);
     return member;
   }

@@ -110,6 +110,35 @@ test('markup in tables, keys and values stays text', async () => {
   await page.close();
 });
 
+test('the page shows pending steps, and then the rows of a recorded table with their fields', async (t) => {
+  const shop = new Cluster(process.env.DECLARED_TABLES);
+  t.after(() => shop.remove());
+  await shop.start(1);
+  const [member] = shop.members;
+  await eventually(async () => assert.equal((await member.fetch('/tables')).status, 200));
+  for (const floor of [1, 2]) {
+    const body = `[[${floor}, "<b>hall</b>"], [0.5, 2, 18446744073709551615, {}, {}, [0, 3], ["top", []]]]`;
+    assert.equal((await member.fetch('/commands/store', { method: 'POST', body })).status, 200);
+  }
+  const page = await open(member, looks[0]);
+  await eventually(async () => assert.match(await text(page, '#verdict'), /3 steps are pending.*flotilla migrate/));
+  await looksGood(page, 'pending');
+  execFileSync(process.env.FLOTILLA_PROGRAM, ['migrate', '-c', member.address]);
+  await page.locator('input[name=prefix]').fill('2');
+  await eventually(async () => {
+    assert.equal(await text(page, '#rows th code'), '{"floor":2,"room":"<b>hall</b>"}');
+    assert.match(await text(page, '#rows td code'), /^{"weight":0.5,"price":2,"serial":18446744073709551615,/);
+  });
+  await page.locator('input[value=json]').check();
+  assert.match(await text(page, '#rows td code'), /18446744073709551615/);
+  await looksGood(page, 'typed');
+  await page.locator('input[value=hex]').check();
+  assert.match(await text(page, '#rows td code'), /^97 ca 3f 00 00 00 02 cf ff/);
+  await page.locator('input[name=prefix]').fill('[2,');
+  await eventually(async () => assert.match(await text(page, '#rows'), /No key in things begins with/));
+  await page.close();
+});
+
 test('the page names a member that joins', async () => {
   const member = await cluster.join();
   member.small = true;
