@@ -491,7 +491,7 @@ function renderTables() {
     <table>
       <thead><tr><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
       <tbody>${rows.map((row) => html`
-        <tr>
+        <tr class="${row.json ? 'typed' : ''}">
           <th scope="row"><code>${text(decode((row.json ?? row).key))}</code></th>
           <td><details><summary><code>${shownValue(row)}</code></summary></details></td>
         </tr>`)}</tbody>

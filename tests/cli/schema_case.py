@@ -1,4 +1,4 @@
-"""What the tests of declared tables share. Their arguments are the program `flotilla` and that of declared_tables.cpp."""
+"""What the tests of declared tables share. Their arguments: the program `flotilla`, and that of declared_tables.cpp."""
 import json
 import subprocess
 import sys
@@ -41,7 +41,8 @@ class SchemaCase(ProgramCase):
         """Returns when the first step runs, at one row per second. It keeps that pace until the ticks end."""
         self.call(member, 'tick', '0')
         caller = subprocess.Popen([self.program.path, 'migrate', '-c', member.address, '--rows-per-second', '1'],
-                                  env=self.program.environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True)
+                                  env=self.program.environment, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
+                                  text=True)
         with caller:
             try:
                 progress = caller.stderr.readline()

@@ -120,7 +120,7 @@ class Steps(SchemaCase):
         self.write(member, 'later')
         member.close()
         log = self.program.run('log', member.directory, '--command', '__schema')
-        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at 15000 rows per second\n', log)[1]
+        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at 15000 rows', log)[1]
         piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun\n', log)[1]
         self.assertRegex(application('indexes').run('explain', member.directory, piece),
                          r'(?s)step +continue the step of users.*"users.by_city": put')
@@ -139,7 +139,8 @@ class Steps(SchemaCase):
     def test_typed_errors_have_a_name_and_data(self):
         member = self.filled('indexes')
         status, body, _ = member.http('POST', '/commands/buy', '[7]')
-        self.assertEqual((status, json.loads(body)['name'], json.loads(body)['data']), (422, 'sold_out', [7, 'a "quoted" ]']))
+        body = json.loads(body)
+        self.assertEqual((status, body['name'], body['data']), (422, 'sold_out', [7, 'a "quoted" ]']))
         body = json.loads(member.http('POST', '/commands/save', '[5000, ["mail7", "Oslo", []]]')[1])
         self.assertEqual((body['name'], body['data']), ('duplicate', ['users', 'by_email', '5000', '7']))
         self.assertEqual(list(json.loads(member.http('GET', '/tables/t/none')[1])), ['error'])
@@ -150,8 +151,8 @@ class Steps(SchemaCase):
         for table in 'users', 'users.by_email':
             refusal = f'table {table} belongs to the stored schema'
             batch = json.dumps([{'op': 'put', 'table': table, 'key': 'k', 'value': 'v'}])
-            for request in (('PUT', f'/tables/{table}/k', 'v'), ('DELETE', f'/tables/{table}/k'), ('POST', '/batch', batch),
-                            ('PUT', f'/tables/{table}/k', 'v', 'If-None-Match:*'),
+            for request in (('PUT', f'/tables/{table}/k', 'v'), ('DELETE', f'/tables/{table}/k'),
+                            ('POST', '/batch', batch), ('PUT', f'/tables/{table}/k', 'v', 'If-None-Match:*'),
                             ('POST', '/batch', json.dumps([{'op': 'remove', 'table': table, 'key': 'k'}]))):
                 status, body, _ = member.http(*request)
                 self.assertEqual(status, 400, request)
@@ -188,14 +189,16 @@ class Indexes(SchemaCase):
         member.close()
         self.assertEqual(self.findings(self.program, member), [])
         self.assertEqual(self.findings(application('indexes'), member), [])
-        self.assertRegex(self.program.run('doctor', member.directory), '(?s)needs a program that declares.*lacks the functions')
+        self.assertRegex(self.program.run('doctor', member.directory),
+                         '(?s)needs a program that declares.*lacks the functions')
         self.assertIn('needs another program', application().run('doctor', member.directory))
         self.assertEqual(self.findings(application('changed'), member),
                          ['the index users.by_city has a key that this program does not compute for the row 42'])
 
     def test_a_row_that_is_twice_in_an_index_is_found_and_repaired(self):
         member = self.spoiled(b'mail0\0\0' + key_of(0), b'mail0\0\0' + key_of(43))
-        self.assertEqual(self.findings(self.program, member), ['the index users.by_email lacks a row, or has one twice'])
+        self.assertEqual(self.findings(self.program, member),
+                         ['the index users.by_email lacks a row, or has one twice'])
         self.assertIn('does not compute for the row 43', self.findings(application('indexes'), member)[0])
         self.assertIn('Drop the index and build it again', self.program.attempt('doctor', member.directory).stdout)
         for version in 'dropped', 'indexes':

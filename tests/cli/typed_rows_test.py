@@ -16,8 +16,8 @@ from schema_case import USERS, SchemaCase, application
 
 THING = [0.1, 2.5, 2**64 - 1, {'-7': 'x'}, {'on': True}, [1, [3, 'hall']], ['top', [['inner', []]]]]
 SHOWN = {'weight': 0.1, 'price': 2.5, 'serial': 2**64 - 1, 'labels': {'-7': 'x'}, 'flags': {'on': True},
-         'origin': [1, {'floor': 3, 'room': 'hall'}], 'part': {'name': 'top', 'parts': [{'name': 'inner', 'parts': []}]},
-         'note': None}
+         'origin': [1, {'floor': 3, 'room': 'hall'}],
+         'part': {'name': 'top', 'parts': [{'name': 'inner', 'parts': []}]}, 'note': None}
 
 
 def user(number, **more):
@@ -93,7 +93,8 @@ class TypedRows(SchemaCase):
         member = self.filled('indexes')
         for place in [1, 'a'], [1, 'ab'], [2, 'a'], [255, 'z']:
             self.call(member, 'store', place, THING)
-        for key, rooms in ('1', ['a', 'ab']), ('[1]', ['a', 'ab']), ('{"floor":255}', ['z']), ('[1,"a"]', ['a']), ('3', []):
+        cases = {'1': ['a', 'ab'], '[1]': ['a', 'ab'], '{"floor":255}': ['z'], '[1,"a"]': ['a'], '3': []}
+        for key, rooms in cases.items():
             self.assertEqual([found['room'] for found in self.keys_of(member, 'things', key)], rooms)
         self.assertEqual(self.keys_of(member, 'users', 'city3', 'by_city'), list(range(3, USERS, 10)))
         self.assertEqual(self.rows(member, 'users', 'mail4', 'by_email'), [{'key': 4, 'value': user(4)}])
@@ -116,7 +117,8 @@ class TypedRows(SchemaCase):
         member = self.filled('indexes')
         self.write(member, 'k')
         for key in '256', '-1', '1.5', 'a', '[1,2]', '[1,"a",3]', '{"room":"a"}', '{"flor":1}', '[1,':
-            self.assertIn('have the type struct(floor:u8,room:text)', self.refusal('ls', '-c', member.address, '--', 'things', key))
+            self.assertIn('have the type struct(floor:u8,room:text)',
+                          self.refusal('ls', '-c', member.address, '--', 'things', key))
         self.assertIn('is no key of users', self.refusal('get', '-c', member.address, 'users', 2**31))
         self.assertIn('lacks parts', self.refusal('get', '-c', member.address, 'things', '1'))
         self.assertIn('has no index "by_age"', self.refusal('ls', '-c', member.address, '--index', 'by_age', 'users'))
@@ -141,7 +143,8 @@ class TypedRows(SchemaCase):
         self.assertEqual(answers(), before)
         self.restart(member, application('layout'))
         self.ask(member, 'migrate')
-        self.assertEqual(self.ask(member, 'get', '--key-type', 'i32', '--typed', 'users', '1'), '["mail1","city1",["tag1"],0]\n')
+        self.assertEqual(self.ask(member, 'get', '--key-type', 'i32', '--typed', 'users', '1'),
+                         '["mail1","city1",["tag1"],0]\n')
 
     def test_the_schema_has_types_and_an_index_is_not_read_while_it_is_built(self):
         member = self.filled()
@@ -149,7 +152,8 @@ class TypedRows(SchemaCase):
         self.begin_slow_step(member)
         tables = parsed(member.http('GET', '/schema')[1])['tables']
         self.assertEqual([table['name'] for table in tables], ['things', 'users', 'words'])
-        self.assertEqual(tables[1], {'name': 'users', 'key': 'i32', 'row': 'struct(email:text,city:text,tags:list(text))',
+        self.assertEqual(tables[1], {'name': 'users', 'key': 'i32',
+                                     'row': 'struct(email:text,city:text,tags:list(text))',
                                      'layout': None, 'previous_row': None,
                                      'indexes': [{'name': 'by_email', 'key': 'text', 'unique': True, 'ready': False}]})
         self.assertIn('that is ready', self.refusal('ls', '-c', member.address, '--index', 'by_email', 'users'))
@@ -165,8 +169,8 @@ class TypedRows(SchemaCase):
 
     def watches(self, member, table, key):
         """Returns what the program and HTTP report, each as pairs of an operation and a row."""
-        program = self.enterContext(subprocess.Popen([self.program.path, 'watch', '--json', '-c', member.address, table, key],
-                                                     env=self.program.environment, stdout=subprocess.PIPE))
+        words = [self.program.path, 'watch', '--json', '-c', member.address, table, key]
+        program = self.enterContext(subprocess.Popen(words, env=self.program.environment, stdout=subprocess.PIPE))
         self.addCleanup(program.kill)
         connection = http.client.HTTPConnection('127.0.0.1', member.port, timeout=60)
         self.addCleanup(connection.close)
@@ -177,7 +181,8 @@ class TypedRows(SchemaCase):
         def of_program():
             for change in map(json.loads, program.stdout):
                 if 'key' in change:
-                    yield change['operation'], {name: change[name] for name in change.keys() - {'index', 'operation', 'table'}}
+                    del change['index'], change['table']
+                    yield change.pop('operation'), change
 
         def of_http():
             for line in stream:
