@@ -261,7 +261,8 @@ void fill_table(const Options& options, std::int64_t rows) {
 
 void run_benchmark(const Settings& settings) {
   const RunDirectory directory(settings.directory);
-  const Options options{.data_dir = directory.path()};
+  // The other commands would fill a larger cache of the log, which would hide what the build needs.
+  const Options options{.data_dir = directory.path(), .log_cache_bytes = 1U << 20};
   fill_table(options, settings.rows);
   DB db = DB::open(options, commands_for(indexed_accounts)).value();
   must(db.wait_ready());

@@ -30,7 +30,7 @@ constexpr const char* usage = R"(usage: tpcc --data DIR [FLAG VALUE]...
   --in-flight N          how many transactions run at once (64)
   --warehouses N, --items N, --customers N
                          the size of a new database (2, 100000, and 3000 per district)
-  --rows-per-second N    the pace of a migration beside the workload (15000)
+  --rows-per-second N    the pace of a migration beside the workload (4000)
   --listen HOST:PORT     the address of this member
   --cluster HOST:PORT    once for each member, this one included
 )";

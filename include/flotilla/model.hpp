@@ -36,7 +36,7 @@
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/stored.hpp"
 #include "flotilla/model/table.hpp"
-#include "flotilla/typed.hpp"
+#include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {
 struct MigrateOptions;  // db.hpp

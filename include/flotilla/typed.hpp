@@ -31,7 +31,8 @@
 // A TableOf has no stored schema, and no indexes. model.hpp has tables with both.
 //
 // encoding.hpp lists the types allowed for parameters, results and rows, and keys.hpp lists those allowed for keys.
-#pragma once
+#ifndef FLOTILLA_TYPED_HPP  // not `#pragma once`, because of the end of this file
+#define FLOTILLA_TYPED_HPP
 
 #include <chrono>
 #include <concepts>
@@ -465,5 +466,9 @@ class TableOf {
 
 }  // namespace flotilla
 
+#endif
+
+#ifndef FLOTILLA_WITHOUT_ADD_TYPED
 #define FLOTILLA_WANTS_ADD_TYPED
 #include "flotilla/deprecated.hpp"
+#endif

@@ -18,7 +18,7 @@ using detail::TableDeclaration;
 std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
   const auto add = [&](const auto&... parts) { ((hash = detail::hash_of_name(fmt::format("{}", parts), hash)), ...); };
   add(table.name, table.key_type, table.is_dropped, table.formats.size(), table.indexes.size());
-  for (const auto& format : table.formats) add(format.layout, format.row_type);
+  for (const auto& format : table.formats) add(format.layout, format.row_type, format.is_lossy);
   for (const auto& index : table.indexes)
     add(index.name, index.key_type, index.is_unique, index.has_one_per_row, index.is_dropped);
   return hash;
@@ -119,6 +119,12 @@ std::string fingerprint_of(const detail::Declarations& declarations) {
 bool changes_schema(const Commands& commands, std::string_view name) {
   return is_schema_command(name) && !detail::Declarations::of(commands).tables.empty();
 }
+
+detail::LostInLayout::LostInLayout(std::string_view layout)
+    : std::runtime_error(
+          fmt::format("the layout {} loses or changes something, because converting the row back gives another "
+                      "one. Correct its functions, or declare it as lossy()",
+                      layout)) {}
 
 void detail::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {
   Declarations::to_change(commands).needs[std::string(command)][version].push_back(*this);

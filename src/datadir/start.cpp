@@ -195,6 +195,17 @@ Result<void> form_after_restore(const Surroundings& surroundings, const Options&
   return open_log(surroundings, options).map([&](auto log) { started.log = std::move(log); });
 }
 
+/// A start returns to the checkpoint, so the program must also fit what came before the steps in the log.
+Result<void> check_program(const Opened& started) {
+  const auto fits = started.store->check_program();
+  if (fits || fits.error() != Errc::version_unsupported || started.log->last_index() <= started.store->applied().index)
+    return fits;
+  return fail(Errc::version_unsupported,
+              fits.error().message() +
+                  ". This member was not closed, so that is the schema of its last checkpoint. If it has migrated "
+                  "since, start it once with the program that did so, and close it");
+}
+
 Result<Opened> start_again(const Surroundings& surroundings, const Options& options, const Commands& commands,
                            DirectoryLock lock, datadir::Identity identity) {
   files::FileSystem& files = surroundings.files;
@@ -218,7 +229,7 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   auto store = open_store(surroundings, options, *started.directory, commands);
   if (!store) return fail(store.error());
   started.store = std::move(*store);
-  if (auto fits = started.store->check_program(); !fits) return fail(fits.error());
+  if (auto fits = check_program(started); !fits) return fail(fits.error());
 
   const Fit fit = check_fit(started.store->applied(), started.store->last_checkpoint().installed, *started.log);
   if (fit.finding) return fail(fit.finding->error);

@@ -264,13 +264,18 @@ class Examiner {
   void look_at_schema(files::File& file, const Commands& commands) {
     const detail::Declarations& program = detail::Declarations::of(commands);
     if (const auto fits = state::check_fit(program, found_.content->schema.get()); !fits) {
-      then("needs {}", program.tables.empty() ? "a program that declares the tables of the stored schema"
-                                              : "another program, because " + fits.error().message());
+      // The installed program declares no tables, and does not claim to be the member's.
+      program.tables.empty() ? then("needs a program that declares the tables of the stored schema")
+                             : void(found_.misfit = fits.error().message());
     }
     if (found_.has_damaged_tables()) return;  // an index that differs would only be a symptom
     auto indexes = examine_indexes(file, *found_.content, commands);
     if (!indexes) return problem("database", indexes.error());
     found_.indexes = std::move(*indexes);
+    const auto unread = std::ranges::find_if(found_.indexes, &ExaminedIndex::has_unreadable_row);
+    if (unread != found_.indexes.end() && found_.misfit.empty())
+      found_.misfit = unread->problem + ". The index may be right: use a program that can read this row";
+    std::erase_if(found_.indexes, [](const ExaminedIndex& index) { return index.has_unreadable_row; });
   }
 
   bool start_verifies() const {

@@ -68,6 +68,7 @@ struct Examination {
   std::optional<state::Content> content;
   raft::Configuration checkpointed_configuration;  ///< empty without `content`
   std::vector<ExaminedIndex> indexes;              ///< as of the checkpoint; see ExamineOptions::commands
+  std::string misfit;  ///< why the program of ExamineOptions::commands cannot use this database; empty if it can
 
   /// The last entry of this member. It may be uncommitted.
   struct Last {
@@ -111,7 +112,7 @@ struct Examination {
     return std::ranges::any_of(indexes, [](const ExaminedIndex& index) { return !index.problem.empty(); });
   }
   /// Whether `flotilla doctor` has found nothing.
-  bool is_flawless() const { return is_fit() && !has_fatal_entry() && !has_wrong_index(); }
+  bool is_flawless() const { return is_fit() && !has_fatal_entry() && !has_wrong_index() && misfit.empty(); }
   /// Whether a start would fail.
   bool refused() const {
     return std::any_of(problems.begin(), problems.end(), [](const Problem& problem) { return problem.refused; });

@@ -45,6 +45,7 @@ class IndexComparison {
     if (problem_.empty() && has_sums && sum_ != 0) return std::string("lacks a row, or has one twice");
     return problem_;
   }
+  bool has_unreadable_row() const { return has_unreadable_row_; }
 
  private:
   using Entries = std::vector<std::pair<Bytes, Bytes>>;
@@ -74,6 +75,7 @@ class IndexComparison {
     } catch (const std::bad_alloc&) {
       throw;
     } catch (const std::exception& thrown) {
+      has_unreadable_row_ = has_unreadable_row_ || problem_.empty();
       report("cannot be computed for", key, fmt::format(": {}", thrown.what()));
     }
     std::ranges::sort(keys);
@@ -121,6 +123,7 @@ class IndexComparison {
   const std::optional<state::TypeTree> key_type_ = state::TypeTree::parse(fmt::format("tuple({},u8)", index_.key_type));
   std::uint64_t sum_ = 0;
   std::string problem_;
+  bool has_unreadable_row_ = false;
   std::optional<Error> error_;
 };
 
@@ -138,12 +141,13 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
       if (index.phase == state::StoredIndex::Phase::removing) continue;
       const detail::IndexDeclaration* const declared = fits ? state::find_index(*table, index.name) : nullptr;
       const std::string own = index_table(name, index.name);
-      const auto problem =
-          IndexComparison(tree_named(file, content, name), tree_named(file, content, own), stored, index, declared)
-              .run();
+      IndexComparison comparison(tree_named(file, content, name), tree_named(file, content, own), stored, index,
+                                 declared);
+      const auto problem = comparison.run();
       if (!problem) return fail(problem.error());
-      examined.push_back(
-          {own, declared != nullptr, problem->empty() ? "" : fmt::format("the index {} {}", own, *problem)});
+      examined.push_back({own, declared != nullptr,
+                          problem->empty() ? "" : fmt::format("the index {} {}", own, *problem),
+                          comparison.has_unreadable_row()});
     }
   }
   return examined;

@@ -16,7 +16,8 @@ struct ExaminedIndex {
   /// If true, the index was compared with the keys that the program computes. If false, the program lacks its functions. Then
   /// each pair must be of the stored type and point to a row, and an index with one pair per row must have each row once.
   bool with_functions = false;
-  std::string problem = {};  ///< the first one; empty if there is none
+  std::string problem = {};         ///< the first one; empty if there is none
+  bool has_unreadable_row = false;  ///< that is the problem, so nothing is known about the index
 };
 
 /// `content` is what read_unchecked_content() has found in `file`. Leaves out the indexes that are being removed. Needs

@@ -512,10 +512,11 @@ std::optional<Result<std::vector<std::string>>> Store::complete_step(std::string
 }
 
 Result<void> Store::check_program() {
-  if (!parts_->databases.get()->catalog()->schema) return {};
+  const detail::Declarations& program = detail::Declarations::of(parts_->commands);
+  if (!parts_->databases.get()->catalog()->schema && program.tables.empty()) return {};
   const auto txn = read();
   if (!txn) return fail(txn.error());
-  const auto checked = state::check_program(*txn, detail::Declarations::of(parts_->commands));
+  const auto checked = state::check_program(*txn, program);
   return checked || (checked.error() == Errc::damaged && damage()) ? Result<void>() : checked;
 }
 

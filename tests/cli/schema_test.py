@@ -120,7 +120,7 @@ class Steps(SchemaCase):
         self.write(member, 'later')
         member.close()
         log = self.program.run('log', member.directory, '--command', '__schema')
-        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at 15000 rows', log)[1]
+        begun = re.search(r'(\d+) .* __schema: begin to build the index users.by_city, at 4000 rows', log)[1]
         piece = re.search(rf'(\d+) .* __schema: continue the step of users that entry {begun} has begun\n', log)[1]
         self.assertRegex(application('indexes').run('explain', member.directory, piece),
                          r'(?s)step +continue the step of users.*"users.by_city": put')
@@ -191,7 +191,9 @@ class Indexes(SchemaCase):
         self.assertEqual(self.findings(application('indexes'), member), [])
         self.assertRegex(self.program.run('doctor', member.directory),
                          '(?s)needs a program that declares.*lacks the functions')
-        self.assertIn('needs another program', application().run('doctor', member.directory))
+        older = application().attempt('doctor', member.directory)
+        self.assertEqual(older.returncode, 1)
+        self.assertRegex(str(older.stdout), '(?s)PROBLEM.*does not fit the stored schema.*need another program')
         self.assertEqual(self.findings(application('changed'), member),
                          ['the index users.by_city has a key that this program does not compute for the row 42'])
 

@@ -163,6 +163,48 @@ TEST_CASE("a row that cannot be converted stops the layout, and can be replaced"
   REQUIRE_OK(db.settle());
 }
 
+/// Forgets the address of the user who has so many cents.
+template <long Cents>
+constexpr auto forgetful = model::layout(
+    "forgetful",
+    [](const UserV1& old) {
+      return User{old.cents == Cents ? "" : old.email, 1, old.cents};
+    },
+    [](const User& user) {
+      return UserV1{user.email, user.cents};
+    });
+constexpr auto forgets_first = model::table<int, User>("users", forgetful<0>);
+constexpr auto forgets_middle = model::table<int, User>("users", forgetful<100>);
+constexpr auto may_forget = model::table<int, User>("users", forgetful<100>.lossy());
+
+TEST_CASE("a layout loses nothing, unless it is declared as lossy") {
+  Alone db(200);
+  CHECK_SAYS(restart(db, 0, program<forgets_first, User>()),
+             "for the row 0 of users, the layout forgetful loses or changes something");
+  Commands commands = program<forgets_middle, User>();
+  commands.add("touch", [](WriteTxn& txn, const Args&) { return forgets_middle(txn).update(100, [](User&) {}).email; });
+  REQUIRE_OK(restart(db, 0, commands));
+  CHECK_SAYS(db.command(0, "touch", {}), "the row 100 of users cannot be read: the layout forgetful loses");
+  CHECK_SAYS(db.migrate(0), "the row 100 of users cannot be converted: the layout forgetful loses");
+  CHECK(db.get(0, "users", encode_key(100)).value() == encode_value(UserV1{"100", 100}));
+  REQUIRE_OK(restart(db, 0, program<may_forget, User>()));
+  REQUIRE_OK(db.migrate(0));
+  const ReadTxn txn = db.txn();
+  CHECK(may_forget(txn).at(100).email.empty());
+}
+
+TEST_CASE("a program that has forgotten a finished layout is told what a killed member needs") {
+  Alone db(5);
+  REQUIRE_OK(restart(db, 0, program_1()));
+  REQUIRE_OK(db.migrate(0));
+  REQUIRE_OK(restart(db, 0, program<picky_users, User>()));
+  REQUIRE_OK(db.migrate(0));
+  db.kill(0);
+  CHECK_SAYS(restart(db, 0, program<hasty_users, User>()), "start it once with the program that did so");
+  REQUIRE_OK(restart(db, 0, program<picky_users, User>()));
+  REQUIRE_OK(restart(db, 0, program<hasty_users, User>()));
+}
+
 TEST_CASE("a table is adopted only if all its rows are of the declared types") {
   Alone db(50);
   const auto adopt = [&](const auto& table) {

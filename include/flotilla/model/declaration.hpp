@@ -6,6 +6,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -40,12 +41,19 @@ inline Bytes with_tag(std::uint32_t tag, Bytes row) {
   return row;
 }
 
+/// What a conversion throws if down(up(row)) is another row.
+class LostInLayout : public std::runtime_error {
+ public:
+  explicit LostInLayout(std::string_view layout);
+};
+
 /// One way to store the rows of a table.
 struct FormatDeclaration {
   std::string layout;  ///< the name of the step that makes it; empty for the first format that the table ever had
   std::string row_type;
   /// Converts a row of the previous format. Neither has its tag. Empty for the first format that the program declares.
   std::function<Bytes(std::string_view row)> convert;
+  bool is_lossy = false;
 };
 
 struct IndexDeclaration {

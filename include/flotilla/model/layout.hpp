@@ -29,6 +29,10 @@ struct LayoutOf {
   std::string_view name;
   Up up;
   Down down;
+  bool is_lossy = false;
+
+  /// Lets the layout discard something. Otherwise, a row is refused unless down(up(row)) is the same row.
+  constexpr LayoutOf lossy() const { return {name, up, down, true}; }
 };
 
 struct FinishedLayout {
@@ -132,7 +136,7 @@ constexpr auto layout(std::string_view name, Fill fill = {}) {
 }
 
 /// Any other layout: `New up(const Old&)` and `Old down(const New&)`. In a rolling upgrade, and to replay a log, the
-/// program must write what the old one wrote. So down(up(row)) must be the same row.
+/// program must write what the old one wrote. So down(up(row)) must be the same row, which each conversion checks.
 template <class Up, class Down>
 constexpr auto layout(std::string_view name, Up up, Down down) {
   using Types = typename decltype(detail::types_of_function(+up))::type;

@@ -15,7 +15,7 @@
 #include "flotilla/encoding.hpp"
 #include "flotilla/model/declaration.hpp"
 #include "flotilla/model/type_text.hpp"
-#include "flotilla/typed.hpp"
+#include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {
 
@@ -67,9 +67,10 @@ class RowFormats {
   void describe(std::vector<FormatDeclaration>& formats) const {
     formats.push_back({std::string(names_[I]), IsText<Type<I>> ? "bytes" : type_text<Type<I>>(), {}});
     if constexpr (I > 0) {
-      formats.back().convert = [up = std::get<I - 1>(layouts_).up](std::string_view row) {
-        return encode_value(Type<I>(up(decode_as<I - 1>(row))));
+      formats.back().convert = [self = *this](std::string_view row) {
+        return encode_value(self.template up<I - 1>(decode_as<I - 1>(row)));
       };
+      formats.back().is_lossy = std::get<I - 1>(layouts_).is_lossy;
     }
     if constexpr (I < newest) describe<I + 1>(formats);
   }
@@ -94,11 +95,19 @@ class RowFormats {
     }
   }
   template <std::size_t I>
+  Type<I + 1> up(const Type<I>& old) const {
+    const auto& layout = std::get<I>(layouts_);
+    Type<I + 1> row = layout.up(old);
+    if (!layout.is_lossy && encode_value(Type<I>(layout.down(row))) != encode_value(old))
+      throw LostInLayout(layout.name);
+    return row;
+  }
+  template <std::size_t I>
   V up_from(const Type<I>& row) const {
     if constexpr (I + 1 == newest) {
-      return std::get<I>(layouts_).up(row);
+      return up<I>(row);
     } else {
-      return up_from<I + 1>(std::get<I>(layouts_).up(row));
+      return up_from<I + 1>(up<I>(row));
     }
   }
 

@@ -12,8 +12,8 @@
 #include "flotilla/key_parts.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/open_table.hpp"
+#include "flotilla/model/typed.hpp"
 #include "flotilla/selection.hpp"
-#include "flotilla/typed.hpp"
 
 namespace flotilla::detail {
 

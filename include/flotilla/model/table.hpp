@@ -20,7 +20,7 @@
 #include "flotilla/model/row_formats.hpp"
 #include "flotilla/model/rows.hpp"
 #include "flotilla/model/type_text.hpp"
-#include "flotilla/typed.hpp"
+#include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {
 

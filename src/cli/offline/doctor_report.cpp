@@ -131,6 +131,8 @@ std::string_view verdict(const repair::Examination& found) {
     return "the member would stop right after its start; nothing was changed";
   if (found.sound() && found.has_fatal_entry())
     return "the files are intact, but a command would probably stop the member again, see PROBLEM; nothing was changed";
+  if (found.sound() && !found.misfit.empty())
+    return "the files are intact, but they need another program, see PROBLEM; nothing was changed";
   if (found.sound() && found.has_wrong_index())
     return "the files are intact, but an index differs from its rows, see PROBLEM; nothing was changed";
   if (found.sound() && found.log && found.log->garbled_synced)
@@ -169,6 +171,7 @@ std::string doctor_text(const repair::Examination& found) {
   add_versions(lines, found);
   for (const std::string& step : found.start) lines.add("a start", "{}", step);
   add_indexes(lines, found);
+  if (!found.misfit.empty()) lines.add("PROBLEM", "{}", printable(found.misfit));
   for (const auto& problem : found.problems) lines.add("PROBLEM", "{}: {}", problem.part, problem.error.message());
   if (found.interruption) lines.add(found.has_fatal_entry() ? "PROBLEM" : "WARNING", "{}", found.interruption->text());
   if (found.running) {
@@ -196,6 +199,7 @@ std::string doctor_json(const repair::Examination& found) {
                  {"checkpoint", or_null(found.checkpoint, print)},
                  {"content", or_null(found.content, print)},
                  {"indexes", list(found.indexes, print)},
+                 {"misfit", found.misfit.empty() ? "null" : json_text(found.misfit)},
                  {"start", list(found.start, [](const std::string& step) { return json_text(step); })},
                  {"unfinished", unfinished_json(found)},
                  {"problems", list(found.problems, print)}}) +

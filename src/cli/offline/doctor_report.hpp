@@ -22,6 +22,7 @@
 //                 tables: [{name, kind, pairs}], kind is "plain" or "sorted_duplicates"
 //                 pages: {bytes, used, free}
 //                 hash: the same on all members with the same content at the same index
+//   misfit        why this program's tables cannot use the database, or null. If it is set, `sound` is false
 //   indexes       [{name, with_functions, problem}]: those that were compared with their rows. with_functions is false if
 //                 this program could not compute their keys; problem is null or a text
 //   start         [text]: what a start would do

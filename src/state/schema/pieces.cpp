@@ -74,6 +74,8 @@ class Piece {
       throw;
     } catch (const StopMember&) {
       throw;
+    } catch (const detail::LostInLayout& lost) {
+      fail_at(key, fmt::format("{}: {}", problem, lost.what()));
     } catch (const std::exception& thrown) {
       log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "the row {} of {} {}: {}",
                text_of(key), name_, problem, thrown.what());

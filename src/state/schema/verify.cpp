@@ -114,6 +114,35 @@ Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declaration
   return Difference();
 }
 
+/// Converts a row through all later layouts. If a function refuses the row, its step says so.
+Difference loss_in(const detail::TableDeclaration& table, std::string_view key, std::string_view stored) {
+  const std::uint32_t tag = detail::take_tag(stored);
+  auto format =
+      std::ranges::find_if(table.formats, [&](const auto& one) { return detail::tag_of_layout(one.layout) == tag; });
+  if (format == table.formats.end()) return std::nullopt;
+  try {
+    for (Bytes row(stored); ++format != table.formats.end();) row = format->convert(row);
+    return std::nullopt;
+  } catch (const detail::LostInLayout& lost) {
+    return fmt::format("for the row {} of {}, {}", key_text(table.key_type, key), table.name, lost.what());
+  } catch (const std::exception&) {
+    return std::nullopt;
+  }
+}
+
+Difference sample_layouts(const ReadTxn& txn, const detail::Declarations& program) {
+  for (const auto& [name, table] : program.tables) {
+    for (int pass = 0; pass < 2 && table->formats.size() > 1; ++pass) {
+      std::size_t left = sample_rows;
+      for (const auto [key, row] : pass == 0 ? txn.table(name).all() : txn.table(name).all_backward()) {
+        if (left-- == 0) break;
+        if (Difference loss = loss_in(*table, key, row)) return loss;
+      }
+    }
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<void> verify_indexes(const ReadTxn& txn, const detail::Declarations& program) {
@@ -127,6 +156,7 @@ Result<void> check_program(const ReadTxn& txn, const detail::Declarations& progr
   const auto compared = compare_indexes(txn, program, true);
   if (!compared) return fail(compared.error());
   const Difference& difference = *compared;
+  if (const Difference loss = sample_layouts(txn, program)) return fail(misfit_error(*loss));
   if (!difference) return {};
   if (const auto sound = verify_tables(txn, [] { return false; }); !sound) return fail(sound.error());
   return fail(misfit_error(*difference + ". To change an index, give it a new name, and drop the old one"));
