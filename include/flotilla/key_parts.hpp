@@ -50,7 +50,7 @@ constexpr bool narrows() {
 template <class To, class From>
 constexpr bool can_hold(const From& given) {
   using Held = typename Bare<To>::type;
-  if constexpr (!narrows<From, To>()) {
+  if constexpr (!narrows<From, To>()) {  // NOLINT(bugprone-branch-clone): the other branches would not compile
     return true;
   } else if constexpr (!std::is_same_v<From, typename Bare<From>::type>) {
     return !given.has_value() || can_hold<To>(*given);

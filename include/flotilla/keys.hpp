@@ -53,6 +53,9 @@ class KeyReader {
 
 namespace detail {
 
+/// How a table of model.hpp stores a key that is the empty text, because LMDB has no empty key.
+inline constexpr std::string_view empty_text_key{"\0", 1};
+
 template <class T>
 constexpr bool is_key();
 

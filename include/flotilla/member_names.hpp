@@ -95,7 +95,7 @@ constexpr bool names_wrong_field_at() {
 /// If a field within T is why T cannot be stored, this causes a compile error that names the field, and returns true.
 template <class T, bool IsKey, unsigned Depth>
 constexpr bool names_wrong_field() {
-  if constexpr (Depth > 5 || IsConverted<T> || IsUnordered<T> || has_own_state<T>()) {
+  if constexpr (Depth > 5 || IsConverted<T> || IsUnordered<T> || has_own_state<T>()) {  // NOLINT(bugprone-branch-clone)
     return false;
   } else if constexpr (IsMap<T>) {
     return names_wrong_field<typename T::mapped_type, IsKey, Depth + 1>();

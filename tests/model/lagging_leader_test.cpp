@@ -25,7 +25,7 @@ struct BeforeLastStep {
       REQUIRE_OK(all.emplace_back(std::make_unique<Machine>(scheduler, network, options))->start(program_2()));
     }
     scheduler.run_for(10s);
-    std::ranges::partition(all, [](const auto& machine) { return machine->member().is_leader(); });
+    std::partition(all.begin(), all.end(), [](const auto& machine) { return machine->member().is_leader(); });
     REQUIRE_OK(call(*all[0], fill.name(), fill.arguments(0, 1)));
     while (all[0]->status().steps.size() > 1) begin_step(*all[0], all[0]->status().steps.front());
   }

@@ -16,7 +16,7 @@ using namespace std::chrono_literals;
 struct Key {
   std::int8_t shelf = 0;
   std::string name;
-  friend auto operator<=>(const Key&, const Key&) = default;
+  friend auto operator<=>(const Key&, const Key&) = default;  // NOLINT(modernize-use-nullptr): Clang 14 is wrong
 };
 struct OldItem {
   std::optional<int> serial;

@@ -225,7 +225,7 @@ TEST_CASE("a step takes over no other data") {
   raw.add("put", [](WriteTxn& txn, const Args& args) { return txn.table(args[0]).put(args[1], "v"), Bytes(); });
   Alone db(5, raw);
   REQUIRE_OK(db.command(0, "put", {"users.by_email", "mine"}));
-  REQUIRE_OK(db.command(0, "put", {"texts", {"", 1}}));
+  REQUIRE_OK(db.command(0, "put", {"texts", detail::empty_text_key}));
   REQUIRE_OK(restart(db, 0, Commands().add(model::table<std::string, std::string>("texts"))));
   CHECK_SAYS(db.migrate(0), "of texts needs another key");
   REQUIRE_OK(restart(db, 0, program_1()));

@@ -45,7 +45,7 @@ struct DeclaredSource {
   void select_from(Range& range, const KeyStart& start) const {
     Ranges::from(range, start);
     // This byte is the empty text, which does not begin with it.
-    const bool is_zero = start.bytes == std::string_view("", 1);
+    const bool is_zero = start.bytes == empty_text_key;
     if (!is_index && Declared::has_text_key && open.is_recorded() && is_zero) Ranges::above(range, {start.bytes, true});
   }
 };

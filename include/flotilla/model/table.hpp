@@ -99,7 +99,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
   }
   K read_key(std::string_view bytes, bool is_recorded) const try {
     auto key = K();
-    const bool is_empty = has_text_key && is_recorded && bytes == std::string_view("", 1);
+    const bool is_empty = has_text_key && is_recorded && bytes == empty_text_key;
     if (!decode_key(is_empty ? std::string_view() : bytes, key))
       throw std::runtime_error("its key is not of the declared type");
     return key;

@@ -190,8 +190,8 @@ void OpenTable::warn_of_loss() const {
 }
 
 Bytes stored_text_key(Bytes key) {
-  if (key.empty()) return Bytes(1, '\0');
-  if (key == std::string_view("", 1))
+  if (key.empty()) return Bytes(empty_text_key);
+  if (key == empty_text_key)
     throw Rejected(Errc::invalid_argument, R"(the text "\x00" cannot be a key of a declared table)");
   return key;
 }

@@ -153,7 +153,7 @@ class Beginning {
     if (!key_type || !TypeTree::parse(request_.format.row_type))
       return fail(Errc::invalid_argument, fmt::format("the types of {} are nested too deeply", request_.table));
     if (auto claimed = claim(request_.table); !claimed) return fail(claimed.error());
-    if (key_type->is_one_text() && txn_.table(request_.table).contains({"", 1})) {
+    if (key_type->is_one_text() && txn_.table(request_.table).contains(detail::empty_text_key)) {
       return fail(Errc::command_failed,
                   fmt::format(R"(the row "\x00" of {} needs another key, because a declared table )"
                               "stores the empty text as that byte",

@@ -168,7 +168,7 @@ std::string TypeTree::shape() const {
 }
 
 std::optional<Bytes> TypeTree::value_of_key(std::string_view key) const {
-  KeyReader in(is_one_text() && key == std::string_view("", 1) ? std::string_view() : key);
+  KeyReader in(is_one_text() && key == detail::empty_text_key ? std::string_view() : key);
   ValueWriter out;
   if (!copy_key(*this, in, out, true) || !in.at_end()) return std::nullopt;
   return out.take();
