@@ -29,9 +29,17 @@ void World::finish_steps() {
       return !member->running() || std::ranges::any_of(member->status().steps, is_open);
     });
   };
-  run_until_healed("a step that has begun does not end", [&] {
+  const auto none_runs = [&] {
     return none_has([](const Status::Step& step) { return step.state == Status::Step::State::running; });
-  });
+  };
+  // A leader that applies slowly needs a second for a row. So the limit is for each piece, not for the step.
+  const auto steps_of_first = [this] {
+    return members_.front()->running() ? members_.front()->status().steps : std::vector<Status::Step>();
+  };
+  while (!history_.first_broken() && !none_runs()) {
+    const std::vector<Status::Step> before = steps_of_first();
+    run_until_healed("a step that has begun does not go on", [&] { return steps_of_first() != before || none_runs(); });
+  }
   Duration next = scheduler_.now();
   const auto migrates = [&] {
     if (scheduler_.now() < next) return false;
@@ -39,7 +47,11 @@ void World::finish_steps() {
     if (SimMember& member = any(); member.running()) rollout_->migrate(member);
     return none_has([](const Status::Step&) { return true; }) && rollout_->is_filled();
   };
-  run_until_healed("the migration does not end", migrates, 120s);
+  bool has_ended = false;
+  for (std::size_t left = SIZE_MAX; !has_ended && !history_.first_broken(); left = steps_of_first().size()) {
+    const auto goes_on = [&] { return (has_ended = migrates()) || steps_of_first().size() < left; };
+    run_until_healed("the migration does not end", goes_on, 120s);
+  }
   if (history_.first_broken()) return;
   for (const auto& member : members_) rollout_->check_end(*member);
 }
