@@ -39,7 +39,7 @@ named = re.compile(f"_ZN[KRO]*({'|'.join(set(public_names()))})")
 defined = symbols(library, "TWVuBDR")
 public = {symbol for symbol in symbols(library, "T") if named.match(symbol)}
 # Inline functions of the headers call these.
-public |= {symbol for symbol in defined if re.match("_ZNK?8flotilla6detail(7release|11executor_of)", symbol)}
+public |= {symbol for symbol in defined if re.match("_ZNK?8flotilla6detail(7release|11executor_of|10Conversion)", symbol)}
 
 # A process must have only one copy of each inline variable. With asio.hpp, an application runs its own copy of Asio's code
 # on our threads, so it shares Asio's variables. libflotilla-testing shares ours, and calls internal functions.

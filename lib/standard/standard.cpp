@@ -106,8 +106,8 @@ Result<Bytes> compare_and_remove(WriteTxn& txn, const Args& args) {
 /// is enough for a table of the stored schema to refuse.
 bool remove_key(WriteTxn& txn, std::string_view table_name, std::string_view key, bool is_first = true) {
   WriteTable table = txn.table(table_name);
-  // A write with a key that is not allowed would fail the command. Such a key does not exist.
-  const bool is_allowed = !key.empty() && key.size() <= key_bytes_max;
+  // A write with a key or a table that is not allowed would fail the command. Such a key does not exist.
+  const bool is_allowed = table.exists() && !key.empty() && key.size() <= key_bytes_max;
   return is_allowed && (is_first || table.contains(key)) && table.remove(key);
 }
 

@@ -74,7 +74,7 @@ TEST_CASE("a call runs the newest version of its command") {
   Commands commands;
   commands.add(transfer, run_transfer);              // version 1 stays as it is
   commands.add(transfer, 2, run_transfer_with_fee);  // used once every voter has it
-  testing::Scratch scratch(commands.add(deposit, run_deposit));
+  testing::Scratch scratch(commands.add(accounts).add(deposit, run_deposit));
   scratch.call(deposit, "alice", 100).value();
   CHECK(scratch.call(transfer, "alice", "bob", 10).value() == 89);
 }

@@ -32,7 +32,7 @@ void World::finish_steps() {
   const auto none_runs = [&] {
     return none_has([](const Status::Step& step) { return step.state == Status::Step::State::running; });
   };
-  // A leader that applies slowly needs a second for a row. So the limit is for each piece, not for the step.
+  // With a long Options::apply_interval, the leader needs seconds for a row. So the limit is for each piece, not for the step.
   const auto steps_of_first = [this] {
     return members_.front()->running() ? members_.front()->status().steps : std::vector<Status::Step>();
   };
@@ -40,6 +40,7 @@ void World::finish_steps() {
     const std::vector<Status::Step> before = steps_of_first();
     run_until_healed("a step that has begun does not go on", [&] { return steps_of_first() != before || none_runs(); });
   }
+  constexpr int changes_max = 2000;
   Duration next = scheduler_.now();
   const auto migrates = [&] {
     if (scheduler_.now() < next) return false;
@@ -48,9 +49,11 @@ void World::finish_steps() {
     return none_has([](const Status::Step&) { return true; }) && rollout_->is_filled();
   };
   bool has_ended = false;
-  for (std::size_t left = SIZE_MAX; !has_ended && !history_.first_broken(); left = steps_of_first().size()) {
-    const auto goes_on = [&] { return (has_ended = migrates()) || steps_of_first().size() < left; };
-    run_until_healed("the migration does not end", goes_on, 120s);
+  for (int changes = 0; !has_ended && !history_.first_broken(); ++changes) {
+    if (changes == changes_max) return broken("in a healed cluster, the migration goes on without end: " + describe());
+    const std::vector<Status::Step> before = steps_of_first();
+    run_until_healed(
+        "the migration does not go on", [&] { return (has_ended = migrates()) || steps_of_first() != before; }, 120s);
   }
   if (history_.first_broken()) return;
   for (const auto& member : members_) rollout_->check_end(*member);
