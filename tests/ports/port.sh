@@ -10,7 +10,7 @@ unset CCACHE_PREFIX  # ./dev sets it again, with the path that the checkout has 
 ports='debian12 debian13 newest libcxx aarch64 musl'
 
 # The main tests of the library, what depends on the C library or the processor, the program, and the servers.
-main_tests=(members kill client state shapes raft log content recovery api demo base surroundings float_sums cli_usage http redis)
+main_tests=(members kill client state shapes raft log content recovery api demo model base surroundings float_sums cli_usage http redis)
 conda_libraries=(meson ninja pkg-config cli11 cpp-expected doctest fmt libboost-headers lmdb msgpack-cxx nlohmann_json
   openssl tomlplusplus xxhash)
 
