@@ -10,6 +10,7 @@
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "flotilla/encoding.hpp"
+#include "flotilla/keys.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/pieces.hpp"
 #include "state/txn/table_access.hpp"
