@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <exception>
+#include <future>
 #include <mutex>
 #include <string>
 #include <string_view>
@@ -204,6 +205,11 @@ class Benchmark {
 
   /// A step cannot be paused, so it is held at one row per second.
   void measure_beside_step(bool is_held_first) {
+    // Otherwise the first window would pay for writing what the build has done alone. The load keeps the step held.
+    set_pace(1);
+    std::future<Result<void>> written = db_.checkpoint();
+    while (written.wait_for(0s) != std::future_status::ready) ClosedLoop(db_, settings_).run(1);
+    must(written.get());
     for (std::size_t at = 0; at < flights.size(); ++at) {
       Window held = window_at(is_held_first ? 1 : settings_.pace, flights.at(at));
       Window building = window_at(is_held_first ? settings_.pace : 1, flights.at(at));

@@ -11,6 +11,7 @@
 #include <set>
 #include <stdexcept>
 #include <string>
+#include <thread>
 
 #include <flotilla/flotilla.hpp>
 #include <flotilla/model.hpp>
@@ -30,6 +31,7 @@ constexpr const char* usage = R"(usage: tpcc --data DIR [FLAG VALUE]...
   --in-flight N          how many transactions run at once (64)
   --warehouses N, --items N, --customers N
                          the size of a new database (2, 100000, and 3000 per district)
+  --pause N              milliseconds between two transactions (0)
   --rows-per-second N    the pace of a migration beside the workload (4000)
   --listen HOST:PORT     the address of this member
   --cluster HOST:PORT    once for each member, this one included
@@ -42,6 +44,7 @@ struct Settings {
   std::chrono::seconds time;
   int in_flight;
   std::uint32_t rows_per_second;
+  std::chrono::milliseconds pause;
 };
 
 std::atomic<bool> stopping = false;
@@ -54,7 +57,8 @@ Settings settings_of(tpcc::Flags flags) {
       flags.scale(),
       std::chrono::seconds(flags.number("--seconds", 10, 0)),
       flags.number("--in-flight", 64, 1, 1000),
-      static_cast<std::uint32_t>(flags.number("--rows-per-second", usual_pace))};
+      static_cast<std::uint32_t>(flags.number("--rows-per-second", usual_pace)),
+      std::chrono::milliseconds(flags.number("--pause", 0, 0))};
   flags.expect_no_more();
   settings.options.command_timeout = 3s;  // the last member of a cluster waits this long before it can end
   if (settings.options.data_dir.empty()) throw std::invalid_argument("--data is missing");
@@ -85,7 +89,10 @@ void work(flotilla::DB& db, const Settings& settings) {
   const tpcc::Scale scale = tpcc::load(db, settings.scale).value();
   tpcc::Random random(std::random_device{}());
   const Clock::time_point begin = Clock::now();
-  const auto goes_on = [&](std::int64_t) { return !stopping && Clock::now() - begin < settings.time; };
+  const auto goes_on = [&](std::int64_t) {
+    std::this_thread::sleep_for(settings.pause);
+    return !stopping && Clock::now() - begin < settings.time;
+  };
   const tpcc::Tally tally =
       tpcc::run_terminals(db, settings.program, scale, random, settings.in_flight, goes_on).value();
   say(std::to_string(tally.done) + " transactions in " + std::to_string((Clock::now() - begin) / 1ms) + " ms, " +

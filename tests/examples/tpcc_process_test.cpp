@@ -33,7 +33,9 @@ class Processes {
   flotilla::Result<void> start(std::size_t member, int month) {
     const char* const program = std::getenv("TPCC_PROGRAM");
     REQUIRE(program != nullptr);
-    const std::vector<std::string> flags{"--month",           std::to_string(month),
+    // Without pauses, the others keep a slow machine so busy that a restarted member hardly catches up.
+    const std::vector<std::string> flags{"--pause",           "50",
+                                         "--month",           std::to_string(month),
                                          "--warehouses",      std::to_string(small.warehouses),
                                          "--items",           std::to_string(small.items),
                                          "--customers",       std::to_string(small.customers),
