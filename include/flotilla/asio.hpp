@@ -264,6 +264,17 @@ struct detail::AsyncCall<R(P...)> {
   }
 };
 
+/// Implements DB::async_query().
+template <class R>
+struct detail::AsyncQuery<detail::QueryCall<R>> {
+  template <class Database, class Token>
+  static auto start(TypedCalls<Database>& db, QueryCall<R> call, Token&& token, const QueryOptions& options) {
+    return initiate<Result<R>>(
+        [&db, call = std::move(call), options](auto done) { db.query(call, std::move(done), options); },
+        std::forward<Token>(token));
+  }
+};
+
 /// Waits until local reads see everything that was committed before, and completes with a Result<Index>: see
 /// DB::barrier().
 template <class Token>

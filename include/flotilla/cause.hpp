@@ -33,6 +33,8 @@ enum class Cause : std::uint8_t {
   wrong_checksum,      ///< the pages of a database are sound, but a pair is not
   wrong_link,          ///< the link `state` should lead to another database
   unusable_directory,  ///< no member may start from the data directory
+  unknown_token,       ///< a named token does not exist, or no longer
+  missing_right,       ///< of a named token
 };
 
 struct CauseRow {
@@ -67,6 +69,8 @@ inline constexpr std::array cause_rows{
         "rebuild the data with `flotilla replay DIR NEW`, adding `--backup FILE` if the log was trimmed. If that is "
         "impossible, `flotilla recover --salvage DIR` keeps the damaged data"},
     CauseRow{Cause::wrong_link, std::nullopt, "`ln -sfn "},
+    CauseRow{Cause::unknown_token, Errc::invalid_argument, "the named token is unknown or revoked"},
+    CauseRow{Cause::missing_right, Errc::invalid_argument, "the named token lacks a right"},
     // It names only `flotilla recover`, because the right way depends on what the other members have.
     CauseRow{
         Cause::unusable_directory, std::nullopt,

@@ -37,6 +37,7 @@ namespace flotilla {
 namespace detail {
 class ClientImpl;
 class RemoteFeed;
+struct ClientAccess;
 struct SchemaRows;  // model/recorded.hpp
 }  // namespace detail
 
@@ -60,6 +61,10 @@ struct ClientOptions {
   /// If this is set, the client connects only to this address, and the member there relays to the ones in `addresses`. It
   /// does so only for members of its own cluster. Use it if you reach one member, for example through a forwarded port.
   Address through = {};
+  /// A named token (model/tokens.hpp). The client then needs no secret, and has only the rights of the token. With
+  /// `authority_file` alone, it uses TLS, and accepts any member whose certificate that authority has signed. Without any of the
+  /// files above, the token travels unencrypted. A token cannot be used with `through`.
+  std::string token = {};
 };
 
 /// Which pairs of a table to read: those with low <= key < high, in order.
@@ -117,7 +122,8 @@ class [[nodiscard]] ClientSubscription {
 
   /// Succeeds if a member that knows a leader serves this subscription. Otherwise the handler's data may be stale, and the error
   /// says why each address failed. The subscription keeps trying. Any thread may call it. While a handler of this client
-  /// runs, the answer does not change, even if the member is lost.
+  /// runs, the answer does not change, even if the member is lost. If model::is_denied() is true for the error, the subscription
+  /// has ended.
   [[nodiscard]] Result<void> connected() const;
 
  private:
@@ -134,6 +140,8 @@ class Client : public TypedCalls<Client> {
  public:
   using TypedCalls::command;
   using TypedCalls::get;
+  using TypedCalls::live_query;
+  using TypedCalls::query;
 
   /// Starts to connect, but does not wait for a member. Errors: invalid_argument; io_error, if descriptors or threads are short.
   [[nodiscard]] static Result<Client> open(ClientOptions options);
@@ -177,6 +185,17 @@ class Client : public TypedCalls<Client> {
   /// Returns the names of all tables.
   [[nodiscard]] Result<std::vector<std::string>> tables(Consistency consistency = Consistency::linearizable,
                                                         CallOptions call = CallOptions());
+  /// Run a query on the member, as DB::query() does. A member of version 1.0 answers with version_unsupported.
+  [[nodiscard]] Result<detail::AnswerOf<Bytes>> query(std::string_view name, const std::vector<Bytes>& args,
+                                                      const detail::QueryOptions& options = {});
+  void query(std::string_view name, const std::vector<Bytes>& args, detail::AnswerCompletion done,
+             const detail::QueryOptions& options = {});
+  /// Follows a query, as DB::live_query() does. If the member is lost, the query continues on another one, and its results stay in
+  /// log order. The handler shares its thread with those of subscribe(). All errors of the member reach the handler. The query
+  /// ends if the member does not have it, or refuses the token.
+  [[nodiscard]] Result<detail::LiveQuery> live_query(std::string_view name, std::vector<Bytes> args,
+                                                     detail::AnswerHandler<Bytes> handler,
+                                                     const detail::QueryOptions& options = {});
   /// Calls `handler` with the changes that commands make, as DB::subscribe() does. The subscription can use any member,
   /// and continues on another one if the current member is lost. The handler runs on a thread of the client. If it
   /// throws, the subscription continues with a reset. This call does not wait for a member; see
@@ -222,6 +241,7 @@ class Client : public TypedCalls<Client> {
                                                  CallOptions call = CallOptions());
 
  private:
+  friend struct detail::ClientAccess;
   friend struct detail::SchemaRows;
   explicit Client(std::shared_ptr<detail::ClientImpl> impl);
   std::shared_ptr<detail::ClientImpl> impl_;

@@ -33,6 +33,7 @@
 
 namespace flotilla {
 
+class ReadTxn;
 class WriteTxn;
 // typed.hpp defines these.
 template <class Signature>
@@ -48,6 +49,8 @@ namespace detail {
 // model/declaration.hpp defines these.
 struct Declarations;
 struct Needs;
+template <class Signature>
+class Query;  // model/query.hpp
 
 template <class T>
 concept IsDeclaration = requires(const T& table) {
@@ -104,6 +107,10 @@ class Args {
 /// - It should be fast, because all later commands wait until it returns.
 using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
 
+namespace detail {
+using QueryFn = std::function<Result<Bytes>(const ReadTxn&, const Args&)>;
+}
+
 /// A command throws this if it cannot run in this process, but may run in others, for example because a plugin is not
 /// loaded. Any other exception would become its result, and the members would differ. The member stops instead, and runs
 /// the command after its next start. The call on this member ends with `outcome_unknown`. If a start replays the command and
@@ -119,6 +126,9 @@ struct CommandTypes {
   std::vector<std::string> parameters;
   std::string result;
   std::string shape = {};  ///< the parameters again, in the form that members compare (shape.hpp)
+  /// Both again, with the names of all fields; see model::Function.
+  std::vector<std::string> parameter_types = {};
+  std::string result_type = {};
 };
 
 /// Describes a command to callers that discover the commands at run time.
@@ -194,7 +204,7 @@ class Commands {
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
     return insert(std::string(command.name()), version, {command.function(std::move(run)), true, command.types()});
   }
-  /// Registers tables of model.hpp.
+  /// Registers tables of model.hpp, or model::tokens.
   template <detail::IsDeclaration First, detail::IsDeclaration... More>
   Commands& add(const First& table, const More&... more) {
     table.flotilla_declaration().add_to(*this);
@@ -209,7 +219,16 @@ class Commands {
     (more.add_to(*this, command.name(), version), ...);
     return *this;
   }
-  /// Registers all commands and tables of `other`. For versions in both, the function of `other` is used.
+  /// Registers a query (model/query.hpp). `run` takes a model::Reader and the declared parameters, and returns the declared result
+  /// or a Result of it.
+  template <class Signature, class F>
+  Commands& add(const detail::Query<Signature>& query, F run) {
+    return add_query(std::string(query.name()), query.function(std::move(run)), query.types());
+  }
+  /// Registers a query that takes and returns bytes: `Result<Bytes>(const ReadTxn&, const Args&)`. Its name has 1 to 128 bytes,
+  /// does not begin with "__", and may be that of a command too. DB::open() fails if two queries have the same name.
+  Commands& add_query(std::string name, detail::QueryFn run, std::optional<CommandTypes> types = {});
+  /// Registers all commands, queries and tables of `other`. For versions in both, the function of `other` is used.
   Commands& add(const Commands& other);
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.

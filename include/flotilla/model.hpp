@@ -1,4 +1,5 @@
 // Tables with a stored schema, declared indexes and online migrations. docs/tables.md and docs/schema-changes.md teach them.
+// This header also includes queries (model/query.hpp) and named tokens (model/tokens.hpp).
 //
 //   #include <iostream>
 //   #include <flotilla/flotilla.hpp>
@@ -32,10 +33,12 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"
+#include "flotilla/model/query.hpp"
 #include "flotilla/model/reader.hpp"
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/stored.hpp"
 #include "flotilla/model/table.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {

@@ -93,6 +93,9 @@ class Scratch {
   /// diverged, if a command behaved differently. The message names the first such command and the difference. It also compares each
   /// index with its rows; see model::verify().
   [[nodiscard]] Result<void> run_again() const;
+  /// Makes txn.caller() return this name in the following commands. An empty name ends that. Requires: the commands include
+  /// model::tokens. Throws if the name is not allowed.
+  void set_caller(std::string_view name);
 
  private:
   struct Parts;

@@ -432,6 +432,8 @@ class ReadTxn {
   /// Returns the first error (io_error, damaged) that a read in this transaction encountered, if any. All reads after
   /// that error find nothing.
   const std::optional<Error>& error() const;
+  /// In a query, returns what WriteTxn::caller() would. Otherwise the name is empty.
+  std::string_view caller() const;
 
   explicit ReadTxn(detail::ReadTxnStateOwner state);  // made by DB::read()
 
@@ -553,6 +555,9 @@ class WriteTxn {
   std::uint64_t random();
   /// Returns the log index of this command.
   Index index() const;
+  /// Returns the name of the token with which the command was called (model/tokens.hpp). It is in the log, so all members and
+  /// replays see the same. It is empty for a timer, and for a caller with all rights, such as the application itself.
+  std::string_view caller() const;
 };
 
 }  // namespace flotilla

@@ -56,6 +56,7 @@
 #include "flotilla/key_parts.hpp"
 #include "flotilla/keys.hpp"
 #include "flotilla/member_names.hpp"
+#include "flotilla/model/type_text.hpp"
 #include "flotilla/schema.hpp"
 #include "flotilla/selection.hpp"
 #include "flotilla/shape.hpp"
@@ -125,6 +126,52 @@ constexpr bool narrows_arguments() {
     return any_narrows<Given...>(std::type_identity<decltype(std::function(std::declval<F>()))>());
   }
   return false;
+}
+
+/// Whether F takes a transaction and these parameters, and returns an R or a Result of it.
+template <class R, class F, class Txn, class... P>
+constexpr bool returns() {
+  if constexpr (std::is_invocable_v<F&, Txn&, P&...>) {
+    using Returned = std::invoke_result_t<F&, Txn&, P&...>;
+    return std::is_same_v<Returned, R> ||
+           (std::is_convertible_v<Returned, Result<R>> && !LosesMeaning<std::decay_t<Returned>, R>);
+  } else {
+    return false;
+  }
+}
+
+template <class R, class F, class Txn, class... P>
+Result<Bytes> run_and_encode(F& run, Txn& txn, P&... values) {
+  if constexpr (std::is_void_v<decltype(run(txn, values...))>) {
+    run(txn, values...);
+  } else {
+    auto given = run(txn, values...);
+    if (!can_hold<R>(given))
+      return fail(Errc::command_failed, "the result does not fit the type that the Command declares");
+    Result<R> returned = std::move(given);
+    if (!returned) return fail(std::move(returned.error()));
+    if constexpr (!std::is_void_v<R>) return encode_value(*returned);
+  }
+  return Bytes();
+}
+
+template <class... P, std::size_t... I>
+Result<void> decode_arguments(const Args& args, std::tuple<P...>& values, std::index_sequence<I...>) {
+  if (auto count = args.expect(sizeof...(P)); !count) return count;
+  std::size_t wrong = 0;
+  const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
+  if (right) return {};
+  const std::string shapes[] = {std::string(), shape_of<P>()...};
+  return fail(wrong_argument(wrong, shapes[wrong], args[wrong - 1]));
+}
+
+/// Runs the function of a typed command or query.
+template <class R, class... P, class F, class Txn>
+Result<Bytes> run_typed(F& run, Txn& txn, const Args& args) {
+  std::tuple<P...> values{};
+  if (auto decoded = detail::decode_arguments(args, values, std::index_sequence_for<P...>()); !decoded)
+    return fail(decoded.error());
+  return std::apply([&](P&... value) { return detail::run_and_encode<R>(run, txn, value...); }, values);
 }
 
 template <class R>
@@ -240,27 +287,29 @@ class Command<R(P...)> {
   /// Decodes what such a function returns. Error: already_applied, if the result is of another type.
   [[nodiscard]] static Result<R> result(const Result<Bytes>& called) { return detail::decode_result<R>(called); }
 
-  static CommandTypes types() { return {{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>()}; }
+  static CommandTypes types() {
+    CommandTypes types{{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>(), {detail::type_text<P>()...}};
+    if constexpr (!std::is_void_v<R>) types.result_type = detail::type_text<R>();
+    return types;
+  }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,
   /// it fails with invalid_argument on every member, and `run` is not called. If `run` returns an integer that does not
   /// fit the declared result, the command fails with command_failed.
   template <class F>
   static CommandFn function(F run) {
+    constexpr bool fits = detail::returns<R, F, WriteTxn, P...>();
     static_assert(
-        fits<F>(),
+        fits,
         "the function of a Command takes a WriteTxn& and the declared parameters, and returns the declared result "
         "or a Result of it");
     static_assert(std::is_copy_constructible_v<F>,
                   "the function of a Command must be copyable, because DB::open() copies it");
-    if constexpr (fits<F>() && std::is_copy_constructible_v<F>) {
+    if constexpr (fits && std::is_copy_constructible_v<F>) {
       static_assert(
           !detail::narrows_arguments<F, P...>(),
           "a parameter of this function cannot hold every number that the Command declares: use the same type");
-      return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable -> Result<Bytes> {
-        std::tuple<P...> values{};
-        if (auto decoded = decode_all(args, values, std::index_sequence_for<P...>()); !decoded)
-          return fail(decoded.error());
-        return std::apply([&](P&... value) { return run_and_encode(run, txn, value...); }, values);
+      return [run = std::move(run)](WriteTxn& txn, const Args& args) mutable {
+        return detail::run_typed<R, P...>(run, txn, args);
       };
     } else {
       return {};  // so that the assertion is the only error
@@ -268,43 +317,6 @@ class Command<R(P...)> {
   }
 
  private:
-  template <class F>
-  static constexpr bool fits() {
-    if constexpr (std::is_invocable_v<F&, WriteTxn&, P&...>) {
-      using Returned = std::invoke_result_t<F&, WriteTxn&, P&...>;
-      return std::is_same_v<Returned, R> ||
-             (std::is_convertible_v<Returned, Result<R>> && !detail::LosesMeaning<std::decay_t<Returned>, R>);
-    } else {
-      return false;
-    }
-  }
-
-  template <class F>
-  static Result<Bytes> run_and_encode(F& run, WriteTxn& txn, P&... values) {
-    if constexpr (std::is_void_v<decltype(run(txn, values...))>) {
-      run(txn, values...);
-    } else {
-      auto given = run(txn, values...);
-      if (!detail::can_hold<R>(given)) {
-        return fail(Errc::command_failed, "the result does not fit the type that the Command declares");
-      }
-      Result<R> returned = std::move(given);
-      if (!returned) return fail(std::move(returned.error()));
-      if constexpr (!std::is_void_v<R>) return encode_value(*returned);
-    }
-    return Bytes();
-  }
-
-  template <std::size_t... I>
-  static Result<void> decode_all(const Args& args, std::tuple<P...>& values, std::index_sequence<I...>) {
-    if (auto count = args.expect(sizeof...(P)); !count) return count;
-    std::size_t wrong = 0;
-    const bool right = ((decode_value(args[I], std::get<I>(values)) || (wrong = I + 1, false)) && ...);
-    if (right) return {};
-    const std::string shapes[] = {std::string(), detail::shape_of<P>()...};
-    return fail(detail::wrong_argument(wrong, shapes[wrong], args[wrong - 1]));
-  }
-
   std::string_view name_;
 };
 

@@ -1,4 +1,4 @@
-// The tables of a program without their C++ types, as the library sees them. Applications must not use this.
+// The tables and the queries of a program without their C++ types, as the library sees them. Applications must not use this.
 #pragma once
 
 #include <cstddef>
@@ -6,6 +6,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
+#include <set>
 #include <stdexcept>
 #include <string>
 #include <string_view>
@@ -84,9 +86,18 @@ struct Needs {
   void add_to(Commands& commands, std::string_view command, unsigned version) const;
 };
 
+struct QueryDeclaration {
+  QueryFn run;
+  std::optional<CommandTypes> types;
+};
+
 struct Declarations {
   std::map<std::string, std::shared_ptr<const TableDeclaration>, std::less<>> tables;
   std::map<std::string, std::map<unsigned, std::vector<Needs>>, std::less<>> needs;  ///< by command and version
+  std::map<std::string, std::shared_ptr<const QueryDeclaration>, std::less<>> queries;
+  /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.
+  std::set<std::string, std::less<>> table_commands;
+  bool has_tokens = false;
   std::string wrong;  ///< what is invalid; empty if nothing is
 
   static const Declarations& of(const Commands& commands);

@@ -18,6 +18,8 @@ class Reader {
   Table table(std::string_view name) const {
     return read_ != nullptr ? read_->table(name) : Table(write_->table(name));
   }
+  /// See WriteTxn::caller().
+  std::string_view caller() const { return read_ != nullptr ? read_->caller() : write_->caller(); }
 
  private:
   WriteTxn* write_ = nullptr;

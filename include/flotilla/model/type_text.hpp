@@ -1,4 +1,4 @@
-// Describes a C++ type for the stored schema, such as `struct(name:text,tags:list(text))`. src/state/FORMAT.md has the
+// Describes a C++ type for the stored schema and for tools, such as `struct(name:text,tags:list(text))`. src/state/FORMAT.md has the
 // syntax. Applications must not use this.
 #pragma once
 
@@ -11,7 +11,6 @@
 
 #include "flotilla/encoding.hpp"
 #include "flotilla/member_names.hpp"
-#include "flotilla/model/stored.hpp"
 
 namespace flotilla::detail {
 

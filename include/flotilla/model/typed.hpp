@@ -2,6 +2,8 @@
 // that includes flotilla/typed.hpp itself still gets it.
 #pragma once
 
+#include "flotilla/model/stored.hpp"
+
 #define FLOTILLA_WITHOUT_ADD_TYPED
 #include "flotilla/typed.hpp"
 #undef FLOTILLA_WITHOUT_ADD_TYPED

@@ -1,0 +1,94 @@
+// Named tokens give other programs limited rights, over HTTP and with a Client. docs/tokens.md teaches them.
+//
+//   commands.add(model::tokens);
+//   const std::string token = model::create_token(db, "alice", {.commands = {"bid"}, .queries = {"*"}}).value();
+//   auto client = Client::open({.addresses = {address}, .token = token}).value();  // txn.caller() is now "alice"
+//
+// The database stores only a hash of each token, in the table `flotilla:tokens`.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/caller.hpp"
+#include "flotilla/completion.hpp"
+#include "flotilla/feed.hpp"
+#include "flotilla/txn.hpp"
+
+namespace flotilla {
+class Client;
+class Commands;
+class DB;
+}  // namespace flotilla
+
+namespace flotilla::detail {
+
+struct TokensDeclaration {
+  const TokensDeclaration& flotilla_declaration() const { return *this; }
+  void add_to(Commands& commands) const;
+};
+
+/// Whether the text has the form of a named token.
+bool is_named_token(std::string_view text);
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// Pass this to Commands::add() on all members. Without it, a member accepts no named tokens. `flotilla serve` adds it.
+inline constexpr detail::TokensDeclaration tokens;
+
+/// What a token may do. Anything else is refused. A name that ends in `*` stands for all names that begin like it.
+struct Rights {
+  /// A command or a query may use all tables, so check in its function what txn.caller() may see or change.
+  std::vector<std::string> commands = {};
+  std::vector<std::string> queries = {};
+  /// Tables that it may read, list and watch, with their indexes; and topics that it may follow.
+  std::vector<std::string> read = {};
+  /// Tables that it may read, and change with the standard commands. Those ignore `commands`.
+  std::vector<std::string> write = {};
+  /// Status, metrics, members, backups, migrations and tokens. Its holder can therefore obtain all other rights.
+  bool administer = false;
+
+  friend bool operator==(const Rights&, const Rights&) = default;
+};
+
+struct TokenInfo {
+  std::string name;
+  Rights rights;
+  LogTime created;
+};
+
+/// Returns the new token, which cannot be shown again. A name has 1 to 64 letters, digits or characters of `-_.@`.
+/// Errors: invalid_argument, also if the name is in use; unknown_command, if a voter lacks model::tokens; those of
+/// command_until_known().
+[[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights);
+[[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights);
+/// After this, no command of the token runs, and its watches end. A member that is cut off accepts it for local reads until it
+/// catches up. Errors: not_found; and as above.
+[[nodiscard]] Result<void> revoke_token(DB& db, std::string_view name);
+[[nodiscard]] Result<void> revoke_token(Client& client, std::string_view name);
+/// Return all tokens, sorted by name, from a linearizable read.
+[[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(DB& db);
+[[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(Client& client);
+
+/// Whether a call was refused because its token lacks a right, or is unknown or revoked. The second function is true only for
+/// the latter.
+bool is_denied(const Error& error);
+bool is_unknown_token(const Error& error);
+
+// ---- For services of your own, which act for their clients as the HTTP server does.
+
+/// caller.hpp describes these.
+using Caller = detail::Caller;
+using Permission = detail::Permission;
+
+/// Finds the holder of a token, for CallOptions::caller and QueryOptions::caller. If this member does not know the token, it
+/// first catches up with the leader. `done` runs as a Completion does. Errors: see is_unknown_token(); those of DB::barrier().
+void sign_in(DB& db, std::string_view token, CompletionOf<Caller> done);
+/// Calls `revoked` when this member learns that the token is revoked, possibly more than once. It runs as a FeedHandler does.
+[[nodiscard]] Result<Subscription> on_revocation(DB& db, const Caller& caller, std::function<void()> revoked);
+
+}  // namespace flotilla::model
