@@ -9,6 +9,7 @@ foreach name, parts : {
   'bank_server': ['bank/server.cpp', []],
   'bank_test': ['bank/test.cpp', flotilla_testing_dep],
   'indexes': ['indexes.cpp', []],
+  'auction': ['auction/auction.cpp', []],
   'job_queue': ['job_queue.cpp', []],
   'locks': ['locks.cpp', []],
   'scores': ['scores.cpp', asio_dep],
