@@ -9,7 +9,8 @@
 //   const auto arguments = flotilla::json_arguments(R"(["accounts", "alice", "90"])", false).value();
 //   std::cout << "result: " << flotilla::json_result(db.command("put", arguments).get().value(), false) << "\n";
 //
-// Bytes that are no text in UTF-8 are written as {"base64": "..."}, also within lists and objects.
+// Bytes that are no text in UTF-8 are written as {"base64": "..."}, also within lists and objects. In a result, so are the
+// eight bytes of NaN or an infinity, and a map whose keys repeat or are such bytes is a list of [key, value].
 #pragma once
 
 #include <string>

@@ -1,6 +1,11 @@
 #include "flotilla/call_json.hpp"
 
+#include <cmath>
+#include <deque>
+#include <set>
+
 #include "flotilla/encoding.hpp"
+#include "flotilla/model/type_tree.hpp"
 #include "http/text.hpp"
 #include "http/value.hpp"
 
@@ -12,28 +17,63 @@ Bytes pack(const http::Json& value) {
   return {packed.begin(), packed.end()};
 }
 
-/// Copies the next value. JSON has only text as keys, so each other key becomes its JSON text: 1 becomes "1".
-bool copy_with_text_keys(ValueReader& in, ValueWriter& out, bool is_key = false) {
-  if (std::string_view value; in.text(value)) return out.text(value), true;
-  if (is_key) {
-    ValueWriter key;
-    if (!copy_with_text_keys(in, key)) return false;
-    return out.text(json_result(key.take(), true)), true;
+/// Whether JSON has these numbers and these names.
+bool fits_json(const http::Json& value) {
+  if (value.is_number_float()) return std::isfinite(value.get<double>());
+  if (!value.is_structured()) return true;
+  for (auto inner = value.begin(); inner != value.end(); ++inner) {
+    if ((value.is_object() && !http::is_utf8(inner.key())) || !fits_json(*inner)) return false;
   }
-  if (in.nothing()) return out.nothing(), true;
-  if (bool value = false; in.boolean(value)) return out.boolean(value), true;
-  if (std::int64_t value = 0; in.integer(value)) return out.integer(value), true;
-  if (std::uint64_t value = 0; in.natural(value)) return out.natural(value), true;
-  if (double value = 0; in.number(value)) return out.number(value), true;
-  std::size_t size = 0;
-  const bool is_list = in.list(size);
-  if (!is_list && !in.map(size)) return false;
-  is_list ? out.list(size) : out.map(size);
-  for (; size > 0; --size) {
-    if ((!is_list && !copy_with_text_keys(in, out, true)) || !copy_with_text_keys(in, out)) return false;
-  }
-  in.leave();
   return true;
+}
+
+bool copy_for_json(ValueReader& in, Bytes& out);
+
+/// JSON has only text as keys, so each other key becomes its JSON text: 1 becomes "1". If the keys then repeat or are no UTF-8,
+/// the map becomes a list of pairs.
+bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out) {
+  struct Pair {
+    Bytes key, value;
+    std::string name;
+  };
+  std::deque<Pair> pairs;
+  std::set<std::string_view> names;
+  bool is_object = true;
+  for (std::size_t left = size; left > 0; --left) {
+    Pair& pair = pairs.emplace_back();
+    if (!copy_for_json(in, pair.key) || !copy_for_json(in, pair.value)) return false;
+    if (!decode_value(pair.key, pair.name)) pair.name = json_result(pair.key, true);
+    is_object = is_object && http::is_utf8(pair.name) && names.insert(pair.name).second;
+  }
+  ValueWriter head;
+  is_object ? head.map(size) : head.list(size);
+  out += head.take();
+  constexpr char list_of_two = '\x92';
+  for (const Pair& pair : pairs) out += (is_object ? encode_value(pair.name) : list_of_two + pair.key) + pair.value;
+  return true;
+}
+
+/// Copies the next value, and replaces what JSON cannot carry.
+bool copy_for_json(ValueReader& in, Bytes& out) {
+  const auto add = [&](const auto& value) { return out += encode_value(value), true; };
+  if (std::string_view value; in.text(value)) return add(value);
+  if (in.nothing()) return add(std::optional<bool>());
+  if (bool value = false; in.boolean(value)) return add(value);
+  if (std::int64_t value = 0; in.integer(value)) return add(value);
+  if (std::uint64_t value = 0; in.natural(value)) return add(value);
+  if (double value = 0; in.number(value))
+    return std::isfinite(value) ? add(value) : add(detail::bytes_of_non_finite(value));
+  std::size_t size = 0;
+  bool is_whole = true;
+  if (in.list(size)) {
+    ValueWriter head;
+    head.list(size);
+    for (out += head.take(); is_whole && size > 0; --size) is_whole = copy_for_json(in, out);
+  } else {
+    is_whole = in.map(size) && copy_map_for_json(in, size, out);
+  }
+  if (is_whole) in.leave();
+  return is_whole;
 }
 
 }  // namespace
@@ -63,10 +103,11 @@ Bytes typed_argument(std::string_view word) {
 std::string json_result(const Bytes& result, bool typed) {
   if (!typed) return http::json(result);
   if (result.empty()) return "null";
-  if (auto value = http::Document::from_msgpack(result)) return http::write_json(value->root());
+  if (auto value = http::Document::from_msgpack(result); value && !value->repeats_field() && fits_json(value->root()))
+    return http::write_json(value->root());
   ValueReader in(result);
-  ValueWriter out;
-  auto value = copy_with_text_keys(in, out) && in.at_end() ? http::Document::from_msgpack(out.take()) : std::nullopt;
+  Bytes copy;
+  auto value = copy_for_json(in, copy) && in.at_end() ? http::Document::from_msgpack(copy) : std::nullopt;
   return value ? http::write_json(value->root()) : http::json(result);
 }
 

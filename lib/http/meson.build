@@ -9,6 +9,7 @@ http_api = configure_file(input: 'openapi_text.hpp.in', output: 'openapi_text.hp
 http_sources = files('admission.cpp', 'backup.cpp', 'batch.cpp', 'call_json.cpp', 'commands.cpp', 'exchange.cpp',
   'input.cpp', 'members.cpp', 'operations.cpp', 'page.cpp', 'recorded.cpp', 'rows.cpp', 'server.cpp', 'tables.cpp', 'text.cpp',
   'typed_errors.cpp',  'typed_rows.cpp', 'value.cpp', 'watch.cpp')
+http_sources += files('function_json.cpp', 'typed_value.cpp')
 http_lib = static_library('http', http_sources, http_api, http_page, override_options: small_units[http_sources.length()],
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
   cpp_args: outer_args + coroutine_args)

@@ -32,15 +32,6 @@ std::size_t character_bytes(std::string_view text) {
   return overlong || no_character ? 0 : size;
 }
 
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t size = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : character_bytes(bytes);
-    if (size == 0) return false;
-    bytes.remove_prefix(size);
-  }
-  return true;
-}
-
 bool is_control(char byte) {
   return static_cast<unsigned char>(byte) < ' ';
 }
@@ -73,6 +64,15 @@ void append_escaped(std::string& text, std::string_view bytes) {
 constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 }  // namespace
+
+bool is_utf8(std::string_view bytes) {
+  while (!bytes.empty()) {
+    const std::size_t size = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : character_bytes(bytes);
+    if (size == 0) return false;
+    bytes.remove_prefix(size);
+  }
+  return true;
+}
 
 std::optional<std::string> percent_decode(std::string_view text) {
   std::string decoded;

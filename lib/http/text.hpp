@@ -11,6 +11,8 @@
 
 namespace flotilla::http {
 
+bool is_utf8(std::string_view bytes);
+
 /// Replaces %41 by A. Returns nullopt if a % is not followed by two hexadecimal digits.
 std::optional<std::string> percent_decode(std::string_view text);
 

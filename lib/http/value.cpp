@@ -40,13 +40,13 @@ class Builder final : public Json::json_sax_t {
   bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
   bool key(std::string& name) override {
     const auto [field, is_new] = open_.back()->emplace(name, nullptr);
-    repeats_field_ = repeats_field_ || !is_new;
+    if (!is_new) repeat_ = {open_.back()->get_ptr<const Json::object_t*>(), name};
     next_ = &*field;
     dismantle(*next_);
     bytes_ += node_bytes;
     return true;
   }
-  bool repeats_field() const { return repeats_field_; }
+  const Document::Repeat& repeat() const { return repeat_; }
 
  private:
   bool add(Json value) {
@@ -69,7 +69,7 @@ class Builder final : public Json::json_sax_t {
   Json* next_;
   std::vector<Json*> open_;
   std::size_t bytes_ = 0;
-  bool repeats_field_ = false;
+  Document::Repeat repeat_;
   const std::size_t depth_max_;
   const std::size_t bytes_max_;
 };
@@ -81,12 +81,11 @@ std::optional<Document> Document::parse(std::string_view input, Json::input_form
   Document document;
   Builder builder(document.root_, depth_max, bytes_max);
   if (!Json::sax_parse(input, &builder, format)) return std::nullopt;
-  document.repeats_field_ = builder.repeats_field();
+  document.repeat_ = builder.repeat();
   return document;
 }
 
-std::optional<Document> Document::from_json(std::string_view text) {
-  constexpr std::size_t depth_max = 16;  // as deep as typed commands accept (typed.hpp)
+std::optional<Document> Document::from_json(std::string_view text, std::size_t depth_max) {
   constexpr std::size_t bytes_max = 64u << 20;
   if (text.find('\0') != text.npos) return std::nullopt;  // the parser would ignore the rest
   return parse(text, Json::input_format_t::json, depth_max, bytes_max);

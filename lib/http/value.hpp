@@ -16,14 +16,23 @@ using Json = nlohmann::json;
 class Document {
  public:
   /// Both return nullopt if the input is malformed, or nested too deeply. The values of a text may take about 64 MiB.
-  static std::optional<Document> from_json(std::string_view text);
+  static std::optional<Document> from_json(std::string_view text, std::size_t depth_max = 16);
   static std::optional<Document> from_msgpack(std::string_view bytes);
   Document(Document&&) = default;
   ~Document();
 
   Json& root() { return root_; }
   /// Whether an object has the same field twice. The last one counts.
-  bool repeats_field() const { return repeats_field_; }
+  bool repeats_field() const { return repeat_.object != nullptr; }
+  /// Returns the name of that field if `value` is this object, or the last of several; otherwise nullptr.
+  const std::string* repeated_in(const Json& value) const {
+    return value.is_object() && value.get_ptr<const Json::object_t*>() == repeat_.object ? &repeat_.name : nullptr;
+  }
+
+  struct Repeat {
+    const Json::object_t* object = nullptr;
+    std::string name;
+  };
 
  private:
   Document() = default;
@@ -31,7 +40,7 @@ class Document {
                                        std::size_t bytes_max);
 
   Json root_;
-  bool repeats_field_ = false;
+  Repeat repeat_;
 };
 
 /// Replaces {"base64": "..."} by the bytes, also within lists and objects. Returns false if one is no valid base64.

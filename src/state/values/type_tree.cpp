@@ -38,21 +38,13 @@ void TypeWriter::word(std::string_view text, long long numerator, long long deno
   word(fmt::format("{}{}/{}", text, numerator, denominator));
 }
 
-}  // namespace flotilla::detail
-
-namespace flotilla::state {
 namespace {
 
 constexpr unsigned type_depth_max = 128;
 
-std::size_t number_of(const TypeTree& type) {
-  std::size_t number = 0;
-  return detail::integer_of(type.number, number) ? number : 0;
-}
-
 bool is_well_formed(const TypeTree& type) {
   const auto is_one_of = [&](auto... kinds) { return ((type.kind == kinds) || ...); };
-  const std::size_t bits = number_of(type);
+  const std::size_t bits = type.count();
   if (is_one_of("i", "u")) return type.parts.empty() && (bits == 8 || bits == 16 || bits == 32 || bits == 64);
   if (is_one_of("f")) return type.parts.empty() && (bits == 32 || bits == 64);
   if (is_one_of("bool", "text", "bytes", "outer")) return type.parts.empty();
@@ -100,7 +92,7 @@ bool parse_type(std::string_view& rest, TypeTree& type, unsigned depth) {
 }
 
 bool copy_integer(const TypeTree& type, KeyReader& in, ValueWriter& out) {
-  const std::size_t bits = type.kind == "bool" ? 8 : number_of(type);
+  const std::size_t bits = type.kind == "bool" ? 8 : type.count();
   std::uint64_t number = 0;
   if (!in.number(number, bits / 8)) return false;
   if (type.kind == "bool") return out.boolean(number != 0), number <= 1;
@@ -131,7 +123,7 @@ bool copy_key(const TypeTree& type, KeyReader& in, ValueWriter& out, bool last) 
   }
   const bool is_array = kind == "array";
   if (!is_array && !type.has_fields()) return false;
-  const std::size_t count = is_array ? number_of(type) : type.parts.size();
+  const std::size_t count = is_array ? type.count() : type.parts.size();
   kind == "named" ? out.map(count) : out.list(count);
   for (std::size_t at = 0; at < count; ++at) {
     if (kind == "named") out.text(type.parts[at].field);
@@ -148,10 +140,15 @@ std::optional<TypeTree> TypeTree::parse(std::string_view text) {
   return type;
 }
 
+std::size_t TypeTree::count() const {
+  std::size_t value = 0;
+  return integer_of(number, value) ? value : 0;
+}
+
 std::string TypeTree::shape() const {
   if (kind == "text" || kind == "bytes") return "s";
   if (kind == "bool" || kind == "f") return kind.substr(0, 1);
-  if (kind == "i" || kind == "u") return fmt::format("{}{}:", kind, number_of(*this) - (kind == "i" ? 1 : 0));
+  if (kind == "i" || kind == "u") return fmt::format("{}{}:", kind, count() - (kind == "i" ? 1 : 0));
   if (kind == "outer") return fmt::format("^{}:", number);
   std::string inner;
   for (const TypeTree& part : parts) {
@@ -168,10 +165,10 @@ std::string TypeTree::shape() const {
 }
 
 std::optional<Bytes> TypeTree::value_of_key(std::string_view key) const {
-  KeyReader in(is_one_text() && key == detail::empty_text_key ? std::string_view() : key);
+  KeyReader in(is_one_text() && key == empty_text_key ? std::string_view() : key);
   ValueWriter out;
   if (!copy_key(*this, in, out, true) || !in.at_end()) return std::nullopt;
   return out.take();
 }
 
-}  // namespace flotilla::state
+}  // namespace flotilla::detail

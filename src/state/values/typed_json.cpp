@@ -4,6 +4,7 @@
 #include <bit>
 #include <cmath>
 #include <cstdint>
+#include <cstdlib>
 #include <limits>
 #include <utility>
 #include <vector>
@@ -16,14 +17,8 @@
 namespace flotilla::state {
 namespace {
 
-bool is_wrapped_number(const TypeTree& type) {
-  return type.kind == "date" || type.kind == "time" || type.kind == "duration";
-}
-
-std::size_t count_in(const TypeTree& type) {
-  std::size_t number = 0;
-  return detail::integer_of(type.number, number) ? number : 0;
-}
+using detail::QuoteText;
+using Around = detail::TypesAround;
 
 /// Stands for a field that a program has added, but not yet recorded.
 const TypeTree& any_type() {
@@ -36,17 +31,13 @@ class JsonWriter {
  public:
   JsonWriter(ValueReader& in, QuoteText quote) : in_(in), quote_(quote) {}
 
-  /// The structures around a value, to which the type `outer` refers.
-  struct Around {
-    const TypeTree& type;
-    const Around* next;
-  };
   bool add(const TypeTree& type, const Around* around, std::string& out) {
-    const auto is = [&](auto... kinds) { return type.kind == "any" || ((type.kind == kinds) || ...); };
+    const std::string_view kind = type.kind;
+    const auto is = [&](auto... kinds) { return kind == "any" || ((kind == kinds) || ...); };
     if (is("optional") && in_.nothing()) return out += "null", true;
-    if (type.kind == "optional" || is_wrapped_number(type)) return add(type.parts[0], around, out);
+    if (type.kind == "optional" || type.is_wrapped_number()) return add(type.parts[0], around, out);
     if (type.kind == "outer") {
-      for (std::size_t left = count_in(type); left > 0 && around != nullptr; --left) around = around->next;
+      around = detail::target_of(type, around);
       return around != nullptr && add(around->type, around->next, out);
     }
     if (std::string_view text; is("text") && in_.text(text)) return out += quote_(text), true;
@@ -71,13 +62,14 @@ class JsonWriter {
     return at < type.parts.size() ? type.parts[at] : any_type();
   }
 
-  /// JSON has no NaN and no infinity. Their bytes are no text, so they get the form for such bytes.
   std::string fraction(const TypeTree& type, double value) const {
-    if (std::isfinite(value))
-      return type.number == "32" ? fmt::to_string(static_cast<float>(value)) : fmt::to_string(value);
-    KeyWriter bytes;
-    bytes.number(std::bit_cast<std::uint64_t>(std::isnan(value) ? std::numeric_limits<double>::quiet_NaN() : value), 8);
-    return quote_(bytes.take());
+    if (!std::isfinite(value)) return quote_(detail::bytes_of_non_finite(value));
+    if (value == 0 && std::signbit(value)) return "-0.0";  // parsers take -0 for an integer, which has no sign
+    if (type.number != "32") return fmt::to_string(value);
+    // Parsers round to a double first, so the shortest text of a float can end up at its neighbor.
+    const auto small = static_cast<float>(value);
+    const std::string text = fmt::to_string(small);
+    return static_cast<float>(std::strtod(text.c_str(), nullptr)) == small ? text : fmt::to_string(value);
   }
 
   bool add_list(const TypeTree& type, const Around* around, std::size_t size, std::string& out) {
@@ -95,26 +87,34 @@ class JsonWriter {
            (out += ']', true);
   }
 
-  /// Only texts and integers can be the names in an object. Any other map becomes a list of pairs.
+  /// Only texts and integers that differ can be the names in an object. Any other map becomes a list of pairs.
   bool add_map(const TypeTree& type, const Around* around, std::size_t size, std::string& out) {
     const TypeTree& key_type = part_of(type, 0);
-    const bool has_numbers = key_type.kind == "i" || key_type.kind == "u";
+    const bool has_numbers = key_type.is_integer();
     bool is_object = has_numbers || key_type.kind == "text" || type.kind == "any";
     std::vector<std::pair<std::string, std::string>> pairs;
     for (; size > 0; --size) {
       auto& [key, value] = pairs.emplace_back();
       if (!add(key_type, around, key) || !add(part_of(type, 1), around, value)) return false;
-      if (has_numbers) key = quote_(key);
-      is_object = is_object && key.starts_with('"');
+      is_object = is_object && (has_numbers || key.starts_with('"'));
     }
+    is_object = is_object && !repeats_key(pairs);
     out += is_object ? '{' : '[';
     const char* comma = "";
     for (const auto& [key, value] : pairs) {
       out += std::exchange(comma, ",");
-      out += is_object ? fmt::format("{}:{}", key, value) : fmt::format("[{},{}]", key, value);
+      out +=
+          is_object ? fmt::format("{}:{}", has_numbers ? quote_(key) : key, value) : fmt::format("[{},{}]", key, value);
     }
     out += is_object ? '}' : ']';
     return true;
+  }
+
+  static bool repeats_key(const std::vector<std::pair<std::string, std::string>>& pairs) {
+    std::vector<std::string_view> keys;
+    for (const auto& pair : pairs) keys.emplace_back(pair.first);
+    std::ranges::sort(keys);
+    return std::ranges::adjacent_find(keys) != keys.end();
   }
 
   bool add_fields(const Around& here, std::size_t size, std::string& out) {
@@ -181,7 +181,7 @@ std::optional<std::vector<ValueReader>> first_fields(const TypeTree& type, Value
 }
 
 bool write_integer(const TypeTree& type, ValueReader& in, KeyWriter& out) {
-  const std::size_t bits = count_in(type);
+  const std::size_t bits = type.count();
   std::uint64_t number = 0;
   if (std::int64_t value = 0; type.kind == "i" && in.integer(value)) {
     number = static_cast<std::uint64_t>(value) + (std::uint64_t{1} << (bits - 1));
@@ -196,10 +196,9 @@ bool write_fraction(const TypeTree& type, ValueReader& in, KeyWriter& out) {
   double value = 0;
   if (!in.number(value)) {
     std::string_view bytes;
-    std::uint64_t bits = 0;
-    if (!in.text(bytes) || bytes.size() != sizeof bits || !KeyReader(bytes).number(bits, sizeof bits)) return false;
-    value = std::bit_cast<double>(bits);
-    if (std::isfinite(value)) return false;
+    const auto special = in.text(bytes) ? detail::non_finite_of_bytes(bytes) : std::nullopt;
+    if (!special) return false;
+    value = *special;
   }
   if (type.number != "32") return out.fraction(value), true;
   const auto small = static_cast<float>(value);
@@ -221,7 +220,7 @@ bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool 
   if (kind == "f") return write_fraction(type, in, out);
   if (bool value = false; kind == "bool") return in.boolean(value) && (out.number(value ? 1 : 0, 1), true);
   if (std::string_view text; kind == "text") return in.text(text) && (out.text(text, is_last), true);
-  if (is_wrapped_number(type)) return write_key_part(type.parts[0], in, out, is_last);
+  if (type.is_wrapped_number()) return write_key_part(type.parts[0], in, out, is_last);
   if (kind == "optional") {
     const bool is_empty = in.nothing();
     out.number(is_empty ? 0 : 1, 1);
@@ -233,7 +232,7 @@ bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool 
   }
   std::size_t size = 0;
   if (!in.list(size)) return false;
-  bool fits = kind == "array" && size == count_in(type);
+  bool fits = kind == "array" && size == type.count();
   for (; fits && size > 0; --size) fits = write_key_part(type.parts[0], in, out, false);
   if (std::uint64_t which = 0; kind == "variant" && size == 2 && in.natural(which) && which < type.parts.size()) {
     out.number(which, 1);
@@ -244,13 +243,6 @@ bool write_key_part(const TypeTree& type, ValueReader& in, KeyWriter& out, bool 
 }
 
 }  // namespace
-
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote) {
-  ValueReader in(value);
-  std::string json;
-  if (!JsonWriter(in, quote).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
-  return json;
-}
 
 std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view value, bool is_last) {
   ValueReader in(value);
@@ -265,3 +257,27 @@ std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view 
 }
 
 }  // namespace flotilla::state
+
+namespace flotilla::detail {
+
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote) {
+  ValueReader in(value);
+  std::string json;
+  if (!state::JsonWriter(in, quote).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
+  return json;
+}
+
+Bytes bytes_of_non_finite(double value) {
+  KeyWriter bytes;
+  bytes.number(std::bit_cast<std::uint64_t>(std::isnan(value) ? std::numeric_limits<double>::quiet_NaN() : value), 8);
+  return bytes.take();
+}
+
+std::optional<double> non_finite_of_bytes(std::string_view bytes) {
+  std::uint64_t bits = 0;
+  if (bytes.size() != sizeof bits || !KeyReader(bytes).number(bits, sizeof bits)) return std::nullopt;
+  const auto value = std::bit_cast<double>(bits);
+  return std::isfinite(value) ? std::nullopt : std::optional(value);
+}
+
+}  // namespace flotilla::detail

@@ -10,11 +10,7 @@
 
 namespace flotilla::state {
 
-/// Returns a JSON string, or the form for bytes that are no text.
-using QuoteText = std::string (*)(std::string_view bytes);
-
-/// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote);
+using detail::json_of_value;
 
 struct KeyBeginning {
   Bytes bytes;

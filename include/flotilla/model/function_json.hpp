@@ -1,0 +1,36 @@
+// Calls commands and queries with JSON, in which structures have the names of their fields. It is for tools that lack the C++
+// types, and learn them from model::functions_of(). docs/http.md#typed-rows says how values look.
+//
+// Whatever result_as_json() or a typed row shows is accepted as an argument of the same type.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/model/functions.hpp"
+
+namespace flotilla::detail {
+
+/// As model::arguments_from_json(). With the CommandTypes::shape of the function, an array that version 1.0 accepts gives the
+/// same bytes as there, also if it has a map with integers as keys. A request id is only valid for the same bytes.
+[[nodiscard]] Result<std::vector<Bytes>> arguments_of_shape(const model::Function& function, std::string_view shape,
+                                                            std::string_view body);
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// Encodes the arguments in a JSON array. An empty body has none. If the only parameter is a structure, the body may be its
+/// object alone. Error: invalid_argument, which names the wrong place.
+[[nodiscard]] Result<std::vector<Bytes>> arguments_from_json(const Function& function, std::string_view body);
+
+/// Encodes the words of a command line, each of which is JSON. A text needs no quotes, even if it looks like a number. Error: as
+/// above.
+[[nodiscard]] Result<std::vector<Bytes>> arguments_from_words(const Function& function,
+                                                              const std::vector<std::string>& words);
+
+/// Error: version_unsupported, if the result is not of the type that the function declares.
+[[nodiscard]] Result<std::string> result_as_json(const Function& function, const Bytes& result);
+
+}  // namespace flotilla::model

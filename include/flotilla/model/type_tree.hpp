@@ -1,0 +1,59 @@
+// A type of the stored schema, parsed from its text (src/state/FORMAT.md#types). Applications must not use this.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/types.hpp"
+
+namespace flotilla::detail {
+
+struct TypeTree {
+  std::string field;   ///< its name, if it is a field
+  std::string kind;    ///< such as "i", "array" or "duration"
+  std::string number;  ///< what follows the kind, such as "64" or "1/1000"
+  std::vector<TypeTree> parts;
+
+  /// Returns nullopt if the text is malformed.
+  static std::optional<TypeTree> parse(std::string_view text);
+
+  /// The bits of a number, the size of an array, or how many structures an `outer` skips.
+  std::size_t count() const;
+  bool is_integer() const { return kind == "i" || kind == "u"; }
+  /// Whether a value of it is one of its only part.
+  bool is_wrapped_number() const { return kind == "date" || kind == "time" || kind == "duration"; }
+  /// Whether its parts lie one after the other.
+  bool has_fields() const { return kind == "struct" || kind == "named" || kind == "tuple"; }
+  /// Whether a key of this type is only a text, which may be empty.
+  bool is_one_text() const { return kind == "text" || (has_fields() && parts.size() == 1 && parts[0].is_one_text()); }
+  /// The same type as flotilla/shape.hpp describes it.
+  std::string shape() const;
+  /// Returns a key of a recorded table as the value of the same type; nullopt if it is not of this type.
+  std::optional<Bytes> value_of_key(std::string_view key) const;
+};
+
+/// The structures and tuples around a value, the innermost first.
+struct TypesAround {
+  const TypeTree& type;
+  const TypesAround* next;
+};
+/// Returns the one to which a type of the kind `outer` refers; nullptr if there is none.
+inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* around) {
+  for (std::size_t left = outer.count(); left > 0 && around != nullptr; --left) around = around->next;
+  return around;
+}
+
+/// Returns a JSON string, or the form for bytes that are no text.
+using QuoteText = std::string (*)(std::string_view bytes);
+/// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote);
+
+/// Returns the eight bytes that stand for NaN or an infinity in JSON. They are no text, so they get the form for such bytes.
+Bytes bytes_of_non_finite(double value);
+/// Returns nullopt for any other bytes.
+std::optional<double> non_finite_of_bytes(std::string_view bytes);
+
+}  // namespace flotilla::detail
