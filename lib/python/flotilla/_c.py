@@ -8,21 +8,10 @@ import os
 import traceback
 from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int64, c_size_t, c_uint32, c_uint64, c_void_p
 
+from ._errors import Error
+
 OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION, STOP_MEMBER = 0, 10, 11, 45, 100, 101, 102
 FIRST, LAST, NEXT, PREVIOUS, SEEK = range(5)
-
-
-class Error(Exception):
-    """An error of the database. `code` is a name from error.hpp, such as "no_leader" or "outcome_unknown".
-
-    A command raises it to fail with a message, and with the code "command_failed", "invalid_argument" or "not_found".
-    """
-
-    __module__ = "flotilla"
-
-    def __init__(self, message, code="command_failed"):
-        super().__init__(message)
-        self.code = code
 
 
 class Bytes(ctypes.Structure):

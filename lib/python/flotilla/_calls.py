@@ -1,0 +1,126 @@
+"""The functions of both remote clients. flotilla.remote runs them to their end, and flotilla.aio awaits them."""
+import uuid
+from typing import Any, Literal
+
+from . import _json
+from ._errors import Error
+from ._failover import Cluster, Timeout
+from ._http import Parameters, Request, header_value, path_of
+from ._streams import Answer, Change, Listing, LiveQuery, Source, Watch
+from ._tables import Row, Selection, Tables
+
+Consistency = Literal["linearizable", "local"] | int
+Text = str | bytes | bytearray | memoryview
+
+
+class Calls:
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self._tables = Tables(cluster)
+
+    async def call(self, name: str, *args: object, request_id: str | None = None,
+                   timeout: Timeout | None = None) -> Any:
+        """Runs a command at most once, and returns its result. Structures are dicts.
+
+        After OutcomeUnknown, repeat the call with the `request_id` of that exception. Pass an id of your own if the
+        call may be interrupted or cancelled, or if another process may repeat it.
+        """
+        request = Request("POST", path_of("commands", name), {"typed": ""}, _json.encode(args), _id(request_id))
+        return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
+
+    async def query(self, name: str, *args: object, consistency: Consistency = "linearizable",
+                    timeout: Timeout | None = None) -> Any:
+        """Runs a query, and returns its result. A number as `consistency` is a log entry that the query must see."""
+        request = Request("POST", path_of("queries", name), _reading(consistency), _json.encode(args))
+        return (await self.cluster.ask(request, self.cluster.search(timeout))).json()["result"]
+
+    def live(self, name: str, *args: object, consistency: Consistency = "linearizable") -> Source[Answer]:
+        """Yields the result of a query as an Answer, and then each different one, in log order.
+
+        If a run of the query fails, the iterator raises that Error. If no member serves it for the client's timeout,
+        it raises Unavailable. In both cases, you can go on iterating.
+        """
+        parameters: Parameters = {**_reading(consistency), "watch": ""}
+        return LiveQuery(self.cluster, Request("POST", path_of("queries", name), parameters, _json.encode(args)))
+
+    async def get(self, table: str, key: object, *, typed: bool | None = None,
+                  consistency: Consistency = "linearizable", timeout: Timeout | None = None) -> Any:
+        """Returns the row of a key, or None. A key of several parts is a tuple, a dict or a dataclass.
+
+        A table of the stored schema has typed keys and rows, and any other has bytes. `typed=False` asks for bytes,
+        and saves the request for the schema.
+        """
+        search = self.cluster.search(timeout)
+        view = await self._tables.view(Selection(table, typed, {"key": key}, None, _reading(consistency)), search)
+        parameters = dict(view.parameters)
+        if view.is_typed() and not parameters["key"]:  # a path cannot have the empty text
+            rows = (await self.cluster.ask(Request("GET", view.path, parameters), search)).json()["rows"]
+        else:
+            path = path_of("tables", table, parameters.pop("key"))
+            try:
+                reply = await self.cluster.ask(Request("GET", path, parameters), search)
+            except Error as error:
+                if error.code == "not_found":
+                    return None
+                raise
+            if not view.is_typed():
+                return reply.body
+            rows = [reply.json()]
+        if isinstance(row := view.row(rows[0] if rows else {}), Error):
+            raise row
+        return row.value
+
+    def rows(self, table: str, *, key: object = None, index: str | None = None, prefix: Text | None = None,
+             start: object = None, stop: object = None, reverse: bool = False, page_size: int = 1000,
+             typed: bool | None = None, consistency: Consistency = "linearizable") -> Source[Row]:
+        """Yields each Row with start <= key < stop, in the order of the table or of an `index`. See get().
+
+        `key` selects the typed rows whose key, or key in the index, begins with these parts. `prefix` is for keys that
+        are texts or bytes. Each page is a read of its own, with the client's timeout.
+        """
+        parameters: Parameters = {**_reading(consistency), **_prefix(prefix), "limit": str(page_size)}
+        if reverse:
+            parameters["reverse"] = ""
+        keys = {name: one for name, one in [("key", key), ("from", start), ("to", stop)] if one is not None}
+        return Listing(self.cluster, self._tables, Selection(table, typed, keys, index, parameters))
+
+    def watch(self, table: str, *, key: object = None, prefix: Text | None = None,
+              typed: bool | None = None) -> Source[Change]:
+        """Yields the rows of a table, and then each Change once, in log order. See rows() and live()."""
+        keys = {} if key is None else {"key": key}
+        return Watch(self.cluster, self._tables, Selection(table, typed, keys, None, _prefix(prefix)))
+
+    async def put(self, table: str, key: Text, value: Text, *, request_id: str | None = None,
+                  timeout: Timeout | None = None) -> None:
+        """Sets the value of a key, as call() would. A table of the stored schema changes only through commands."""
+        path = path_of("tables", table, _json.to_bytes(key))
+        request = Request("PUT", path, {}, _json.to_bytes(value), _id(request_id))
+        await self.cluster.ask(request, self.cluster.search(timeout))
+
+    async def remove(self, table: str, key: Text, *, request_id: str | None = None,
+                     timeout: Timeout | None = None) -> bool:
+        """Removes a key, and returns whether it existed. See put()."""
+        request = Request("DELETE", path_of("tables", table, _json.to_bytes(key)), request_id=_id(request_id))
+        try:
+            await self.cluster.ask(request, self.cluster.search(timeout))
+        except Error as error:
+            if error.code == "not_found":
+                return False
+            raise
+        return True
+
+
+def _id(request_id: str | None) -> str:
+    return str(uuid.uuid4()) if request_id is None else header_value("a request id", request_id)
+
+
+def _prefix(prefix: Text | None) -> Parameters:
+    return {} if prefix is None else {"prefix": _json.to_bytes(prefix)}
+
+
+def _reading(consistency: Consistency) -> Parameters:
+    if type(consistency) is int and consistency >= 0:
+        return {"consistency": f"at_least:{consistency}"}
+    if consistency not in ("linearizable", "local"):
+        raise ValueError(f"`consistency` is 'linearizable', 'local' or the index of a log entry, not {consistency!r}")
+    return {"consistency": str(consistency)}

@@ -1,0 +1,81 @@
+"""Python's values in the JSON of the HTTP server. A value that would arrive as another one is refused."""
+import base64
+import dataclasses
+import enum
+import json
+import math
+from collections.abc import Mapping, Set
+from typing import Any
+
+BYTES = (bytes, bytearray, memoryview)
+_DEPTH_MAX = 64  # more than a member accepts; it ends the walk through a value that contains itself
+
+
+def encode(value: object) -> bytes:
+    return json.dumps(plain(value), ensure_ascii=False, separators=(",", ":")).encode()
+
+
+def decode(text: bytes) -> Any:
+    return json.loads(text, object_hook=_object_or_bytes)
+
+
+def to_bytes(value: object) -> bytes:
+    if isinstance(value, str):
+        return value.encode()
+    if isinstance(value, BYTES):
+        return bytes(value)
+    raise TypeError(f"bytes or str is needed, not {type(value).__name__}")
+
+
+def plain(value: object, depth: int = 0) -> object:
+    """Returns the same value, made only of the types that JSON has."""
+    if depth > _DEPTH_MAX:
+        raise ValueError("the value is nested too deeply, or contains itself")
+    if isinstance(value, enum.Enum):
+        return plain(value.value, depth + 1)
+    if isinstance(value, float) and not math.isfinite(value):
+        raise ValueError(f"JSON cannot carry the number {value}")
+    if isinstance(value, int) and not -2**63 <= value < 2**64:
+        raise ValueError(f"the number {value} has more than 64 bits, so a member would round it")
+    if value is None or isinstance(value, (str, int, float)):
+        return value
+    if isinstance(value, BYTES):
+        return {"base64": base64.b64encode(bytes(value)).decode()}
+    if isinstance(value, (list, tuple)):
+        return [plain(part, depth + 1) for part in value]
+    if isinstance(value, Set):  # sorted, because another process may repeat the request
+        return sorted((plain(part, depth + 1) for part in value), key=repr)
+    if isinstance(value, Mapping):
+        return _object(value, depth)
+    if dataclasses.is_dataclass(value) and not isinstance(value, type):
+        return _object({field.name: getattr(value, field.name) for field in dataclasses.fields(value)}, depth)
+    raise TypeError(f"a {type(value).__name__} cannot be sent. Convert it to a number, a str, bytes, a list or a dict")
+
+
+def _object(fields: Mapping[object, object], depth: int) -> dict[str, object]:
+    made = {}
+    for key, value in fields.items():
+        name = plain(key, depth + 1)
+        if isinstance(name, bool) or not isinstance(name, (str, int)):
+            raise TypeError(f"the keys of a dict must be str or int, not {type(key).__name__}. Send a list of pairs")
+        made[str(name)] = plain(value, depth + 1)
+    if len(made) < len(fields):
+        raise ValueError("two keys of a dict are the same in JSON, such as 1 and '1'")
+    if _stands_for_bytes(made):
+        raise ValueError("a member would take a dict with the only key 'base64' for bytes. Send bytes, or a list")
+    return made
+
+
+def _stands_for_bytes(fields: dict[str, Any]) -> bool:
+    return len(fields) == 1 and isinstance(fields.get("base64"), str)
+
+
+def _object_or_bytes(fields: dict[str, Any]) -> object:
+    """A member uses base64 only for bytes that are not UTF-8, so any other such object is the user's own."""
+    if not _stands_for_bytes(fields):
+        return fields
+    try:
+        data = base64.b64decode(fields["base64"], validate=True)
+    except ValueError:
+        return fields
+    return fields if data.decode(errors="replace").encode() == data else data

@@ -1,0 +1,93 @@
+"""Keys and rows in requests. A table of the stored schema has typed ones, and any other table has bytes."""
+import dataclasses
+from dataclasses import dataclass, field
+from typing import Any, NamedTuple
+
+from . import _json
+from ._errors import Error
+from ._failover import Cluster, Search
+from ._http import Parameters, Request, path_of
+
+
+class Row(NamedTuple):
+    key: Any
+    value: Any
+
+
+@dataclass(frozen=True)
+class Selection:
+    """What the user asks for. `keys` are the parameters that need the type of the key."""
+
+    table: str
+    typed: bool | None
+    keys: dict[str, object] = field(default_factory=dict)
+    index: str | None = None
+    parameters: Parameters = field(default_factory=dict)
+
+
+@dataclass(frozen=True)
+class View:
+    """A selection as a member takes it."""
+
+    path: str
+    parameters: Parameters
+
+    def is_typed(self) -> bool:
+        return "typed" in self.parameters
+
+    def row(self, fields: dict[str, Any]) -> Row | Error:
+        parts = fields.get("key"), fields.get("value")
+        if "error" in fields:
+            error = Error(f"the row with the key {parts[0]!r}: {fields['error']}", "version_unsupported")
+            error.data = Row(*parts)
+            return error
+        return Row(*(part if self.is_typed() or part is None else _json.to_bytes(part) for part in parts))
+
+    def after(self, page: dict[str, Any]) -> "View":
+        more: Parameters
+        if self.is_typed():
+            more = {"next": page["next"]}
+        else:
+            last = _json.to_bytes(page["rows"][-1]["key"])
+            more = {"to": last} if "reverse" in self.parameters else {"from": last + b"\0"}
+        return dataclasses.replace(self, parameters={**self.parameters, **more})
+
+
+class Tables:
+    """Remembers the types of keys, which never change. It asks again for other tables, which may be recorded later."""
+
+    def __init__(self, cluster: Cluster) -> None:
+        self._cluster = cluster
+        self._key_types: dict[tuple[str, str | None], str] = {}
+
+    async def view(self, selection: Selection, search: Search) -> View:
+        path, wanted = path_of("tables", selection.table), (selection.table, selection.index)
+        if selection.typed is not False and wanted not in self._key_types:
+            await self._read_schema(selection, search)
+        key_type = self._key_types.get(wanted)
+        typed = selection.typed
+        if typed is None:
+            # If only a typed table could have this, the member says what is missing: the table, an index or a right.
+            has_bytes = all(isinstance(key, (str, *_json.BYTES)) for key in selection.keys.values())
+            typed = key_type is not None or selection.index is not None or not has_bytes
+        parameters = dict(selection.parameters)
+        for name, key in selection.keys.items():
+            parameters[name] = _word_of(key, key_type or "") if typed else _json.to_bytes(key)
+        if selection.index is not None:
+            parameters["index"] = selection.index
+        return View(path, {**parameters, "typed": ""} if typed else parameters)
+
+    async def _read_schema(self, selection: Selection, search: Search) -> None:
+        consistency = selection.parameters.get("consistency", "linearizable")
+        reply = await self._cluster.ask(Request("GET", "/schema", {"consistency": consistency}), search)
+        for table in reply.json()["tables"]:
+            self._key_types[table["name"], None] = table["key"]
+            self._key_types.update({(table["name"], index["name"]): index["key"] for index in table["indexes"]})
+
+
+def _word_of(key: object, key_type: str) -> bytes:
+    """A text that stands alone has no quotes. In an array, a member cannot take it for JSON, whatever it contains."""
+    if key_type == "text":
+        return _json.to_bytes(key)
+    is_one_part = isinstance(key, _json.BYTES) or not isinstance(_json.plain(key), (list, dict))
+    return _json.encode([key] if is_one_part and key_type.startswith(("struct", "tuple", "named")) else key)

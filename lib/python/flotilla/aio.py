@@ -1,0 +1,127 @@
+"""The client of flotilla.remote, for asyncio. Only the lookup of a host name uses a thread.
+
+    async with flotilla.aio.Client(["10.0.0.1:7481", "10.0.0.2:7481", "10.0.0.3:7481"], token) as client:
+        await client.call("bid", 7, 120)
+        async for answer in client.live("best_bid", 7):
+            print(answer.value)
+"""
+import asyncio
+import contextlib
+import functools
+import ssl
+import weakref
+from collections.abc import Callable, Coroutine, Iterable
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from ._asyncio_network import AsyncioNetwork
+from ._calls import Calls
+from ._errors import Denied, Error, OutcomeUnknown, Unavailable
+from ._failover import Cluster, Timeout
+from ._streams import Answer, Change, Source
+from ._tables import Row
+
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Stream", "Unavailable"]
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class Stream(Generic[T]):
+    """An asynchronous iterator. It connects when it is first used. A wait that is cancelled loses nothing."""
+
+    def __init__(self, source: Source[T]) -> None:
+        self._source = source
+        # This task outlives a cancelled wait. Otherwise, short waits would never get past a silent member.
+        self._filling: asyncio.Task[None] | None = None
+
+    def __aiter__(self) -> "Stream[T]":
+        return self
+
+    async def __anext__(self) -> T:
+        while not self._source.is_ready():
+            if not self._filling or self._filling.done():
+                self._filling = asyncio.create_task(self._source.fill())
+            await asyncio.wait([filling := self._filling])
+            if not filling.cancelled():
+                filling.result()
+        if (item := self._source.take()) is None:
+            raise StopAsyncIteration
+        return item
+
+    async def aclose(self) -> None:
+        """Ends the iteration, also for another task that waits in it."""
+        self.close()
+        if self._filling and not self._filling.done():
+            await asyncio.wait([self._filling])
+
+    def close(self) -> None:
+        """Does the same without waiting."""
+        self._source.interrupt()
+        self._source.release()
+        if self._filling:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                self._filling.cancel()
+
+    async def __aenter__(self) -> "Stream[T]":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.aclose()
+
+    __del__ = close
+
+
+def _awaiting(function: Callable[Concatenate[Calls, P], Coroutine[Any, Any, T]]
+              ) -> Callable[Concatenate["Client", P], Coroutine[Any, Any, T]]:
+    @functools.wraps(function)
+    async def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> T:
+        return await function(self._calls, *args, **options)
+    return method
+
+
+def _streaming(function: Callable[Concatenate[Calls, P], Source[T]]) -> Callable[Concatenate["Client", P], Stream[T]]:
+    @functools.wraps(function)
+    def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> Stream[T]:
+        stream = Stream(function(self._calls, *args, **options))
+        self._streams.add(stream)
+        return stream
+    return method
+
+
+class Client:
+    """See flotilla.remote.Client. It belongs to one event loop, whose tasks may all use it at the same time.
+
+    128 calls run at once, and further ones wait within their timeout. Live queries and watches do not count.
+    """
+
+    def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
+                 tls: ssl.SSLContext | None = None) -> None:
+        self._calls = Calls(Cluster(AsyncioNetwork(), addresses, token, timeout, tls))
+        self._streams: weakref.WeakSet[Stream[Any]] = weakref.WeakSet()
+
+    call = _awaiting(Calls.call)
+    query = _awaiting(Calls.query)
+    live = _streaming(Calls.live)
+    get = _awaiting(Calls.get)
+    rows = _streaming(Calls.rows)
+    watch = _streaming(Calls.watch)
+    put = _awaiting(Calls.put)
+    remove = _awaiting(Calls.remove)
+
+    async def close(self) -> None:
+        """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""
+        streams = list(self._streams)
+        for stream in streams:
+            stream.close()
+        self._calls.cluster.close()
+        for stream in streams:
+            await stream.aclose()
+        await asyncio.sleep(0)  # transports close their sockets in the next turn of the loop
+
+    aclose = close
+
+    async def __aenter__(self) -> "Client":
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

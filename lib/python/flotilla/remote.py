@@ -1,0 +1,117 @@
+"""A client for members that serve HTTP. It needs only the standard library. flotilla.aio has the same for asyncio.
+
+    with flotilla.remote.Client(["10.0.0.1:7481", "10.0.0.2:7481", "10.0.0.3:7481"], token) as client:
+        client.call("bid", 7, 120)
+        for answer in client.live("best_bid", 7):
+            print(answer.value)
+"""
+import functools
+import ssl
+import threading
+import weakref
+from collections.abc import Callable, Coroutine, Iterable
+from typing import Any, Concatenate, Generic, ParamSpec, TypeVar
+
+from ._blocking_network import BlockingNetwork, run
+from ._calls import Calls
+from ._errors import Denied, Error, OutcomeUnknown, Unavailable
+from ._failover import Cluster, Timeout
+from ._streams import Answer, Change, Source
+from ._tables import Row
+
+__all__ = ["Answer", "Change", "Client", "Denied", "Error", "OutcomeUnknown", "Row", "Stream", "Unavailable"]
+
+P = ParamSpec("P")
+T = TypeVar("T")
+
+
+class Stream(Generic[T]):
+    """An iterator for one thread at a time. It connects when it is first used."""
+
+    def __init__(self, source: Source[T]) -> None:
+        self._source = source
+        self._reading = threading.Lock()
+
+    def __iter__(self) -> "Stream[T]":
+        return self
+
+    def __next__(self) -> T:
+        try:
+            with self._reading:
+                run(self._source.fill())
+                item = self._source.take()
+        finally:
+            if self._source.is_closed:
+                self.close()
+        if item is None:
+            raise StopIteration
+        return item
+
+    def close(self) -> None:
+        """Ends the iteration, also for another thread that waits in it."""
+        self._source.interrupt()
+        if self._reading.acquire(blocking=False):  # otherwise, the reader releases the connection
+            try:
+                self._source.release()
+            finally:
+                self._reading.release()
+
+    def __enter__(self) -> "Stream[T]":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    __del__ = close
+
+
+def _blocking(function: Callable[Concatenate[Calls, P], Coroutine[Any, Any, T]]
+              ) -> Callable[Concatenate["Client", P], T]:
+    @functools.wraps(function)
+    def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> T:
+        return run(function(self._calls, *args, **options))
+    return method
+
+
+def _streaming(function: Callable[Concatenate[Calls, P], Source[T]]) -> Callable[Concatenate["Client", P], Stream[T]]:
+    @functools.wraps(function)
+    def method(self: "Client", /, *args: P.args, **options: P.kwargs) -> Stream[T]:
+        stream = Stream(function(self._calls, *args, **options))
+        self._streams[id(stream)] = stream
+        return stream
+    return method
+
+
+class Client:
+    """Calls a cluster, and moves to another member if one fails. Several threads may use it.
+
+    `addresses` are "HOST:PORT" or URLs. With "https://", the system's authorities must have signed the certificates.
+    `tls` names others, and makes all addresses use TLS. `timeout` limits each call with all its attempts, in seconds.
+    """
+
+    def __init__(self, addresses: str | Iterable[str], token: str | None = None, timeout: Timeout = 10, *,
+                 tls: ssl.SSLContext | None = None) -> None:
+        self._calls = Calls(Cluster(BlockingNetwork(), addresses, token, timeout, tls))
+        self._streams: weakref.WeakValueDictionary[int, Stream[Any]] = weakref.WeakValueDictionary()
+
+    call = _blocking(Calls.call)
+    query = _blocking(Calls.query)
+    live = _streaming(Calls.live)
+    get = _blocking(Calls.get)
+    rows = _streaming(Calls.rows)
+    watch = _streaming(Calls.watch)
+    put = _blocking(Calls.put)
+    remove = _blocking(Calls.remove)
+
+    def close(self) -> None:
+        """Ends all streams, and closes the connections. A call that has begun makes no further attempt."""
+        for reference in self._streams.valuerefs():
+            if stream := reference():
+                stream.close()
+        self._calls.cluster.close()
+
+    def __enter__(self) -> "Client":
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
