@@ -191,8 +191,8 @@ class Client : public TypedCalls<Client> {
   void query(std::string_view name, const std::vector<Bytes>& args, detail::AnswerCompletion done,
              const detail::QueryOptions& options = {});
   /// Follows a query, as DB::live_query() does. If the member is lost, the query continues on another one, and its results stay in
-  /// log order. The handler shares its thread with those of subscribe(). All errors of the member reach the handler. The query
-  /// ends if the member does not have it, or refuses the token.
+  /// log order. The handler shares its thread with those of subscribe(). If a member lacks the query, the handler gets that
+  /// error, and the client tries the others. A refused token ends the query. LiveQuery::connected() tells if no member answers.
   [[nodiscard]] Result<detail::LiveQuery> live_query(std::string_view name, std::vector<Bytes> args,
                                                      detail::AnswerHandler<Bytes> handler,
                                                      const detail::QueryOptions& options = {});

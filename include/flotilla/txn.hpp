@@ -170,6 +170,7 @@ class Cursor {
   std::string_view value() const;
 
  private:
+  friend class Range;
   friend class Table;
   friend struct detail::Ranges;
   explicit Cursor(detail::Owned<detail::CursorState> state);

@@ -11,6 +11,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/model/declaration.hpp"
 #include "standard/etag.hpp"
 
 namespace flotilla {
@@ -222,6 +223,8 @@ Commands standard_commands() {
       .add("batch", batch)
       .add_removing("remove_batch", remove_batch)
       .add_removing("noop", noop);
+  for (const auto& [name, versions] : commands.all())
+    detail::Declarations::to_change(commands).table_commands.insert(name);
   return commands;
 }
 

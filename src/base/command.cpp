@@ -104,7 +104,8 @@ Commands& Commands::insert(std::string name, unsigned version, Version added) {
   const auto at = commands_.try_emplace(std::move(name)).first;
   if (version == 1) rest_->firsts.insert_or_assign(at->first, added.run);
   const bool is_new = at->second.insert_or_assign(version, std::move(added)).second;
-  if (!is_new && !changes_schema(*this, at->first))
+  rest_->declarations.table_commands.erase(at->first);
+  if (!is_new && !is_hidden(*this, at->first))
     rest_->replaced.insert(replaced_.emplace_back(command_label(at->first, version)));
   return *this;
 }
@@ -114,6 +115,16 @@ Commands& Commands::add(const Commands& other) {
   for (const auto& [name, versions] : other.commands_) {
     for (const auto& [version, added] : versions) insert(name, version, added);
   }
+  for (const std::string& name : detail::Declarations::of(other).table_commands) {
+    if (commands_.at(name).size() == 1) rest_->declarations.table_commands.insert(name);
+  }
+  return *this;
+}
+
+Commands& Commands::add_query(std::string name, detail::QueryFn run, std::optional<CommandTypes> types) {
+  flotilla::add_query(
+      detail::Declarations::to_change(*this), name,
+      std::make_shared<const detail::QueryDeclaration>(detail::QueryDeclaration{std::move(run), std::move(types)}));
   return *this;
 }
 
@@ -135,7 +146,7 @@ const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcep
 }
 
 std::size_t Commands::size() const noexcept {
-  return commands_.size() - (changes_schema(*this, schema_command) ? 2 : 0);
+  return commands_.size() - (is_hidden(*this, schema_command) ? 2 : 0) - (is_hidden(*this, tokens_command) ? 1 : 0);
 }
 
 const CommandFn* Commands::find(std::string_view name, unsigned version) const {
@@ -151,7 +162,7 @@ bool Commands::removes(std::string_view name, unsigned version) const {
 std::vector<CommandInfo> Commands::describe() const {
   std::vector<CommandInfo> all;
   for (const auto& [name, versions] : commands_) {
-    if (changes_schema(*this, name)) continue;
+    if (is_hidden(*this, name)) continue;
     CommandInfo& info = all.emplace_back(CommandInfo{name});
     for (const auto& [version, command] : versions) {
       if (command.types) info.types = command.types;

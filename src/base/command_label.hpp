@@ -15,6 +15,9 @@ inline bool is_schema_command(std::string_view name) {
   return name == schema_command || name == schema_removal_command;
 }
 
+/// Creates and revokes named tokens. A program has it if it adds model::tokens. The query of the same name lists them.
+inline constexpr std::string_view tokens_command = "__tokens";
+
 struct CommandLabel {
   std::string_view name;
   unsigned version = 1;

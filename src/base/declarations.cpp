@@ -75,9 +75,19 @@ void add_table(detail::Declarations& to, std::shared_ptr<const TableDeclaration>
   known = std::move(table);
 }
 
+void add_query(detail::Declarations& to, const std::string& name,
+               std::shared_ptr<const detail::QueryDeclaration> query) {
+  auto& known = to.queries[name];
+  if (known && known != query && to.wrong.empty())
+    to.wrong = fmt::format("the query {} is registered twice", in_quotes(name));
+  known = std::move(query);
+}
+
 void add_all(detail::Declarations& to, const detail::Declarations& other) {
   if (to.wrong.empty()) to.wrong = other.wrong;
   for (const auto& [name, table] : other.tables) add_table(to, table);
+  for (const auto& [name, query] : other.queries) add_query(to, name, query);
+  to.has_tokens = to.has_tokens || other.has_tokens;
   for (const auto& [command, versions] : other.needs) {
     for (const auto& [version, needs] : versions) to.needs[command][version] = needs;
   }
@@ -85,6 +95,14 @@ void add_all(detail::Declarations& to, const detail::Declarations& other) {
 
 std::string find_wrong(const detail::Declarations& declarations) {
   if (!declarations.wrong.empty()) return declarations.wrong;
+  for (const auto& [name, query] : declarations.queries) {
+    if (!query->run) return fmt::format("the query {} has no function", in_quotes(name));
+    const bool is_reserved = name.starts_with("__") && !(declarations.has_tokens && name == tokens_command);
+    if (name.empty() || name.size() > Commands::name_bytes_max || is_reserved) {
+      return fmt::format("a query is named {}, but a name has 1 to {} bytes, and does not begin with \"__\"",
+                         in_quotes(name), Commands::name_bytes_max);
+    }
+  }
   std::set<std::string> names;
   for (const auto& [name, table] : declarations.tables) {
     for (const auto& index : table->indexes) {
@@ -118,6 +136,10 @@ std::string fingerprint_of(const detail::Declarations& declarations) {
 
 bool changes_schema(const Commands& commands, std::string_view name) {
   return is_schema_command(name) && !detail::Declarations::of(commands).tables.empty();
+}
+
+bool is_hidden(const Commands& commands, std::string_view name) {
+  return changes_schema(commands, name) || (name == tokens_command && detail::Declarations::of(commands).has_tokens);
 }
 
 detail::LostInLayout::LostInLayout(std::string_view layout)

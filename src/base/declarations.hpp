@@ -1,4 +1,4 @@
-// Collects and checks the tables that a program declares (flotilla/model/declaration.hpp).
+// Collects and checks the tables and queries that a program declares (flotilla/model/declaration.hpp).
 #pragma once
 
 #include <memory>
@@ -13,8 +13,10 @@ namespace flotilla {
 /// The name of the table that holds an index.
 std::string index_table(std::string_view table, std::string_view index);
 
-/// These two note in Declarations::wrong what is invalid.
+/// These three note in Declarations::wrong what is invalid.
 void add_table(detail::Declarations& to, std::shared_ptr<const detail::TableDeclaration> table);
+void add_query(detail::Declarations& to, const std::string& name,
+               std::shared_ptr<const detail::QueryDeclaration> query);
 void add_all(detail::Declarations& to, const detail::Declarations& other);
 /// Returns what is invalid; empty if nothing is.
 std::string find_wrong(const detail::Declarations& declarations);
@@ -24,5 +26,8 @@ std::string fingerprint_of(const detail::Declarations& declarations);
 
 /// Whether this is the name of a command that the library has registered for the program's tables.
 bool changes_schema(const Commands& commands, std::string_view name);
+
+/// The same for any command of the library, which lists leave out.
+bool is_hidden(const Commands& commands, std::string_view name);
 
 }  // namespace flotilla

@@ -16,6 +16,7 @@
 #include "client/errands.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
+#include "client/remote_query.hpp"
 #include "client/retries.hpp"
 #include "client/route.hpp"
 #include "client/until_known.hpp"
@@ -23,6 +24,7 @@
 #include "flotilla/cause.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/model/recorded.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "net/port/port.hpp"
 #include "services/change.hpp"
 #include "state/schema/migration.hpp"
@@ -47,6 +49,11 @@ constexpr milliseconds answer_time{100};
 constexpr milliseconds request_memory_beyond{60'000};
 constexpr milliseconds longest = std::chrono::hours(24 * 365);
 
+Error foreign_caller() {
+  return {Errc::invalid_argument,
+          "a Client cannot call for another caller: set ClientOptions::token. Nothing was sent"};
+}
+
 }  // namespace
 
 /// Thread: any.
@@ -63,12 +70,16 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void start() {
     link_ = client::Route::open(
         calls_port_.mux(),
-        {.addresses = options_.addresses, .only_these = options_.only_these, .cluster_id = options_.cluster_id},
+        {.addresses = options_.addresses,
+         .only_these = options_.only_these,
+         .cluster_id = options_.cluster_id,
+         .token = options_.token},
         options_.through,
         client::Link::Events{
             .up = [self = shared_from_this()] { self->send_all(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
-            .down = [self = shared_from_this()](const Error& error) { self->interrupted(error); }});
+            .down = [self = shared_from_this()](const Error& error) { self->interrupted(error); },
+            .denied = [self = shared_from_this()](const Error& why) { self->end_all(why); }});
     calls_port_.every(idle_interval, [weak = std::weak_ptr(link_)] {
       const auto link = weak.lock();
       if (link) link->tick(Clock::now());
@@ -93,6 +104,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   }
 
   void command(std::string_view name, std::span<const std::string_view> args, Done done, CallOptions call) {
+    if (!call.caller.name().empty()) return done(fail(foreign_caller()));
     const milliseconds timeout = call.timeout.value_or(options_.timeout);
     std::uint64_t memory = static_cast<std::uint64_t>(call.request_memory.value_or(milliseconds(0)).count());
     const auto lifetime =
@@ -315,6 +327,15 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     }
   }
 
+  void end_all(const Error& why) {
+    std::map<std::uint64_t, Call> calls;
+    {
+      const std::lock_guard lock(mutex_);
+      calls.swap(calls_);
+    }
+    for (auto& [id, call] : calls) end(call, fail(why), false);
+  }
+
   /// Whether another member could answer none of the calls that wait.
   bool needs_this_member() {
     const std::lock_guard lock(mutex_);
@@ -430,13 +451,23 @@ Result<Client> Client::open(ClientOptions options) {
       !options.certificate_file.empty() && !options.key_file.empty() && !options.authority_file.empty();
   const bool has_any =
       !options.certificate_file.empty() || !options.key_file.empty() || !options.authority_file.empty();
-  if (has_any && !has_all && options.secret_file.empty()) {
+  if (!options.token.empty() && !detail::is_named_token(options.token)) {
+    return fail(
+        Errc::invalid_argument,
+        "the token is not one that `flotilla token create` or model::create_token() has made. Nothing was sent");
+  }
+  if (!options.token.empty() && !options.through.empty())
+    return fail(Errc::invalid_argument,
+                "a member does not relay for a named token: leave ClientOptions::through empty");
+  const bool only_verifies = !options.token.empty() && !options.authority_file.empty() &&
+                             options.certificate_file.empty() && options.key_file.empty();
+  if (has_any && !has_all && !only_verifies && options.secret_file.empty()) {
     return fail(Errc::invalid_argument,
                 "a client needs a certificate, its key and the authority together. Nothing was sent");
   }
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   std::shared_ptr<net::SecretFile> secrets;
-  if (!options.secret_file.empty() || !options.certificate_file.empty()) {
+  if (!options.secret_file.empty() || !options.certificate_file.empty() || only_verifies) {
     auto opened = net::SecretFile::open(net::CredentialFiles{options.secret_file, options.certificate_file,
                                                              options.key_file, options.authority_file, true},
                                         options.log_sink);
@@ -540,6 +571,43 @@ Result<std::vector<std::string>> detail::SchemaRows::of(Client& client, std::str
   std::string body;
   Encoder(body).u8(static_cast<std::uint8_t>(consistency)).bytes(only);
   return decode<std::vector<std::string>>(ask(client.impl_, client::Ask::schema, body, CallOptions()));
+}
+
+struct detail::ClientAccess {
+  static const std::shared_ptr<ClientImpl>& impl_of(Client& client) { return client.impl_; }
+};
+
+Result<model::Functions> model::functions_of(Client& client) {
+  return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, {}, CallOptions()));
+}
+
+Result<detail::AnswerOf<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,
+                                              const detail::QueryOptions& options) {
+  if (!options.caller.name().empty()) return fail(detail::foreign_caller());
+  return client::decode_answer(
+      ask(impl_, client::Ask::query, client::encode(name, args, options), {.timeout = options.timeout}));
+}
+
+void Client::query(std::string_view name, const std::vector<Bytes>& args, detail::AnswerCompletion done,
+                   const detail::QueryOptions& options) {
+  if (!impl_) return done(fail(moved_from()));
+  if (!options.caller.name().empty()) return done(fail(detail::foreign_caller()));
+  impl_->ask(
+      client::Ask::query, client::encode(name, args, options),
+      [done = std::move(done)](const Result<Bytes>& bytes) { done(client::decode_answer(bytes)); },
+      options.timeout.value_or(impl_->options().timeout));
+}
+
+Result<detail::LiveQuery> Client::live_query(std::string_view name, std::vector<Bytes> args,
+                                             detail::AnswerHandler<Bytes> handler,
+                                             const detail::QueryOptions& options) {
+  if (!impl_) return fail(moved_from());
+  if (!handler) return fail(Errc::invalid_argument, "a live query needs a handler");
+  if (!options.caller.name().empty()) return fail(detail::foreign_caller());
+  auto live = std::make_shared<detail::RemoteQuery>(client::WantedQuery{std::string(name), std::move(args), options},
+                                                    std::move(handler));
+  if (auto started = impl_->start(live); !started) return fail(started.error());
+  return detail::LiveQuery(std::move(live));
 }
 
 Result<ClientSubscription> Client::subscribe(Subscribe what, ClientFeedHandler handler) {

@@ -22,6 +22,7 @@
 #include "client/route.hpp"
 #include "files/file.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "state/copies/backup.hpp"
 
 namespace flotilla::detail {
@@ -57,7 +58,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
         client::Link::Events{
             .up = [self = shared_from_this()] { self->ask(); },
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
-            .down = [](const Error&) {}});
+            .down = [](const Error&) {},
+            .denied = [self = shared_from_this()](const Error& why) { self->deny(why); }});
   }
   /// While the handler runs, nothing is read, so the member may seem silent.
   void tick() override {
@@ -67,6 +69,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Errand::tick();
   }
   Result<void> connected() const {
+    if (is_denied_) return fail(*denial_);
     if (ended_) return fail(Errc::shutting_down, "the subscription has ended, or its client was closed");
     if (link_->has_leader() && restart_at_.load() == never) return {};
     return fail(Errc::no_leader,
@@ -105,9 +108,20 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     log_line(log_sink_, LogLevel::error, "the handler of a subscription has thrown: {}. It continues with a reset",
              why);
   }
+  void deny(const Error& why) {
+    if (ended_.exchange(true)) return;
+    denial_ = why;
+    is_denied_ = true;
+    link_->close();
+    log_line(log_sink_, LogLevel::warning, "a subscription has ended: {}", why.message());
+  }
   void receive(const net::ReceivedFrame& frame) {
-    if (frame.type != client::news_frame || restart_at_.load() != never) return;
     Decoder in(frame.body.view());
+    if (frame.type == client::answer_frame) {
+      const Result<Bytes> answer = client::decode_result(in);
+      if (!answer && model::is_denied(answer.error())) deny(answer.error());
+    }
+    if (frame.type != client::news_frame || restart_at_.load() != never) return;
     const client::NewsFrame news = client::decode_news(in);
     if (!in.done()) return link_->leave(Error(Errc::damaged, "sent malformed news"));
     const std::lock_guard running(running_);
@@ -131,6 +145,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   std::mutex running_;  ///< held while the handler runs
   std::atomic<std::thread::id> caller_;
   std::atomic<Clock::time_point> restart_at_ = never;
+  std::optional<Error> denial_;  ///< set once, before is_denied_
+  std::atomic<bool> is_denied_ = false;
   LogSink log_sink_;
 };
 
@@ -164,7 +180,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
                 [self = shared_from_this()](const Error& error) {
                   self->finish(fail(Error(error.code(), fmt::format("the member was lost, so no backup was kept ({})",
                                                                     self->link_->reasons()))));
-                }});
+                },
+            .denied = [self = shared_from_this()](const Error& why) { self->finish(fail(why)); }});
   }
   void tick() override {
     // The member answers greetings while the backup waits or is made. Beyond the timeout, silence is no longer excused.

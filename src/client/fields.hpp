@@ -6,6 +6,7 @@
 
 #include "flotilla/client.hpp"
 #include "flotilla/metrics.hpp"
+#include "flotilla/model/functions.hpp"
 #include "flotilla/status.hpp"
 
 namespace flotilla::client {
@@ -54,6 +55,21 @@ void visit_fields(T& connections, Visit&& visit) {
   visit("open", connections.open);
   visit("members", connections.members);
   visit("refused", connections.refused);
+}
+
+template <Is<model::Function> T, class Visit>
+void visit_fields(T& function, Visit&& visit) {
+  visit("name", function.name);
+  visit("is_typed", function.is_typed);
+  visit("parameters", function.parameters);
+  visit("result", function.result);
+  visit("shape", function.shape);
+}
+
+template <Is<model::Functions> T, class Visit>
+void visit_fields(T& functions, Visit&& visit) {
+  visit("commands", functions.commands);
+  visit("queries", functions.queries);
 }
 
 template <Is<Status::Step> T, class Visit>

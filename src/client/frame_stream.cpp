@@ -31,6 +31,7 @@ std::shared_ptr<FrameStream> FrameStream::start(Stream stream, std::size_t frame
 }
 
 void FrameStream::send(std::uint8_t type, std::string_view head, std::string_view payload) {
+  if (!open_) return;  // end() may not have closed the stream yet
   Bytes bytes;
   {
     const std::lock_guard lock(mutex_);

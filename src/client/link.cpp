@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/record.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
 #include "net/wire/known_hosts.hpp"
@@ -148,7 +149,8 @@ Link::Options Link::known() const {
   return {.addresses = addresses_,
           .only_these = options_.only_these,
           .cluster_id = cluster_id_,
-          .has_learned_cluster = options_.has_learned_cluster || !options_.cluster_id};
+          .has_learned_cluster = options_.has_learned_cluster || !options_.cluster_id,
+          .token = options_.token};
 }
 
 Address Link::address() const {
@@ -162,6 +164,8 @@ std::string Link::reasons() const {
   for (std::size_t i = 0; i < addresses_.size(); ++i) {
     text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", addresses_[i], reason_of(i));
   }
+  if (!options_.token.empty() && !cluster_id_)
+    text += ". Only members with model::tokens accept a named token, which needs version 1.1";
   return text;
 }
 
@@ -199,7 +203,7 @@ void Link::dial(std::unique_lock<std::mutex>& lock, Dropped& dropped) {
   const Address address = addresses_[present_];
   lock.unlock();
   auto cancel = mux_.impl()->dial(
-      address, net::clients_tag, attempt_max,
+      address, options_.token.empty() ? net::clients_tag : net::token_clients_tag, attempt_max,
       [self = shared_from_this(), attempt](Result<Stream> stream) { self->dialed(attempt, std::move(stream)); });
   lock.lock();
   const auto running = attempts_.find(attempt);
@@ -253,7 +257,7 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
     running->second.frames = frames;
     running->second.greeted = Clock::now();
   }
-  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}));
+  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}), options_.token);
 }
 
 void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
@@ -272,7 +276,9 @@ void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
 void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
   in.u64();
-  const auto greeting = in.u32() == 0 ? decode_record<Greeting>(in.rest()) : std::nullopt;
+  const auto code = static_cast<Errc>(in.u32());
+  if (code != Errc{} && !options_.token.empty()) return turned_away(attempt, Error(code, std::string(in.rest())));
+  const auto greeting = code == Errc{} ? decode_record<Greeting>(in.rest()) : std::nullopt;
   if (!greeting) return lost(attempt, Error(Errc::version_unsupported, "does not understand this client"));
   Dropped dropped;
   std::unique_lock lock(mutex_);
@@ -320,6 +326,16 @@ void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   const auto up = events_.up;
   lock.unlock();
   up();
+}
+
+void Link::turned_away(std::uint64_t attempt, const Error& why) {
+  std::unique_lock lock(mutex_);
+  // While another member serves this client, one that disagrees has the older data.
+  const bool counts = model::is_unknown_token(why) && (state_ != State::up || attempt == attempt_);
+  const auto denied = counts ? events_.denied : nullptr;
+  lock.unlock();
+  if (denied) denied(why);
+  lost(attempt, why);
 }
 
 void Link::adopt(std::uint64_t attempt) {

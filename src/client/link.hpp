@@ -33,6 +33,8 @@ class Link : public std::enable_shared_from_this<Link> {
     std::function<void(net::ReceivedFrame)> frame;
     /// The connection of the last up() is lost.
     std::function<void(const Error&)> down;
+    /// A member that is up to date does not know the token. The link keeps trying.
+    std::function<void(const Error&)> denied = {};
   };
   struct Options {
     std::vector<Address> addresses;
@@ -42,6 +44,7 @@ class Link : public std::enable_shared_from_this<Link> {
     /// How long to stay with a member that has lost its leader. Most elections are shorter.
     std::chrono::milliseconds leaderless_max{500};
     bool has_learned_cluster = false;  ///< `cluster_id` comes from another link, not from the user
+    std::string token = {};
   };
 
   Link(StreamMux& mux, Options options, Events events);
@@ -93,6 +96,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void dialed(std::uint64_t attempt, Result<Stream> stream);
   void receive(std::uint64_t attempt, net::ReceivedFrame frame);
   void greeted(std::uint64_t attempt, const net::ReceivedFrame& frame);
+  void turned_away(std::uint64_t attempt, const Error& why);
   void lost(std::uint64_t attempt, const Error& error);
   void count_turn(Clock::time_point posted);
   void greet(FrameStream& frames);

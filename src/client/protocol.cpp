@@ -1,4 +1,5 @@
 #include "client/protocol.hpp"
+#include "client/frame_stream.hpp"
 
 #include <utility>
 
@@ -60,6 +61,51 @@ Page decode_page(Decoder& in) {
     page.rows.emplace_back(std::move(key), in.bytes());
   }
   return page;
+}
+
+void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result) {
+  std::string head;
+  Encoder(head).u64(id).u32(result ? 0 : static_cast<std::uint32_t>(result.error().code().value()));
+  frames.send(answer_frame, head, result ? *result : result.error().message());
+}
+
+std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options) {
+  std::string bytes;
+  Encoder out(bytes);
+  const Consistency consistency =
+      options.consistency.value_or(options.at_least ? Consistency::local : Consistency::linearizable);
+  out.u8(static_cast<std::uint8_t>(consistency))
+      .u64(options.at_least.value)
+      .bytes(name)
+      .u32(static_cast<std::uint32_t>(args.size()));
+  for (const Bytes& arg : args) out.bytes(arg);
+  return bytes;
+}
+
+WantedQuery decode_query(Decoder& in) {
+  WantedQuery wanted;
+  wanted.options.consistency = in.u8() == 0 ? Consistency::local : Consistency::linearizable;
+  wanted.options.at_least.value = in.u64();
+  wanted.name = in.bytes();
+  for (std::uint32_t left = in.u32(); left > 0 && in.ok(); --left) wanted.args.emplace_back(in.bytes());
+  return wanted;
+}
+
+std::string encode(const detail::AnswerOf<Bytes>& answer) {
+  std::string bytes;
+  Encoder(bytes).u64(answer.index.value).raw(answer.value);
+  return bytes;
+}
+
+Result<detail::AnswerOf<Bytes>> decode_answer(const Result<Bytes>& bytes) {
+  if (!bytes && bytes.error() == Errc::version_unsupported)
+    return fail(Errc::version_unsupported,
+                "this member has no queries, which need version 1.1. Update it, or use another member");
+  if (!bytes) return fail(bytes.error());
+  Decoder in(*bytes);
+  const Index index{in.u64()};
+  if (!in.ok()) return fail(Errc::damaged, "the member sent a malformed answer");
+  return detail::AnswerOf<Bytes>{Bytes(in.rest()), index};
 }
 
 std::string encode(const Subscribe& wanted) {

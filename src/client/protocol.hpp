@@ -10,6 +10,7 @@
 #include "base/codec.hpp"
 #include "client/fields.hpp"
 #include "flotilla/client.hpp"
+#include "flotilla/model/functions.hpp"
 
 namespace flotilla::client {
 
@@ -32,6 +33,9 @@ enum class Ask : std::uint8_t {
   content = 13,
   relay = 14,
   schema = 15,
+  query = 16,
+  live_query = 17,
+  functions = 18,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;
@@ -78,6 +82,15 @@ inline RequestHead decode_head(Decoder& in) {
   return {.id = in.u64(), .timeout = in.u32()};
 }
 
+class FrameStream;
+void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result);
+/// Reads the body of an answer frame, and ignores its id.
+inline Result<Bytes> decode_result(Decoder& in) {
+  in.u64();
+  const auto code = static_cast<Errc>(in.u32());
+  return code == Errc{} ? Result<Bytes>(Bytes(in.rest())) : fail(code, std::string(in.rest()));
+}
+
 /// A request for pairs of a table, and the answer.
 struct WantedRows {
   std::string table;
@@ -87,6 +100,17 @@ std::string encode(std::string_view table, const Rows& rows);
 WantedRows decode_rows(Decoder& in);
 std::string encode(const Page& page);
 Page decode_page(Decoder& in);
+
+/// A request for a query or a live one, and its answer. The timeout is in the head.
+struct WantedQuery {
+  std::string name;
+  std::vector<Bytes> args;
+  detail::QueryOptions options;
+};
+std::string encode(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+WantedQuery decode_query(Decoder& in);
+std::string encode(const detail::AnswerOf<Bytes>& answer);
+Result<detail::AnswerOf<Bytes>> decode_answer(const Result<Bytes>& bytes);
 
 std::string encode(const Subscribe& wanted);
 Subscribe decode_subscribe(Decoder& in);

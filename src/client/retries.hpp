@@ -5,6 +5,7 @@
 
 #include "client/protocol.hpp"
 #include "flotilla/error.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
 
 namespace flotilla::client {
@@ -17,7 +18,7 @@ inline bool was_refused(const Error& error) {
         Errc::diverged, Errc::closed, Errc::wrong_cluster}) {
     if (error == code) return true;
   }
-  return false;
+  return model::is_unknown_token(error);
 }
 
 /// Whether a member ended the call only because it is being closed. It may be back soon.

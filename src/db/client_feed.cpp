@@ -140,8 +140,9 @@ struct ClientFeed::Wait {
   }
 };
 
-ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted)
-    : db_(db), frames_(std::move(frames)), wanted_(std::move(wanted)) {}
+ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted,
+                       detail::Caller caller)
+    : db_(db), frames_(std::move(frames)), wanted_(std::move(wanted)), caller_(std::move(caller)) {}
 
 ClientFeed::~ClientFeed() = default;
 
@@ -179,6 +180,11 @@ void ClientFeed::wait() {
       found->memory.set(bytes);
       if (found->memory.is_expelled()) return;
     }
+    // After the news were collected, so that they have nothing from after a revocation.
+    const auto is_valid = [&](const ReadTxn& txn) {
+      return self->caller_.check(txn, {detail::Permission::Kind::nothing});
+    };
+    if (!self->caller_.name().empty() && !self->db_.read_local().and_then(is_valid)) return self->frames_->close();
     self->frames_->post([self, found] { self->take(*found); });
   };
   auto subscription = db_.subscribe(wanted_, tell);

@@ -16,9 +16,12 @@
 #include "client/record.hpp"
 #include "db/client_backup.hpp"
 #include "db/client_feed.hpp"
+#include "db/client_query.hpp"
 #include "db/client_relay.hpp"
+#include "db/client_rights.hpp"
 #include "db/db_impl.hpp"
 #include "flotilla/model/recorded.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
 #include "state/lmdb/read_ahead.hpp"
 #include "state/txn/read_value.hpp"
@@ -28,6 +31,7 @@ namespace flotilla::db {
 namespace {
 
 using client::Ask;
+using Right = detail::Permission::Kind;
 
 // A session with more than this is not read any more until it has less.
 constexpr std::size_t outstanding_max = 1024;
@@ -93,11 +97,19 @@ class PageReader {
   std::size_t bytes_ = 0;
 };
 
-Read read_page(detail::DbImpl& db, client::WantedRows wanted, const Stream& stream) {
-  return [&db, &stream, wanted = std::move(wanted),
+/// Opens a read transaction, in which the caller has this right.
+Result<ReadTxn> read_as(detail::DbImpl& db, const detail::Caller& caller, const detail::Permission& wanted) {
+  auto txn = db.read_local();
+  if (!txn) return txn;
+  const auto allowed = caller.check(*txn, wanted);
+  return allowed ? std::move(txn) : fail(allowed.error());
+}
+
+Read read_page(detail::DbImpl& db, const detail::Caller& caller, client::WantedRows wanted, const Stream& stream) {
+  return [&db, &caller, &stream, wanted = std::move(wanted),
           reader = std::shared_ptr<PageReader>()](const Turn& turn) mutable -> Read::result_type {
     if (!reader) {
-      auto txn = db.read_local();
+      auto txn = read_as(db, caller, {Right::read, wanted.table});
       if (!txn) return fail(txn.error());
       reader = std::make_shared<PageReader>(std::move(*txn), wanted, stream);
     }
@@ -120,9 +132,10 @@ Result<std::string> content_of(const ReadTxn& txn, const JobTerms& terms) {
 /// Thread: that of the stream, unless a function says otherwise.
 class ClientSession : public std::enable_shared_from_this<ClientSession> {
  public:
-  explicit ClientSession(detail::DbImpl& db) : db_(db) {}
+  ClientSession(detail::DbImpl& db, bool needs_token) : db_(db), needs_token_(needs_token) {}
 
   void start(Stream stream) {
+    if (needs_token_) detail::set_stranger(stream, true);
     // The events own this session, and end with the connection.
     frames_ = client::FrameStream::start(
         std::move(stream), request_bytes_max(db_) + (1u << 10),
@@ -137,6 +150,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
              [self = shared_from_this()](const Error&) {
                if (self->flow_) self->flow_->end();
                self->reads_.clear();
+               self->revocation_ = {};
              }},
         client::FrameStream::Side::member);
     db_.later(first_request_max, [weak = weak_from_this()] {
@@ -153,7 +167,14 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   };
 
   void receive(const net::ReceivedFrame& frame);
+  void sign_in(const Request& request, Ask ask, std::string_view token);
+  Result<void> permit(Ask ask);
+  void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
+  void run_query(const Request& request, Decoder& in, bool is_live);
+  Result<std::string> list_tables();
+  Result<std::string> list_schema(std::string_view only);
+  bool ends_with_token();
   void run_command(const Request& request, Decoder& in);
   void read(const Request& request, Consistency consistency, Read make);
   void read_on();
@@ -176,6 +197,10 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
 
   detail::DbImpl& db_;
   std::shared_ptr<client::FrameStream> frames_;
+  bool needs_token_;  ///< and has not signed in yet
+  bool signs_in_ = false;
+  detail::Caller caller_;
+  Subscription revocation_;
   bool has_subscribed_ = false;
   std::shared_ptr<ClientFlow> flow_;
   std::shared_ptr<ClientRelay> relay_;          ///< if it is set, it is also the flow
@@ -192,19 +217,104 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
   const client::RequestHead head = client::decode_head(in);
   if (!in.ok()) return frames_->close();
+  const auto ask = static_cast<Ask>(frame.type);
+  Request request{.id = head.id, .call = {.caller = caller_}};
+  if (needs_token_) return sign_in(request, ask, in.rest());
   known_ = true;
-  Request request{.id = head.id, .call = {}};
   if (head.timeout != client::RequestHead::no_timeout) request.call.timeout = std::chrono::milliseconds(head.timeout);
   // The database has a limit of its own for commands that wait.
-  if (frame.body.size() > uncounted_bytes_max && static_cast<Ask>(frame.type) != Ask::command) {
+  if (frame.body.size() > uncounted_bytes_max && ask != Ask::command) {
     request.memory = std::make_shared<detail::HeldMemory>(frames_->stream());
     request.memory->set(frame.body.size());
   }
   ++outstanding_;
+  if (const auto allowed = permit(ask); !allowed) {
+    answer(request, fail(allowed.error()));
+  } else {
+    serve(request, ask, in);
+  }
+  if (!in.ok()) return frames_->close();
+  if (is_busy()) {
+    frames_->hold();
+    held_ = true;
+    release();  // the last answer may have been sent in between
+  }
+}
+
+/// The first request must be a hello with the token, and the client must wait for its answer.
+void ClientSession::sign_in(const Request& request, Ask ask, std::string_view token) {
+  if (ask != Ask::hello || std::exchange(signs_in_, true)) return frames_->close();
+  ++outstanding_;
+  model::sign_in(db_.pinned(), token, [self = shared_from_this(), request](const Result<detail::Caller>& caller) {
+    self->frames_->post([self, request, caller] {
+      if (!caller) return self->answer(request, fail(caller.error()));
+      self->caller_ = *caller;
+      self->needs_token_ = false;
+      self->known_ = true;
+      detail::set_stranger(self->frames_->stream(), false);
+      self->greet(request);
+    });
+  });
+}
+
+Result<void> ClientSession::permit(Ask ask) {
+  if (caller_.name().empty()) return {};
+  const auto txn = read_as(db_, caller_, permission_for(ask));
+  // A member that cannot read must still greet, because that tells the client to leave.
+  if (!txn && (ask != Ask::hello || model::is_denied(txn.error()))) return fail(txn.error());
+  // The other member would take the client for this member.
+  return ask == Ask::relay ? fail(Errc::invalid_argument, "a member does not relay for a named token") : Result<void>();
+}
+
+/// Closes the connection when the token is revoked. Returns false if it is closed already.
+bool ClientSession::ends_with_token() {
+  auto begun = model::on_revocation(db_.pinned(), caller_, [frames = frames_] { frames->close(); });
+  begun ? void(revocation_ = std::move(*begun)) : frames_->close();
+  return begun.has_value();
+}
+
+Result<std::string> ClientSession::list_tables() {
+  const auto txn = read_as(db_, caller_, {Right::nothing});
+  if (!txn) return fail(txn.error());
+  std::vector<std::string> names = txn->tables();
+  std::erase_if(names, [&](const std::string& name) { return !caller_.check(*txn, {Right::read, name}); });
+  return client::encode_record(names);
+}
+
+Result<std::string> ClientSession::list_schema(std::string_view only) {
+  const auto txn = read_as(db_, caller_, {only.empty() ? Right::nothing : Right::read, only});
+  if (!txn) return fail(txn.error());
+  const std::vector<std::string> all = detail::SchemaRows::of(*txn, only);
+  std::vector<std::string> rows;
+  for (std::size_t at = 0; at < all.size(); at += 2) {
+    if (caller_.check(*txn, {Right::read, all[at]})) rows.insert(rows.end(), {all[at], all[at + 1]});
+  }
+  return client::encode_record(rows);
+}
+
+void ClientSession::run_query(const Request& request, Decoder& in, bool is_live) {
+  client::WantedQuery wanted = client::decode_query(in);
+  if (!in.done() || (is_live && flow_)) return frames_->close();
+  wanted.options.timeout = request.call.timeout;
+  wanted.options.caller = caller_;
+  if (is_live) {
+    const auto live = std::make_shared<ClientQuery>(frames_, request.id);
+    flow_ = live;
+    return live->start(db_.live_queries(), std::move(wanted));
+  }
+  db_.queries().start(
+      std::move(wanted),
+      [self = shared_from_this(), request](const Result<Queries::Answer>& found) {
+        self->answer(request, found.map([](const Queries::Answer& one) { return client::encode(one); }));
+      },
+      [frames = frames_] { return !frames->is_open(); });
+}
+
+void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
   const auto done = [self = shared_from_this(), request](const Result<void>& result) {
     self->answer_done(request, result);
   };
-  switch (static_cast<Ask>(frame.type)) {
+  switch (ask) {
     case Ask::hello: greet(request); break;
     case Ask::command: run_command(request, in); break;
     case Ask::get: {
@@ -212,7 +322,7 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
       std::string table(in.bytes());
       std::string key(in.bytes());
       read(request, consistency, [this, table = std::move(table), key = std::move(key)](const Turn&) {
-        auto found = state::read_value(ReadResult(db_.read_local()), table, key);
+        auto found = state::read_value(ReadResult(read_as(db_, caller_, {Right::read, table})), table, key);
         if (!found) return Result<std::string>(fail(found.error()));
         return Result<std::string>(*found ? '\1' + **found : std::string(1, '\0'));
       });
@@ -220,25 +330,23 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     }
     case Ask::read: {
       const client::WantedRows wanted = client::decode_rows(in);
-      read(request, wanted.rows.consistency, read_page(db_, wanted, frames_->stream()));
+      read(request, wanted.rows.consistency, read_page(db_, caller_, wanted, frames_->stream()));
       break;
     }
     case Ask::tables:
-      read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()), [this](const Turn&) {
-        const auto txn = db_.read_local();
-        if (!txn) return Result<std::string>(fail(txn.error()));
-        return Result<std::string>(client::encode_record(txn->tables()));
-      });
+      read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()),
+           [this](const Turn&) { return list_tables(); });
       break;
     case Ask::schema: {
       const auto consistency = static_cast<Consistency>(in.u8());
-      read(request, consistency, [this, only = std::string(in.bytes())](const Turn&) {
-        const auto txn = db_.read_local();
-        if (!txn) return Result<std::string>(fail(txn.error()));
-        return Result<std::string>(client::encode_record(detail::SchemaRows::of(*txn, only)));
-      });
+      read(request, consistency, [this, only = std::string(in.bytes())](const Turn&) { return list_schema(only); });
       break;
     }
+    case Ask::query:
+    case Ask::live_query: run_query(request, in, ask == Ask::live_query); break;
+    case Ask::functions:
+      answer(request, db_.queries().describe(caller_).map([](const auto& all) { return client::encode_record(all); }));
+      break;
     case Ask::status: answer(request, client::encode_record(db_.status())); break;
     case Ask::metrics: answer(request, client::encode_record(db_.metrics())); break;
     case Ask::change: change(request, in); break;
@@ -251,12 +359,6 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
     default:
       answer(request, fail(Errc::version_unsupported, "this member does not know the request; update it"));
       break;
-  }
-  if (!in.ok()) return frames_->close();
-  if (is_busy()) {
-    frames_->hold();
-    held_ = true;
-    release();  // the last answer may have been sent in between
   }
 }
 
@@ -363,8 +465,14 @@ void ClientSession::subscribe(const Request& request, Decoder& in) {
 
 void ClientSession::begin_feed(const Request& request, Subscribe wanted) {
   if (flow_ || !frames_->is_open()) return frames_->close();
+  if (!caller_.name().empty()) {
+    const auto allowed =
+        db_.read_local().and_then([&](const ReadTxn& txn) { return check_subscription(caller_, txn, wanted); });
+    if (!allowed) return model::is_denied(allowed.error()) ? answer(request, fail(allowed.error())) : frames_->close();
+  }
+  if (!ends_with_token()) return;
   answer(request, std::string());
-  flow_ = std::make_shared<ClientFeed>(db_, frames_, std::move(wanted));
+  flow_ = std::make_shared<ClientFeed>(db_, frames_, std::move(wanted), caller_);
   flow_->go_on();
 }
 
@@ -379,6 +487,7 @@ void ClientSession::backup(const Request& request, Consistency consistency) {
         },
         request.call);
   }
+  if (!ends_with_token()) return;
   const auto backup = std::make_shared<ClientBackup>(db_, frames_, request.id);
   flow_ = backup;
   backup->start();
@@ -410,18 +519,15 @@ void ClientSession::relay(const Request& request, Decoder& in) {
 }
 
 void ClientSession::answer(const Request& request, const Result<std::string>& result) {
-  std::string head;
-  Encoder out(head);
-  out.u64(request.id).u32(result ? 0 : static_cast<std::uint32_t>(result.error().code().value()));
-  frames_->send(client::answer_frame, head, result ? *result : result.error().message());
+  client::send_answer(*frames_, request.id, result);
   --outstanding_;
   release();
 }
 
 }  // namespace
 
-void serve_client(detail::DbImpl& db, Stream stream) {
-  std::make_shared<ClientSession>(db)->start(std::move(stream));
+void serve_client(detail::DbImpl& db, Stream stream, bool needs_token) {
+  std::make_shared<ClientSession>(db, needs_token)->start(std::move(stream));
 }
 
 }  // namespace flotilla::db

@@ -10,6 +10,6 @@ class DbImpl;
 namespace flotilla::db {
 
 /// `db` must outlive the threads of the stream.
-void serve_client(detail::DbImpl& db, Stream stream);
+void serve_client(detail::DbImpl& db, Stream stream, bool needs_token = false);
 
 }  // namespace flotilla::db

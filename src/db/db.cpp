@@ -148,6 +148,28 @@ Result<std::optional<Bytes>> DB::get(std::string_view table, std::string_view ke
   return state::read_value(read(consistency, call), table, key);
 }
 
+Result<detail::AnswerOf<Bytes>> DB::query(std::string_view name, const std::vector<Bytes>& args,
+                                          const detail::QueryOptions& options) {
+  return impl_ ? impl_->queries().run(name, args, options) : fail(moved_from());
+}
+
+void DB::query(std::string_view name, std::vector<Bytes> args, detail::AnswerCompletion done,
+               const detail::QueryOptions& options) {
+  if (!impl_) return done(fail(moved_from()));
+  impl_->queries().start({std::string(name), std::move(args), options}, std::move(done));
+}
+
+Result<detail::LiveQuery> DB::live_query(std::string_view name, std::vector<Bytes> args,
+                                         detail::AnswerHandler<Bytes> handler, const detail::QueryOptions& options) {
+  if (!impl_) return fail(moved_from());
+  return impl_->live_queries().add({std::string(name), std::move(args), options}, std::move(handler));
+}
+
+Result<model::Functions> model::functions_of(DB& db, const detail::Caller& caller) {
+  detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
+  return impl != nullptr ? impl->queries().describe(caller) : fail(moved_from());
+}
+
 Result<Subscription> DB::subscribe(Subscribe what, FeedHandler handler) {
   return impl_ ? impl_->subscribe(std::move(what), std::move(handler)) : fail(moved_from());
 }

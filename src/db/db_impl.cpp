@@ -18,6 +18,7 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "db/callers.hpp"
 #include "db/client_session.hpp"
 #include "db/opening.hpp"
 #include "db/option_checks.hpp"
@@ -25,6 +26,8 @@
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
 #include "flotilla/stream_limits.hpp"
+#include "net/links/mux.hpp"
+#include "net/port/stream_mux.hpp"
 
 namespace flotilla::detail {
 namespace {
@@ -121,7 +124,7 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   });
   probes.reset();
   if (!member) return fail(cancellation->has_happened() ? db::Cancellation::error() : member.error());
-  std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands.describe()));
+  std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands));
   const auto running = impl->run(std::move(secrets)).and_then([&] { return impl->wait_until_applied(*cancellation); });
   cancellation->end();
   if (!running) {
@@ -154,8 +157,13 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                            failed, std::move(secrets));
   threads_ = std::make_unique<Threads>(failed, *port_);
   jobs_ = std::make_unique<db::JobQueue>(std::max(options.service_threads, 2U));
+  queries_ = std::make_unique<db::Queries>(*this);
+  live_queries_ = std::make_shared<db::LiveQueries>(*this);
   streams_.emplace(
       net::make_stream_mux(port_, false, true, [this](Stream stream) { db::serve_client(*this, std::move(stream)); }));
+  if (declarations_.has_tokens)
+    streams_->impl()->serve_clients(net::token_clients_tag,
+                                    [this](Stream stream) { db::serve_client(*this, std::move(stream), true); });
   limit_client_memory(*streams_, options.client_memory_bytes_max);
   Result<void> started = fail(Errc::stopped, "the member could not be started");
   port_->run_and_wait([this, &started] {
@@ -208,6 +216,7 @@ std::optional<Error> DbImpl::refuse() const {
 void DbImpl::command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                      const CallOptions& call, std::uint64_t until) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
+  if (!call.caller.name().empty()) return command_for(call, name, args, std::move(done), until);
   if (!follows_0_1_.load(std::memory_order_relaxed)) return member_->command(name, args, std::move(done), call, until);
   done.log_sink = &options().log_sink;
   auto translate = [done = std::move(done)](Result<Bytes> result) mutable {
@@ -217,9 +226,20 @@ void DbImpl::command(std::string_view name, std::span<const std::string_view> ar
   member_->command(name_from_0_1(name), args, member::Done(Completion(std::move(translate))), call, until);
 }
 
-void DbImpl::barrier(IndexCompletion done, const CallOptions& call) {
+/// Every member checks the rights again when it applies the command, because the token may be revoked before that.
+void DbImpl::command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
+                         member::Done done, std::uint64_t until) {
+  const auto caller = member_->read().and_then(
+      [&](const ReadTxn& txn) { return Callers::admit(call.caller, txn, declarations_, name, args); });
+  if (!caller) return done(fail(caller.error()));
+  CallOptions own = call;
+  own.request_id = Callers::own_request_id(call.caller, call.request_id);
+  member_->command(name, args, std::move(done), own, until, *caller);
+}
+
+void DbImpl::barrier(IndexCompletion done, const CallOptions& call, Index at_least) {
   if (auto refused = refuse()) return done(fail(std::move(*refused)));
-  member_->barrier(std::move(done), call);
+  member_->barrier(std::move(done), call, at_least);
 }
 
 Result<ReadTxn> DbImpl::read_local() {
@@ -336,6 +356,8 @@ Result<void> DbImpl::close() {
   finish_calls(why);
   if (port_) port_->run_and_wait([&] { member_->stop(why); });
   if (streams_) streams_->close();
+  if (live_queries_) live_queries_->stop();
+  if (queries_) queries_->pool().stop();
   if (jobs_) jobs_->stop();  // those of clients end with their streams, and backups still need the bulk thread
   if (threads_) {
     threads_->snapshot.stop();
@@ -395,6 +417,8 @@ void DbImpl::release_forked() {
   static_cast<void>(member_.release());
   static_cast<void>(threads_.release());
   static_cast<void>(jobs_.release());
+  static_cast<void>(queries_.release());
+  abandon(std::move(live_queries_));
   abandon(std::move(port_));
   static_cast<void>(new std::optional<StreamMux>(std::move(streams_)));
   streams_.reset();

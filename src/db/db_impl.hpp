@@ -14,6 +14,8 @@
 
 #include "base/fork.hpp"
 #include "db/job_queue.hpp"
+#include "db/live_queries.hpp"
+#include "db/queries.hpp"
 #include "db/thread_executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
@@ -33,7 +35,7 @@ class DbImpl {
 
   void command(std::string_view name, std::span<const std::string_view> args, member::Done done,
                const CallOptions& call, std::uint64_t until = 0);
-  void barrier(IndexCompletion done, const CallOptions& call);
+  void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   Result<ReadTxn> read_local();
   /// Returns the log time of the newest applied entry, or 0 if the member no longer works.
   std::uint64_t applied_time();
@@ -53,8 +55,10 @@ class DbImpl {
   /// Whether the calling thread belongs to the database, so that it must not close it.
   bool is_own_thread() const {
     return would_block_itself() || (port_ && port_->threads().is_current()) ||
-           (threads_ && threads_->feed.is_current());
+           (threads_ && threads_->feed.is_current()) || (queries_ && queries_->pool().is_current());
   }
+  /// Returns why the calling thread may not use the database at all.
+  std::optional<Error> refuse() const;
   /// Whether this process is a fork of the one that opened the database.
   bool forked() const { return forked_since(fork_generation_); }
 
@@ -67,6 +71,9 @@ class DbImpl {
   DB& pinned() { return pinned_; }
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
+  const Declarations& declarations() const { return declarations_; }
+  db::Queries& queries() { return *queries_; }
+  db::LiveQueries& live_queries() { return *live_queries_; }
   db::JobQueue& jobs() { return *jobs_; }
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
@@ -85,13 +92,16 @@ class DbImpl {
     db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, snapshot{snapshot_pool},
         checkpoint{checkpoint_pool}, feed{feed_pool};
   };
-  DbImpl(std::unique_ptr<files::FileSystem> files, std::unique_ptr<member::Member> member,
-         std::vector<CommandInfo> commands)
-      : commands_(std::move(commands)), files_(std::move(files)), member_(std::move(member)) {}
+  DbImpl(std::unique_ptr<files::FileSystem> files, std::unique_ptr<member::Member> member, const Commands& commands)
+      : commands_(commands.describe()),
+        declarations_(Declarations::of(commands)),
+        files_(std::move(files)),
+        member_(std::move(member)) {}
 
   Result<void> run(std::shared_ptr<net::SecretFile> secrets);
   Result<void> wait_until_applied(db::Cancellation& cancellation);
-  std::optional<Error> refuse() const;
+  void command_for(const CallOptions& call, std::string_view name, std::span<const std::string_view> args,
+                   member::Done done, std::uint64_t until);
   void watch_credentials();
   void transfer_leadership();
   void finish_calls(const Error& why);
@@ -101,18 +111,26 @@ class DbImpl {
   const std::uint64_t fork_generation_ = fork_generation();
   DB pinned_{std::shared_ptr<DbImpl>(std::shared_ptr<void>(), this)};  ///< points to this object without owning it
   const std::vector<CommandInfo> commands_;
+  const Declarations declarations_;
   const std::unique_ptr<files::FileSystem> files_;
   std::unique_ptr<member::Member> member_;
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
   std::unique_ptr<db::JobQueue> jobs_;
+  std::unique_ptr<db::Queries> queries_;
+  std::shared_ptr<db::LiveQueries> live_queries_;
   std::optional<StreamMux> streams_;
   std::atomic<bool> follows_0_1_ = false;
   std::mutex close_mutex_;
   bool closed_ = false;                       // guarded by close_mutex_
   mutable std::mutex last_mutex_;             // keeps status() and metrics() from running during Member::close()
   std::optional<member::Member::Last> last_;  // set by close(); guarded by last_mutex_
+};
+
+struct DbAccess {
+  /// Returns nullptr if `db` was moved from.
+  static DbImpl* impl_of(DB& db) { return db.impl_.get(); }
 };
 
 }  // namespace flotilla::detail

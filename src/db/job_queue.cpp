@@ -137,23 +137,18 @@ void JobQueue::end_unwanted(Lock& lock) {
 
 namespace flotilla::detail {
 
-struct DbAccess {
-  /// Requires: `db` was not moved from.
-  static DbImpl& impl_of(DB& db) { return *db.impl_; }
-};
-
 void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
   const auto run = [work = std::move(work), done](const db::JobTerms&, const db::Job::Room&) {
     work();
     done({});
   };
-  DbAccess::impl_of(db).jobs().submit({.terms = {.abandoned = std::move(abandoned)},
-                                       .run = run,
-                                       .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
+  DbAccess::impl_of(db)->jobs().submit({.terms = {.abandoned = std::move(abandoned)},
+                                        .run = run,
+                                        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
 }
 
 void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned) {
-  db::make_backup(DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
+  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
 }
 
 }  // namespace flotilla::detail

@@ -184,6 +184,9 @@ Result<void> limit_numbers(Options& options) {
     return outside("service_threads", std::to_string(options.service_threads),
                    fmt::format("1 to {}", service_threads_limit));
   }
+  if (options.query_threads == 0 || options.query_threads > service_threads_limit)
+    return outside("query_threads", std::to_string(options.query_threads),
+                   fmt::format("1 to {}", service_threads_limit));
   if (options.connections_max == 0) return outside("connections_max", "0", "at least 1");
   if (options.unclassified_max == 0) return outside("unclassified_max", "0", "at least 1");
   if (options.connections_per_address_max == 0) return outside("connections_per_address_max", "0", "at least 1");

@@ -110,6 +110,7 @@ constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view
     {"client_memory_bytes_max", set_field<&Options::client_memory_bytes_max>},
     {"connections_per_address_max", set_field<&Options::connections_per_address_max>},
     {"service_threads", set_field<&Options::service_threads>},
+    {"query_threads", set_field<&Options::query_threads>},
     {"skip_entries", set_field<&Options::skip_entries>},
     {"cluster_id", set_field<&Options::cluster_id>},
     {"priority", set_field<&Options::priority>},

@@ -102,7 +102,7 @@ Duration Member::deadline(const CallOptions& call, Duration now) const {
 }
 
 void Member::command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
-                     std::uint64_t until) {
+                     std::uint64_t until, const state::CallerName& caller) {
   done.log_sink = &options_.log_sink;
   done.failures = &calls_.failures();
   constexpr std::chrono::milliseconds longest = std::chrono::hours(24 * 365 * 10);
@@ -117,18 +117,18 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
     step = std::move(*completed);
     args = step_views = {step.begin(), step.end()};
   }
-  if (auto refused = refuse(name, args, request)) return done(fail(std::move(*refused)));
-  const std::size_t bytes = state::encoded_command_bytes(name, args, request);
+  if (auto refused = refuse(name, args, request, caller)) return done(fail(std::move(*refused)));
+  const std::size_t bytes = state::encoded_command_bytes(name, args, request, caller);
   const Duration now = loop_->now();
   done.begun = now;
   const auto ticket = calls_.begin(bytes, done);
   if (!ticket) return done(fail(ticket.error()));
   try {
-    assembly_->requests().submit(
-        Proposals::Call{.sequence = ticket->id.sequence,
-                        .payload = state::encode_command(ticket->id, ticket->acknowledged_below, name, args, request),
-                        .begun = now,
-                        .deadline = deadline(call, now)});
+    assembly_->requests().submit(Proposals::Call{
+        .sequence = ticket->id.sequence,
+        .payload = state::encode_command(ticket->id, ticket->acknowledged_below, name, args, request, caller),
+        .begun = now,
+        .deadline = deadline(call, now)});
   } catch (...) {  // out of memory: forget the call, and pass the exception to the caller
     static_cast<void>(calls_.take(ticket->id.sequence));
     throw;
@@ -142,23 +142,24 @@ Result<std::vector<std::string>> Member::complete_step(std::string_view name, st
 }
 
 std::optional<Error> Member::refuse(std::string_view name, std::span<const std::string_view> args,
-                                    const state::RequestName& request) const {
+                                    const state::RequestName& request, const state::CallerName& caller) const {
   if (!std::binary_search(command_names_.begin(), command_names_.end(), name)) {
     return Error(
         Errc::unknown_command,
         fmt::format("no command '{}' is registered; nothing was sent. Add it to the Commands of every member", name));
   }
-  if (args.size() > state::args_max) {
-    return Error(Errc::invalid_argument,
-                 fmt::format("the command has {} arguments, at most {} are allowed; nothing was sent", args.size(),
-                             state::args_max));
+  const std::size_t args_max = state::args_max - (caller.name.empty() ? 0 : state::envelope_args);
+  if (args.size() > args_max) {
+    return Error(
+        Errc::invalid_argument,
+        fmt::format("the command has {} arguments, at most {} are allowed; nothing was sent", args.size(), args_max));
   }
   if (request.id.size() > state::request_id_bytes_max) {
     return Error(Errc::invalid_argument,
                  fmt::format("the request id has {} bytes, at most {} are allowed; nothing was sent", request.id.size(),
                              state::request_id_bytes_max));
   }
-  const std::size_t bytes = state::encoded_command_bytes(name, args, request);
+  const std::size_t bytes = state::encoded_command_bytes(name, args, request, caller);
   if (bytes <= options_.entry_bytes_max) return std::nullopt;
   return Error(Errc::entry_too_large,
                fmt::format("the command has {} bytes, but Options::entry_bytes_max is {}; nothing was sent", bytes,

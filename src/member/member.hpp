@@ -67,7 +67,7 @@ class Member {
 
   /// `until`: see state::RequestName.
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
-               std::uint64_t until = 0);
+               std::uint64_t until = 0, const state::CallerName& caller = {});
   /// Waits until this member has applied `at_least`, or, if that is 0, everything that was committed before the call.
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
@@ -107,7 +107,7 @@ class Member {
 
   Result<std::vector<std::string>> complete_step(std::string_view name, std::span<const std::string_view> args);
   std::optional<Error> refuse(std::string_view name, std::span<const std::string_view> args,
-                              const state::RequestName& request) const;
+                              const state::RequestName& request, const state::CallerName& caller) const;
   Duration deadline(const CallOptions& call, Duration now) const;
   Address advertised() const;
   void ask(std::function<void(Result<void>)> done, std::function<void(std::function<void(Result<void>)>)> begin);

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "base/command_label.hpp"
 #include "base/random.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
@@ -17,6 +18,7 @@
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/rights.hpp"
 #include "testing/referee.hpp"
 #include "testing/temp_dir.hpp"
 
@@ -79,6 +81,7 @@ struct Scratch::Parts {
   std::vector<Write> writes;
   std::uint64_t time = first_time;
   std::uint64_t sequence = 0;
+  std::string caller;  ///< its token has the id 0
   std::chrono::steady_clock::time_point last_ran;
 };
 
@@ -118,12 +121,23 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   if (step) args = step_views = {(*step)->begin(), (*step)->end()};
   const state::CallId call{session, ++parts_->sequence};
   const unsigned newest = known->second.rbegin()->first;
-  auto outcomes =
-      parts_->apply(raft::EntryType::command, state::encode_command(call, call.sequence, name, args), newest);
+  auto outcomes = parts_->apply(raft::EntryType::command,
+                                state::encode_command(call, call.sequence, name, args, {}, {parts_->caller}), newest);
   if (!outcomes) return fail(outcomes.error());
   Result<Bytes> result = std::move(outcomes->at(0).result);
   if (result) parts_->writes = parts_->referee.writes(parts_->log.back().index);
   return result;
+}
+
+void Scratch::set_caller(std::string_view name) {
+  parts_->caller.clear();
+  if (name.empty()) return;
+  if (!get(state::tokens_table, name)) {
+    const auto args = state::creation_args(name, std::string(32, '\0'), {.commands = {"*"}});
+    const auto made = command(tokens_command, std::vector<std::string_view>(args.begin(), args.end()));
+    if (!made) throw std::runtime_error(made.error().message());
+  }
+  parts_->caller = name;
 }
 
 const std::vector<Write>& Scratch::writes() const {

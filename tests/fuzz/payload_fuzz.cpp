@@ -75,9 +75,9 @@ void change(std::string_view in) {
 void command(std::string_view in) {
   const auto command = state::decode_command(in);
   if (!command) return;
-  check(
-      state::encode_command(command->call, command->acknowledged_below, command->name, command->args, command->request)
-          .view() == in);
+  check(state::encode_command(command->call, command->acknowledged_below, command->name, command->args,
+                              command->request, command->caller)
+            .view() == in);
   check(state::command_name(in) == command->name);
 }
 

@@ -14,6 +14,7 @@ struct Function {
   /// Types as the stored schema writes them, such as `struct(id:u64,name:text)`. The result is empty for `void`.
   std::vector<std::string> parameters = {};
   std::string result = {};
+  std::string shape = {};  ///< see CommandTypes::shape
 };
 
 /// Both lists are sorted by name.

@@ -36,6 +36,13 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   const std::string_view name = state::command_name(payload);
   if (auto early = is_schema_command(name) ? command_sets_.refuse_step(payload) : std::nullopt)
     return fail(std::move(*early));
+  // Only programs that have the command of the tokens are known to understand a caller.
+  if (const auto known = state::has_caller(payload) ? command_sets_.version(tokens_command) : Result<unsigned>(1);
+      !known) {
+    return fail(Errc::unknown_command,
+                "named tokens work only while every voter has model::tokens, which needs version 1.1: " +
+                    known.error().message());
+  }
   const auto common = command_sets_.version(name);
   if (!common) command_sets_.refused(name);
   const auto version = common ? usable_version(name, *common) : common;

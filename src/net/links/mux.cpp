@@ -188,8 +188,9 @@ bool Mux::Impl::make_room_for_client(const std::string& host, bool has_secret) {
 
 void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
   const auto first = static_cast<Tag>(bytes[0]);
-  if (first < application_tags_begin && !which->connection->trusted()) return refuse(*which);
   std::shared_ptr<const Service> service = services[first];
+  const bool asks_for_token = first == token_clients_tag && service;
+  if (first < application_tags_begin && !asks_for_token && !which->connection->trusted()) return refuse(*which);
   if (!service && is_text(first)) service = default_service;
   std::unique_ptr<Counted> connection = std::move(which->connection);
   connection->pause();
@@ -213,7 +214,9 @@ void Mux::Impl::classify(Waiting::iterator which, std::string_view bytes) {
 }
 
 void Mux::Impl::serve(std::unique_ptr<Counted> connection, const Service& service, std::string_view bytes) {
-  const auto is_for_members = [](Tag tag) { return tag < application_tags_begin && tag != clients_tag; };
+  const auto is_for_members = [](Tag tag) {
+    return tag < application_tags_begin && tag != clients_tag && tag != token_clients_tag;
+  };
   const bool application = service.peeked || !is_for_members(static_cast<Tag>(bytes[0]));
   const bool has_secret = !service.peeked && static_cast<Tag>(bytes[0]) == clients_tag;  // classify() has checked it
   if (application && !make_room_for_client(connection->host(), has_secret)) {

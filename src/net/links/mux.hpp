@@ -23,6 +23,8 @@ inline constexpr Tag application_tags_begin = 0x09;
 /// Programs that are no members use this service (src/client). They need the secret of the cluster, as members do, but
 /// not the places that are reserved for members.
 inline constexpr Tag clients_tag = 0x04;
+/// The same service for programs that sign in with a named token instead.
+inline constexpr Tag token_clients_tag = 0x05;
 
 /// Whether a protocol without a tag may begin with this byte.
 constexpr bool is_text(Tag byte) {

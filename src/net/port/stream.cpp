@@ -177,7 +177,7 @@ namespace net {
 StreamMux make_stream_mux(std::shared_ptr<Port> port, bool owns_port, bool database_tags_reserved,
                           StreamHandler clients) {
   auto impl = std::make_shared<detail::StreamMuxImpl>(std::move(port), owns_port, database_tags_reserved);
-  if (clients) impl->serve_clients(std::move(clients));
+  if (clients) impl->serve_clients(clients_tag, std::move(clients));
   return StreamMux(std::move(impl));
 }
 

@@ -117,11 +117,10 @@ Result<void> StreamMuxImpl::add_default(StreamHandler handler) {
   return claim({}, [&] { return port_->mux().add_default(handler_of(serve)); });
 }
 
-void StreamMuxImpl::serve_clients(StreamHandler handler) {
-  const char tag = static_cast<char>(net::clients_tag);
-  const Result<void> added = claim(std::string_view(&tag, 1), [&] {
-    return port_->mux().add(net::clients_tag, handler_of(serve_with(std::move(handler))));
-  });
+void StreamMuxImpl::serve_clients(Tag tag, StreamHandler handler) {
+  const char byte = static_cast<char>(tag);
+  const Result<void> added = claim(std::string_view(&byte, 1),
+                                   [&] { return port_->mux().add(tag, handler_of(serve_with(std::move(handler)))); });
   FLOTILLA_ASSERT(added.has_value());
 }
 
@@ -139,7 +138,7 @@ Result<StreamListener> StreamMuxImpl::listen(Tag tag, std::size_t backlog) {
 }
 
 void StreamMuxImpl::remove(Tag tag) {
-  if (database_tags_reserved_ && tag == net::clients_tag) return;
+  if (database_tags_reserved_ && (tag == net::clients_tag || tag == net::token_clients_tag)) return;
   std::unique_lock lock(mutex_);
   const auto listeners = listeners_;
   lock.unlock();

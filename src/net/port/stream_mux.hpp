@@ -45,8 +45,8 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   Result<void> add(Tag tag, StreamHandler handler);
   Result<void> add_peeked(std::string_view first_bytes, StreamHandler handler);
   Result<void> add_default(StreamHandler handler);
-  /// Gets the streams with net::clients_tag, which applications cannot claim. Requires: the mux is new.
-  void serve_clients(StreamHandler handler);
+  /// Gets the streams with one of the tags of clients, which applications cannot claim. Requires: the tag is free.
+  void serve_clients(Tag tag, StreamHandler handler);
   ClientMemory& client_memory() const { return *client_memory_; }
   Result<StreamListener> listen(Tag tag, std::size_t backlog);
   void remove(Tag tag);

@@ -55,9 +55,7 @@ std::optional<std::string> from_hex(std::string_view text) {
 
 std::string name_of(const std::string& key) {
   const std::string input = std::string(name_salt) + key;
-  std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
-  FLOTILLA_ASSERT(EVP_Digest(input.data(), input.size(), hash.data(), nullptr, EVP_sha256(), nullptr) == 1);
-  return to_hex({reinterpret_cast<const char*>(hash.data()), name_bytes});
+  return to_hex(sha256(input).substr(0, name_bytes));
 }
 
 /// Reading a pipe or a device might never end.
@@ -104,7 +102,7 @@ Result<Secrets> read_secrets(const std::filesystem::path& path) {
 }
 
 Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& files) {
-  if (const auto key = read_private(files.key); !key) {
+  if (const auto key = read_private(files.key); !key && !files.certificate.empty()) {
     return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
                                                     shown(files.key), key.error().message()));
   }
@@ -125,7 +123,8 @@ std::optional<Error> read_credentials(const CredentialFiles& files, Credentials&
     if (!read && !error) error = read.error();
   };
   if (!files.secrets.empty()) take(read_secrets(files.secrets), known.secrets);
-  if (!files.certificate.empty()) take(read_certificates(files), known.context);
+  const bool only_verifies = files.only_dials && files.secrets.empty() && !files.authority.empty();
+  if (!files.certificate.empty() || only_verifies) take(read_certificates(files), known.context);
   known.authority = known.context != nullptr && !files.authority.empty();
   return error;
 }
@@ -153,7 +152,7 @@ bool has_expired(const Credentials& credentials) {
 std::string find_flaw(const CredentialFiles& files, const Credentials& credentials) {
   if (has_expired(credentials)) return fmt::format("the certificate in {} has expired", files.certificate.string());
   // With a secret, members need no certificates, so the authority may be one for clients only.
-  if (!credentials.authority || credentials.secrets != nullptr) return {};
+  if (!credentials.authority || credentials.secrets != nullptr || files.certificate.empty()) return {};
   const std::string why = why_peers_refuse(*credentials.context, files.only_dials);
   if (why.empty()) return {};
   return fmt::format("the certificate in {} would be refused by the other members ({})", files.certificate.string(),
@@ -183,6 +182,13 @@ Result<Secrets> parse_secrets(std::string_view text) {
   }
   if (secrets->empty()) return fail(Errc::invalid_argument, "it has no secret");
   return Secrets(std::move(secrets));
+}
+
+std::string sha256(std::string_view bytes) {
+  std::array<unsigned char, EVP_MAX_MD_SIZE> hash{};
+  unsigned size = 0;
+  FLOTILLA_ASSERT(EVP_Digest(bytes.data(), bytes.size(), hash.data(), &size, EVP_sha256(), nullptr) == 1);
+  return {reinterpret_cast<const char*>(hash.data()), size};
 }
 
 std::string new_secret() {

@@ -33,6 +33,7 @@ using Secrets = std::shared_ptr<const std::vector<Secret>>;
 Result<Secrets> parse_secrets(std::string_view text);
 /// A new random secret as a line of text.
 std::string new_secret();
+std::string sha256(std::string_view bytes);
 
 struct Credentials {
   Secrets secrets;                      ///< nullptr: none
@@ -56,7 +57,7 @@ struct CredentialFiles {
   std::filesystem::path certificate;
   std::filesystem::path key;
   std::filesystem::path authority;
-  bool only_dials = false;  ///< the certificate need not be valid for a server
+  bool only_dials = false;  ///< the certificate need not be valid for a server, and may be missing beside an authority
 };
 
 /// Refuses files with secrets and keys that other users can read. Thread: any, because the two loops of a Client share one.

@@ -184,20 +184,22 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
   SSL_CTX_set_options(context.get(), SSL_OP_CIPHER_SERVER_PREFERENCE);  // the first one, which a secret needs
   // By default, OpenSSL asks for the pass phrase of a key on the terminal, and the thread waits for an answer.
   SSL_CTX_set_default_passwd_cb(context.get(), [](char*, int, int, void*) { return -1; });
-  if (SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) != 1) {
-    return unusable(files.certificate);
-  }
-  if (SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
-    if (ERR_GET_REASON(ERR_peek_error()) != ERR_R_INTERRUPTED_OR_CANCELLED) return unusable(files.key);
-    return flotilla::fail(Errc::invalid_argument,
-                          fmt::format("{} cannot be used: it needs a pass phrase. Store the key "
-                                      "without one, readable only by its owner",
-                                      files.key.string()));
-  }
-  // OpenSSL accepts a key of another algorithm than the certificate's, and then has no certificate.
-  if (SSL_CTX_check_private_key(context.get()) != 1) {
-    return flotilla::fail(Errc::invalid_argument, fmt::format("{} is not the key of the certificate in {}",
-                                                              files.key.string(), files.certificate.string()));
+  if (!files.certificate.empty()) {
+    if (SSL_CTX_use_certificate_chain_file(context.get(), files.certificate.c_str()) != 1) {
+      return unusable(files.certificate);
+    }
+    if (SSL_CTX_use_PrivateKey_file(context.get(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
+      if (ERR_GET_REASON(ERR_peek_error()) != ERR_R_INTERRUPTED_OR_CANCELLED) return unusable(files.key);
+      return flotilla::fail(Errc::invalid_argument,
+                            fmt::format("{} cannot be used: it needs a pass phrase. Store the key "
+                                        "without one, readable only by its owner",
+                                        files.key.string()));
+    }
+    // OpenSSL accepts a key of another algorithm than the certificate's, and then has no certificate.
+    if (SSL_CTX_check_private_key(context.get()) != 1) {
+      return flotilla::fail(Errc::invalid_argument, fmt::format("{} is not the key of the certificate in {}",
+                                                                files.key.string(), files.certificate.string()));
+    }
   }
   if (files.authority.empty()) return context;
   if (SSL_CTX_load_verify_locations(context.get(), files.authority.c_str(), nullptr) != 1) {
@@ -211,10 +213,12 @@ Result<std::shared_ptr<ssl_ctx_st>> make_tls_context(const CredentialFiles& file
 }
 
 bool has_expired(ssl_ctx_st& context) {
-  return X509_cmp_current_time(X509_get0_notAfter(SSL_CTX_get0_certificate(&context))) < 0;
+  const X509* const own = SSL_CTX_get0_certificate(&context);
+  return own != nullptr && X509_cmp_current_time(X509_get0_notAfter(own)) < 0;
 }
 
 std::vector<Expiry> expiries_of(ssl_ctx_st& context) {
+  if (SSL_CTX_get0_certificate(&context) == nullptr) return {};
   const auto time_of = [](const ASN1_TIME* time) {
     std::tm parts{};
     ASN1_TIME_to_tm(time, &parts);

@@ -323,7 +323,9 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   std::optional<std::string> cannot_run;
   try {
     static WriteTxn txn;  // static, because a command may keep a reference to it
-    ending.result = command(txn, Args(payload.args));
+    const Result<void> allowed =
+        payload.caller.name.empty() ? Result<void>() : state_.act_for(payload.caller, payload.name);
+    ending.result = allowed ? command(txn, Args(payload.args)) : fail(allowed.error());
     if (!ending.result)
       ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
   } catch (const std::bad_alloc& exception) {

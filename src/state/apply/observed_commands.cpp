@@ -61,6 +61,7 @@ Commands wrapped(const Commands& commands, const std::function<CommandFn(const s
       result.insert(name, number, {wrap(command_label(name, number), version.run), version.removes, version.types});
     }
   }
+  detail::Declarations::to_change(result).table_commands = detail::Declarations::of(commands).table_commands;
   return result;
 }
 

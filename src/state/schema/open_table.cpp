@@ -40,6 +40,11 @@ IndexKeys only_in(const IndexKeys& these, const IndexKeys& others) {
   return keys;
 }
 
+/// The feed does not report the end of a step, so a live query has to ask again.
+void awaits_step(const Table& rows) {
+  if (QueryScope* const query = TableAccess::state_of(rows).query()) query->read_unreported();
+}
+
 void sort_distinct(IndexKeys& keys) {
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
@@ -61,8 +66,10 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
     return;
   }
   const StoredTable& stored = known->stored;
-  if (stored.phase == StoredTable::Phase::removing)
+  if (stored.phase == StoredTable::Phase::removing) {
+    awaits_step(rows);
     throw state::not_ready_error(name_, {}, fmt::format("the table {} is being dropped", name_));
+  }
   // The program as a whole fits, but this may be another declaration than the registered one.
   if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint) {
     if (const auto problem = state::misfit_of(opener.describe(opener.declared), stored))
@@ -81,7 +88,9 @@ const state::KnownTable& OpenTable::known() const {
 
 bool OpenTable::is_ready(std::string_view index) const {
   const StoredIndex* const stored = has_indexes_ ? known().stored.index(index) : nullptr;
-  return stored != nullptr && stored->phase == StoredIndex::Phase::ready;
+  const bool ready = stored != nullptr && stored->phase == StoredIndex::Phase::ready;
+  if (!ready) awaits_step(rows_);
+  return ready;
 }
 
 Table OpenTable::index(std::string_view name) const {

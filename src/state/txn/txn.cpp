@@ -49,6 +49,7 @@ std::optional<std::string> end_of_prefix(std::string_view prefix) {
 
 std::vector<detail::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
                                        std::string_view after) {
+  if (txn.query() != nullptr) txn.query()->read_unreported();
   std::vector<detail::Timer> timers;
   const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.txn(), reserved), count_max, after, timers);
   if (code != 0) txn.fault(code, "list the timers");
@@ -130,6 +131,7 @@ Range::KeepingIterator Range::begin() && {
 }
 
 bool Range::start() {
+  cursor_.state().limit(low_, high_, only_low_key_);
   if (only_low_key_) return cursor_.find(low_);
   if (!backward_) return cursor_.seek(low_) && inside();
   const bool found = high_ && cursor_.seek(*high_) ? cursor_.previous() : cursor_.last();
@@ -219,6 +221,7 @@ TableKind Table::kind() const noexcept {
 
 std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
+  if (state.query() != nullptr) state.query()->read_key(handle_, key);
   if (!in_command_ && kind_ == TableKind::plain) return static_cast<detail::ReadTxnState&>(state).find(handle_, key);
   const auto value = state.get(state.dbi(handle_), key);
   if (!value) return std::nullopt;
@@ -233,6 +236,7 @@ bool Table::contains(std::string_view key) const {
 
 bool Table::contains(std::string_view key, std::string_view value) const {
   detail::TxnState& state = txn();
+  if (state.query() != nullptr) state.query()->read_key(handle_, key);
   if (kind_ == TableKind::plain) return state.get(state.dbi(handle_), key) == value;
   return state.contains_pair(state.dbi(handle_), key, value);
 }
@@ -275,6 +279,7 @@ Range Table::values(std::string_view key) const {
 
 std::uint64_t Table::size() const {
   detail::TxnState& state = txn();
+  if (state.query() != nullptr) state.query()->read_table(handle_);
   return state.size(state.dbi(handle_));
 }
 
@@ -341,6 +346,7 @@ Table ReadTxn::table(std::string_view name) const& {
 Table detail::TableAccess::open(ReadTxnState& state, std::string_view name) {
   const auto& catalog = state.catalog();
   const auto at = catalog.find(name);
+  if (state.query() != nullptr) state.query()->opened(at == catalog.end() ? 0 : at->second.dbi, name);
   if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
   // The catalog is never newer than the transaction. With a newer handle, this could read another table.
   FLOTILLA_ASSERT(at->second.created_by <= mdb_txn_id(state.txn()));
@@ -353,6 +359,7 @@ TemporaryTable ReadTxn::table(std::string_view name) const&& {
 }
 
 std::vector<std::string> ReadTxn::tables() const {
+  if (state().query() != nullptr) state().query()->read_unreported();
   const auto& catalog = state().catalog();
   std::vector<std::string> names;
   names.reserve(catalog.size());
@@ -378,6 +385,10 @@ std::uint64_t ReadTxn::digest() const {
 
 const std::optional<Error>& ReadTxn::error() const {
   return state().fault();
+}
+
+std::string_view ReadTxn::caller() const {
+  return state().query() == nullptr ? std::string_view() : state().query()->caller();
 }
 
 ReadResult::ReadResult(Result<ReadTxn> result) : Result<ReadTxn>(std::move(result)) {}
@@ -426,6 +437,10 @@ LogTime WriteTxn::time() const {
 
 std::uint64_t WriteTxn::random() {
   return running().random();
+}
+
+std::string_view WriteTxn::caller() const {
+  return running().caller();
 }
 
 Index WriteTxn::index() const {

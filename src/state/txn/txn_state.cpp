@@ -248,15 +248,24 @@ bool CursorState::move_to_key(std::string_view key) {
   return key_ == longest ? move(MDB_NEXT_NODUP) : true;
 }
 
+void CursorState::limit(std::string_view low, const std::optional<Bytes>& high, bool is_only_low) {
+  if (txn_ != nullptr && txn_->query() != nullptr)
+    txn_->query()->limit(trail_, handle_, low, is_only_low ? Bytes(low) + '\0' : high);
+}
+
 bool CursorState::seek(std::string_view key) {
-  return arrive(move_to_key(key));
+  return went_up(key, arrive(move_to_key(key)));
 }
 
 bool CursorState::find(std::string_view key) {
-  return arrive(key_fits(key) && move(MDB_SET_KEY, key));
+  return went({key, key}, arrive(key_fits(key) && move(MDB_SET_KEY, key)));
 }
 
 bool CursorState::find(std::string_view key, std::string_view value) {
+  return went({key, key}, find_pair(key, value));
+}
+
+bool CursorState::find_pair(std::string_view key, std::string_view value) {
   if (!key_fits(key)) return arrive(false);
   if (!duplicates()) return arrive(move(MDB_SET_KEY, key) && value_ >= value);
   if (value.empty()) return find(key);
@@ -282,7 +291,8 @@ bool CursorState::find_place(bool& same) {
 // A scan calls this for each row, and the calls within it would take longer than LMDB does.
 [[gnu::flatten]] bool CursorState::next() {
   if (!on_pair()) return false;
-  if (!displaced()) return arrive(move(MDB_NEXT));
+  const std::string_view from = key_;
+  if (!displaced()) return went_up(from, arrive(move(MDB_NEXT)));  // only a write displaces it, so never in a query
   bool same = false;
   const bool found = find_place(same);
   return arrive(same ? move(MDB_NEXT) : found);
@@ -290,15 +300,16 @@ bool CursorState::find_place(bool& same) {
 
 bool CursorState::previous() {
   if (!on_pair()) return false;
-  if (!displaced()) return arrive(move(MDB_PREV));
+  const std::string_view from = key_;
+  if (!displaced()) return went_down(from, arrive(move(MDB_PREV)));
   bool same = false;
   return arrive(move(find_place(same) ? MDB_PREV : MDB_LAST));
 }
 
 bool CursorState::next_key() {
   if (!on_pair()) return false;
-  if (!displaced()) return arrive(move(MDB_NEXT_NODUP));
   const std::string_view key = key_;
+  if (!displaced()) return went_up(key, arrive(move(MDB_NEXT_NODUP)));
   if (!move(MDB_SET_RANGE, key)) return arrive(false);
   return arrive(key_ == key ? move(MDB_NEXT_NODUP) : true);
 }

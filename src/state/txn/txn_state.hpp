@@ -20,6 +20,7 @@
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/tree_search.hpp"
+#include "state/txn/query_scope.hpp"
 #include "state/txn/running_command.hpp"
 
 namespace flotilla::state {
@@ -50,6 +51,10 @@ class TxnState {
   /// command ends.
   virtual std::string_view keep(unsigned /*handle*/, std::string_view /*key*/, std::string_view bytes) { return bytes; }
 
+  /// The query that runs in this transaction, or nullptr.
+  QueryScope* query() const noexcept { return query_; }
+  void set_query(QueryScope* query) noexcept { query_ = query; }
+
   /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
   void fault(int code, std::string_view doing);
   const std::optional<Error>& fault() const noexcept { return fault_; }
@@ -77,6 +82,7 @@ class TxnState {
  private:
   friend class CursorState;
   CursorState* cursors_ = nullptr;  ///< list of all open cursors
+  QueryScope* query_ = nullptr;
 };
 
 /// A read transaction. After its end it stays in the database's pool, with its LMDB transaction, until it is used
@@ -174,8 +180,11 @@ class CursorState {
   CursorState* another() const;
   void keep_open(std::shared_ptr<ReadTxnState> txn) noexcept { kept_txn_ = std::move(txn); }
 
-  bool first() { return arrive(move(MDB_FIRST)); }
-  bool last() { return arrive(move(MDB_LAST)); }
+  /// See QueryScope::limit().
+  void limit(std::string_view low, const std::optional<Bytes>& high, bool is_only_low);
+
+  bool first() { return went_up({}, arrive(move(MDB_FIRST))); }
+  bool last() { return went_down(std::nullopt, arrive(move(MDB_LAST))); }
   bool seek(std::string_view key);
   bool find(std::string_view key);
   bool find(std::string_view key, std::string_view value);
@@ -194,6 +203,19 @@ class CursorState {
   bool move(MDB_cursor_op op, std::string_view key = {}, std::string_view value = {});
   /// The last step of every public move: if a pair was found, keeps its bytes.
   bool arrive(bool found);
+  // These tell a running query which keys a move has passed, and return `found`.
+  bool went_up(std::string_view from, bool found) {
+    return went({from, found ? std::optional(key_) : std::nullopt}, found);
+  }
+  bool went_down(std::optional<std::string_view> from, bool found) {
+    return went({found ? key_ : std::string_view(), from}, found);
+  }
+  bool went(const QueryScope::Passed& passed, bool found) {
+    if (txn_ != nullptr && txn_->query() != nullptr) [[unlikely]]
+      txn_->query()->moved(trail_, handle_, passed);
+    return found;
+  }
+  bool find_pair(std::string_view key, std::string_view value);
   /// Throws if the transaction has ended.
   bool on_pair() const {
     if (!valid_ && txn_ == nullptr) throw_ended(cursor_ended);
@@ -218,6 +240,7 @@ class CursorState {
   bool valid_ = false;
   std::string_view key_;
   std::string_view value_;
+  QueryScope::Trail trail_ = 0;
   CursorState* previous_cursor_ = nullptr;
   CursorState* next_cursor_ = nullptr;
 };

@@ -78,6 +78,9 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   FLOTILLA_ASSERT(missing_.empty());
   FLOTILLA_ASSERT(!fault_);
   misuse_.reset();
+  caller_ = {};
+  confinement_.reset();
+  spares_tokens_ = false;
   wrote_ = false;
   written_ = {};
   written_bytes_ = 0;
@@ -90,6 +93,23 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   const std::uint64_t origin = Random(term.value).next() ^ time;
   random_ = Random(Random(origin).next() ^ index.value);
   running_command = {++commands_begun, this, &misuse_};
+}
+
+Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string_view command) {
+  const auto tokens = catalog_->find(state::tokens_table);
+  auto rights = state::rights_in(get(tokens == catalog_->end() ? 0 : tokens->second.dbi, caller.name), caller.id);
+  if (!rights) return fail(rights.error());
+  caller_ = caller.name;
+  spares_tokens_ = command != tokens_command;
+  if (!caller.is_confined) return state::permit(caller_, *rights, {Permission::Kind::command, command}, nullptr);
+  confinement_ = std::move(*rights);
+  return {};
+}
+
+Result<void> WriteTxnState::permit(Permission::Kind use, std::string_view table) const {
+  if (confinement_) return state::permit(caller_, *confinement_, {use, table}, catalog_->schema.get());
+  const bool is_spared = spares_tokens_ && use == Permission::Kind::write && table == state::tokens_table;
+  return is_spared ? state::permit(caller_, {}, {use, table}, nullptr) : Result<void>();
 }
 
 void WriteTxnState::end_command() noexcept {
@@ -201,7 +221,11 @@ unsigned WriteTxnState::refuse(const Error& why) {
 }
 
 unsigned WriteTxnState::open_table(std::string_view name, TableKind kind) {
-  const bool is_guarded = catalog_->schema != nullptr && catalog_->schema->owner_of(name) != nullptr;
+  bool is_guarded = catalog_->schema != nullptr && catalog_->schema->owner_of(name) != nullptr;
+  if (!caller_.empty() && !permit(Permission::Kind::write, name)) {
+    if (!permit(Permission::Kind::read, name)) return refuse(permit(Permission::Kind::write, name).error());
+    is_guarded = true;
+  }
   return open_any_table(name, kind) | (is_guarded ? guarded_bit : 0);
 }
 
@@ -275,6 +299,8 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
   }
   if ((handle & guarded_bit) != 0) {
     const std::string_view name = name_of(unguarded(handle));
+    if (auto allowed = permit(Permission::Kind::write, name); !allowed)
+      return misused(Errc::invalid_argument, allowed.error().message());
     return misused(
         Errc::invalid_argument,
         fmt::format("table {} belongs to the stored schema, so only a command that uses the declaration of {} "

@@ -28,6 +28,8 @@
 #include "state/txn/txn_state.hpp"
 #include "state/values/digest.hpp"
 #include "state/values/event_list.hpp"
+#include "state/values/payload.hpp"
+#include "state/values/rights.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::detail {
@@ -54,6 +56,10 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
 
   /// Begins the command of one entry, which runs on this thread.
   void begin_command(Term term, Index index, std::uint64_t time);
+  /// Gives the running command the rights that this caller has now. Fails if they do not include the command. The name must stay
+  /// valid until the command ends.
+  Result<void> act_for(const state::CallerName& caller, std::string_view command);
+  std::string_view caller() const noexcept { return caller_; }
   /// Makes the rest of the running command follow the rules of 0.1.0 (FORMAT.md#entries-of-010).
   void follow_0_1() noexcept {
     if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);
@@ -122,6 +128,8 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
     MDB_dbi dbi;  ///< 0 until a write creates the table
   };
   unsigned open_any_table(std::string_view name, TableKind kind);
+  /// Whether the caller lets the running command use this table.
+  Result<void> permit(Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();
   /// Returns the handle of a table that cannot be used: each write to it fails.
   unsigned refuse(const Error& why);
@@ -159,6 +167,9 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   std::vector<Missing> missing_;
   std::map<std::string, unsigned, std::less<>> missing_positions_;
   std::optional<Error> misuse_;
+  std::string_view caller_;
+  std::optional<model::Rights> confinement_;  ///< see CallerName::is_confined
+  bool spares_tokens_ = false;  ///< it must not write to their table, or a token could give itself more rights
   bool wrote_ = false;
   state::WrittenHash written_;
   std::size_t written_bytes_ = 0;  ///< see count_write()

@@ -14,18 +14,39 @@ constexpr std::size_t length_bytes = 4;
 constexpr std::size_t call_header_bytes = 8 + 8 + 8;
 constexpr std::size_t command_header_bytes = call_header_bytes + length_bytes + length_bytes;
 
+constexpr std::size_t caller_head_bytes = 1 + 8;
+
 /// Writes the name and the arguments.
 template <class Out>
-void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args) {
-  encoder.bytes(name).u32(static_cast<std::uint32_t>(args.size()));
+void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
+                    const CallerName& caller = {}) {
+  if (caller.name.empty()) {
+    encoder.bytes(name).u32(static_cast<std::uint32_t>(args.size()));
+  } else {
+    encoder.bytes(envelope_name).u32(static_cast<std::uint32_t>(envelope_args + args.size()));
+    encoder.u32(static_cast<std::uint32_t>(caller_head_bytes + caller.name.size()));
+    encoder.u8(caller.is_confined ? 1 : 0).u64(caller.id).raw(caller.name).bytes(name);
+  }
   for (const std::string_view arg : args) encoder.bytes(arg);
+}
+
+/// Returns false if it is malformed.
+bool decode_caller(std::string_view bytes, CallerName& caller) {
+  Decoder in(bytes);
+  const std::uint8_t kind = in.u8();
+  caller.id = in.u64();
+  caller.name = in.rest();
+  caller.is_confined = kind == 1;
+  return in.ok() && kind <= 1 && !caller.name.empty();
 }
 
 }  // namespace
 
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
-                                  const RequestName& request) {
+                                  const RequestName& request, const CallerName& caller) {
   std::size_t bytes = command_header_bytes + name.size();
+  if (!caller.name.empty())
+    bytes += envelope_name.size() + envelope_args * length_bytes + caller_head_bytes + caller.name.size();
   for (const std::string_view arg : args) bytes += length_bytes + arg.size();
   if (!request.id.empty()) bytes += length_bytes + request.id.size() + sizeof request.memory;
   if (!request.id.empty() && request.until != 0) bytes += sizeof request.until;
@@ -33,14 +54,15 @@ std::size_t encoded_command_bytes(std::string_view name, std::span<const std::st
 }
 
 SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below, std::string_view name,
-                           std::span<const std::string_view> args, const RequestName& request) {
+                           std::span<const std::string_view> args, const RequestName& request,
+                           const CallerName& caller) {
   FLOTILLA_ASSERT(request.id.size() <= request_id_bytes_max);
-  const std::size_t bytes = encoded_command_bytes(name, args, request);
+  const std::size_t bytes = encoded_command_bytes(name, args, request, caller);
   return SharedBytes::of(bytes, [&](char* to) {
     Memory out(to);
     BasicEncoder encoder(out);
     encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
-    encode_content(encoder, name, args);
+    encode_content(encoder, name, args, caller);
     if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
     if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
     FLOTILLA_ASSERT(out.end() == to + bytes);
@@ -66,9 +88,15 @@ bool decode_command(std::string_view payload, CommandPayload& command) {
   command.call.sequence = in.u64();
   command.acknowledged_below = in.u64();
   command.name = in.bytes();
-  const std::size_t count = in.u32();
+  std::size_t count = in.u32();
   // Checked before memory is reserved, because a malformed payload may claim any count.
   if (!in.ok() || count > args_max || count > in.remaining() / length_bytes) return false;
+  command.caller = {};
+  if (command.name == envelope_name) {
+    if (count < envelope_args || !decode_caller(in.bytes(), command.caller)) return false;
+    command.name = in.bytes();
+    count -= envelope_args;
+  }
   if (command.name.empty() || command.name.size() > Commands::name_bytes_max) return false;
   command.args.clear();
   command.args.reserve(count);
@@ -94,7 +122,17 @@ std::optional<CommandPayload> decode_command(std::string_view payload) {
 std::string_view command_name(std::string_view payload) {
   Decoder in(payload);
   static_cast<void>(in.raw(call_header_bytes));
+  const std::string_view name = in.bytes();
+  if (name != envelope_name) return name;
+  static_cast<void>(in.u32());
+  static_cast<void>(in.bytes());
   return in.bytes();
+}
+
+bool has_caller(std::string_view payload) {
+  Decoder in(payload);
+  static_cast<void>(in.raw(call_header_bytes));
+  return in.bytes() == envelope_name;
 }
 
 void encode_names(std::string& out, const std::vector<std::string>& names) {

@@ -38,6 +38,18 @@ struct RequestName {
 };
 inline constexpr std::size_t request_id_bytes_max = 255;
 
+/// The named token with which a command was called.
+struct CallerName {
+  std::string_view name = {};  ///< empty: there is none
+  std::uint64_t id = 0;        ///< see StoredToken::id()
+  /// It is a standard command, which needs no right of its own, but may use only the token's tables.
+  bool is_confined = false;
+};
+/// A command with a caller travels as the arguments of this one. No program can register such a name, so a member of version 1.0
+/// treats the entry like any other whose command it lacks.
+inline constexpr std::string_view envelope_name = "named tokens@2";
+inline constexpr std::size_t envelope_args = 2;
+
 /// A decoded command. Its views point into the payload.
 struct CommandPayload {
   CallId call;
@@ -46,21 +58,23 @@ struct CommandPayload {
   std::vector<std::string_view> args;
   RequestName request;
   std::string_view content;  ///< name and arguments as they are encoded; only set if the request has a name
+  CallerName caller = {};
 };
 
 /// Largest number of arguments of one command.
 inline constexpr std::size_t args_max = 65'536;
 
-/// Requires: there are at most args_max arguments, and the request id has at most request_id_bytes_max bytes.
+/// Requires: there are at most args_max arguments, including envelope_args if there is a caller, and the request id has at most request_id_bytes_max bytes.
 SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below, std::string_view name,
-                           std::span<const std::string_view> args, const RequestName& request = {});
+                           std::span<const std::string_view> args, const RequestName& request = {},
+                           const CallerName& caller = {});
 /// The name and the arguments, as they are in the payload of a command.
 std::string encode_content(std::string_view name, std::span<const std::string_view> args);
 /// Returns the payload of the entry that runs the command of a timer.
 SharedBytes encode_timer(std::string_view id, std::string_view content);
 /// Size of what encode_command() returns.
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
-                                  const RequestName& request = {});
+                                  const RequestName& request = {}, const CallerName& caller = {});
 /// Returns nullopt if the payload is malformed.
 std::optional<CommandPayload> decode_command(std::string_view payload);
 /// The same, but reuses the memory of `command`. If the payload is malformed, returns false and leaves `command`
@@ -69,6 +83,7 @@ std::optional<CommandPayload> decode_command(std::string_view payload);
 
 /// The name in a command payload; empty if the payload is malformed.
 std::string_view command_name(std::string_view payload);
+bool has_caller(std::string_view payload);
 
 /// The shapes of the parameters of typed commands (flotilla/shape.hpp), by the labels of the commands.
 using Shapes = std::map<std::string, std::string, std::less<>>;

@@ -1,0 +1,55 @@
+// The handler of a live query, on a member or in a client.
+#pragma once
+
+#include <atomic>
+#include <cstdint>
+#include <mutex>
+#include <optional>
+#include <thread>
+#include <utility>
+
+#include <xxhash.h>
+
+#include "base/log_sink.hpp"
+#include "flotilla/answer.hpp"
+#include "net/port/stream_gate.hpp"
+
+namespace flotilla::client {
+
+/// Thread: any.
+class AnswerSlot {
+ public:
+  explicit AnswerSlot(detail::AnswerHandler<Bytes> handler) : handler_(std::move(handler)) {}
+
+  /// Calls the handler, unless it already has this result, or the slot is closed.
+  void tell(const Result<detail::AnswerOf<Bytes>>& answer, const LogSink& log_sink) {
+    const std::string& bytes = answer ? answer->value : answer.error().message();
+    const XXH128_hash_t hash =
+        XXH3_128bits_withSeed(bytes.data(), bytes.size(), answer ? 0 : answer.error().code().value());
+    const std::pair<std::uint64_t, std::uint64_t> told(hash.high64, hash.low64);
+    const std::lock_guard running(running_);
+    if (is_closed_ || std::exchange(last_, told) == told) return;
+    caller_ = std::this_thread::get_id();
+    if (const auto thrown = net::thrown_by([&] { handler_(answer); }))
+      log_line(log_sink, LogLevel::error, "the handler of a live query has thrown: {}", *thrown);
+    caller_ = std::thread::id();
+  }
+  bool is_running() const { return caller_.load() != std::thread::id(); }
+  /// Waits until the handler is not running, unless the handler itself is the caller.
+  void close() {
+    is_closed_ = true;
+    if (caller_ == std::this_thread::get_id()) return;
+    detail::AnswerHandler<Bytes> last;  // destroyed after the lock is released, because it may own the live query
+    const std::lock_guard running(running_);
+    last.swap(handler_);
+  }
+
+ private:
+  std::mutex running_;  ///< guards the next two
+  detail::AnswerHandler<Bytes> handler_;
+  std::optional<std::pair<std::uint64_t, std::uint64_t>> last_;  ///< a hash, because a result may have 4 MiB
+  std::atomic<std::thread::id> caller_;
+  std::atomic<bool> is_closed_ = false;
+};
+
+}  // namespace flotilla::client

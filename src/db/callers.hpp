@@ -1,0 +1,29 @@
+// What a member does for the holders of named tokens before their commands reach the log.
+#pragma once
+
+#include <cstdint>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "flotilla/caller.hpp"
+#include "flotilla/model/declaration.hpp"
+#include "state/values/payload.hpp"
+
+namespace flotilla::detail {
+
+struct Callers {
+  static Caller make(std::string_view name, std::uint64_t id);
+  /// Requires: the caller has a name.
+  static std::uint64_t id_of(const Caller& caller) { return caller.token_->id; }
+
+  /// Returns how the log names the caller of this command. Fails if the command could only be refused there. Requires: the caller
+  /// has a name.
+  static Result<state::CallerName> admit(const Caller& caller, const ReadTxn& txn, const Declarations& program,
+                                         std::string_view command, std::span<const std::string_view> args);
+  /// Returns a request id that no other token can use, so that none can take or try out those of others. One that is not
+  /// allowed stays as it is.
+  static std::string own_request_id(const Caller& caller, const std::string& id);
+};
+
+}  // namespace flotilla::detail

@@ -1,0 +1,51 @@
+// What a named token needs for each request of a Client.
+#pragma once
+
+#include "client/protocol.hpp"
+#include "flotilla/caller.hpp"
+#include "flotilla/feed.hpp"
+
+namespace flotilla::db {
+
+/// Returns the right that a request needs whatever its fields are. The switch has no default, so a new request does not compile
+/// without a rule. Where this is `nothing`, the request's own function checks the table, command or query that it names.
+inline detail::Permission permission_for(client::Ask ask) {
+  using enum client::Ask;
+  constexpr auto administer = detail::Permission::Kind::administer;
+  switch (ask) {
+    case hello:
+    case command:
+    case query:
+    case live_query:
+    case get:
+    case read:
+    case subscribe:
+    case tables:  // this and the next two leave out what the token may not use
+    case schema:
+    case functions: return {detail::Permission::Kind::nothing};
+    case status: return {administer, "see the status"};
+    case metrics: return {administer, "see the metrics"};
+    case change: return {administer, "change the members or the leader"};
+    case compact: return {administer, "compact the database"};
+    case checkpoint: return {administer, "take a checkpoint"};
+    case backup: return {administer, "make a backup"};
+    case content: return {administer, "compare the data"};
+    case relay: return {administer, "use a member as a relay"};
+  }
+  return {administer};
+}
+
+inline Result<void> check_subscription(const detail::Caller& caller, const ReadTxn& txn, const Subscribe& wanted) {
+  using Kind = detail::Permission::Kind;
+  if (wanted.table.empty() && wanted.topic.empty()) {
+    return caller.check(txn, {Kind::read, "*"}).and_then([&] {
+      return caller.check(txn, {Kind::administer, "watch all tables at once"});
+    });
+  }
+  const auto check = [&](const std::string& name) {
+    return name.empty() ? Result<void>() : caller.check(txn, {Kind::read, name});
+  };
+  return check(wanted.table).and_then([&] { return check(wanted.topic); });
+}
+
+}  // namespace flotilla::db

@@ -1,0 +1,99 @@
+// Creates, lists and revokes named tokens: see flotilla/model/tokens.hpp.
+#include "flotilla/model/tokens.hpp"
+
+#include <memory>
+#include <utility>
+
+#include "base/command_label.hpp"
+#include "base/declarations.hpp"
+#include "client/token_text.hpp"
+#include "flotilla/client.hpp"
+#include "flotilla/encoding.hpp"
+#include "net/tls/secrets.hpp"
+#include "state/values/rights.hpp"
+
+namespace flotilla {
+namespace {
+
+/// A list of tokens comes in pages of about this size.
+constexpr std::size_t token_page_bytes = 1U << 20;
+constexpr std::chrono::seconds token_patience{30};
+
+/// Returns the next tokens after the name in the argument.
+Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
+  std::vector<model::TokenInfo> page;
+  std::size_t bytes = 0;
+  for (const auto [name, row] : txn.table(state::tokens_table).range(std::string(args[0]) + '\0')) {
+    auto token = state::decode_token(row);
+    if (!token) continue;
+    page.push_back({std::string(name), std::move(token->rights), token->created});
+    bytes += name.size() + row.size();
+    if (bytes > token_page_bytes) break;
+  }
+  return encode_value(page);
+}
+
+Error explained(const Error& error) {
+  if (error != Errc::unknown_command && error != Errc::version_unsupported) return error;
+  return {error.code(),
+          "named tokens work only once every voter has model::tokens, which needs version 1.1: " + error.message()};
+}
+
+template <class Database>
+Result<void> change_tokens(Database& database, const std::vector<std::string>& args) {
+  const auto changed = database.command_until_known(tokens_command, args, {}, token_patience);
+  return changed ? Result<void>() : fail(explained(changed.error()));
+}
+
+/// Only the hash leaves this process.
+template <class Database>
+Result<std::string> create_on(Database& database, std::string_view name, const model::Rights& rights) {
+  std::string token = client::new_token(name);
+  return change_tokens(database, state::creation_args(name, net::sha256(token), rights)).map([&] { return token; });
+}
+
+template <class Database>
+Result<std::vector<model::TokenInfo>> list_on(Database& database) {
+  std::vector<model::TokenInfo> all;
+  while (true) {
+    const auto answer = database.query(tokens_command, {all.empty() ? "" : all.back().name},
+                                       {.consistency = Consistency::linearizable});
+    if (!answer) return fail(explained(answer.error()));
+    std::vector<model::TokenInfo> page;
+    if (!decode_value(answer->value, page))
+      return fail(Errc::version_unsupported, "this program does not understand the tokens; update it");
+    if (page.empty()) return all;
+    all.insert(all.end(), page.begin(), page.end());
+  }
+}
+
+}  // namespace
+
+void detail::TokensDeclaration::add_to(Commands& commands) const {
+  static const auto list = std::make_shared<const QueryDeclaration>(QueryDeclaration{tokens_after, {}});
+  Declarations::to_change(commands).has_tokens = true;
+  add_query(Declarations::to_change(commands), std::string(tokens_command), list);
+  // A full database must still be able to revoke a token.
+  commands.add_removing(std::string(tokens_command), state::change_tokens);
+}
+
+Result<std::string> model::create_token(DB& db, std::string_view name, const Rights& rights) {
+  return create_on(db, name, rights);
+}
+Result<std::string> model::create_token(Client& client, std::string_view name, const Rights& rights) {
+  return create_on(client, name, rights);
+}
+Result<void> model::revoke_token(DB& db, std::string_view name) {
+  return change_tokens(db, state::revocation_args(name));
+}
+Result<void> model::revoke_token(Client& client, std::string_view name) {
+  return change_tokens(client, state::revocation_args(name));
+}
+Result<std::vector<model::TokenInfo>> model::list_tokens(DB& db) {
+  return list_on(db);
+}
+Result<std::vector<model::TokenInfo>> model::list_tokens(Client& client) {
+  return list_on(client);
+}
+
+}  // namespace flotilla

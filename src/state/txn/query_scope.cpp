@@ -1,0 +1,119 @@
+#include "state/txn/query_scope.hpp"
+
+#include <algorithm>
+#include <stdexcept>
+#include <tuple>
+#include <utility>
+
+#include "state/txn/txn_state.hpp"
+
+namespace flotilla::detail {
+namespace {
+
+/// A query that reads in more places depends on the whole tables of the further ones, so that its memory is bounded.
+constexpr std::size_t visited_max = 4096;
+constexpr std::uint32_t reads_between_checks = 64;
+
+/// nullopt is above all keys.
+bool is_below(const std::optional<Bytes>& high, const std::optional<Bytes>& other) {
+  return high && (!other || *high < *other);
+}
+
+std::vector<state::KeySpan> merged(std::vector<state::KeySpan> spans) {
+  std::sort(spans.begin(), spans.end(), [](const auto& one, const auto& other) {
+    return std::tie(one.table, one.low) < std::tie(other.table, other.low);
+  });
+  std::vector<state::KeySpan> distinct;
+  for (state::KeySpan& span : spans) {
+    if (distinct.empty() || distinct.back().table != span.table || !distinct.back().contains(span.low)) {
+      distinct.push_back(std::move(span));
+    } else if (is_below(distinct.back().high, span.high)) {
+      distinct.back().high = std::move(span.high);
+    }
+  }
+  return distinct;
+}
+
+}  // namespace
+
+QueryScope::QueryScope(const ReadTxn& txn, std::string_view caller, WhyOver why_over, bool records)
+    : txn_(ReadTxnState::of(txn)), caller_(caller), why_over_(std::move(why_over)), records_(records) {
+  txn_.set_query(this);
+}
+
+QueryScope::~QueryScope() {
+  txn_.set_query(nullptr);
+}
+
+void QueryScope::count_read() {
+  if (!interruption_ && ++reads_ % reads_between_checks == 0) interruption_ = why_over_();
+  if (interruption_) throw std::runtime_error(interruption_->message());
+}
+
+void QueryScope::opened(unsigned handle, std::string_view table) {
+  if (!records_) return;
+  if (handle != 0) {
+    names_.try_emplace(handle, table);
+  } else if (whole_tables_.size() < visited_max) {
+    whole_tables_.emplace(table);
+  } else {
+    read_unreported();
+  }
+}
+
+void QueryScope::read_key(unsigned handle, std::string_view key) {
+  Trail trail = 0;
+  key = key.substr(0, key_bytes_max + 1);
+  moved(trail, handle, {key, key});
+}
+
+void QueryScope::read_table(unsigned handle) {
+  count_read();
+  if (records_ && handle != 0) whole_tables_.insert(names_.at(handle));
+}
+
+QueryScope::Visited* QueryScope::visited(Trail& trail, unsigned handle) {
+  if (!records_ || handle == 0) return nullptr;
+  if (trail == 0 && visited_.size() == visited_max) {
+    whole_tables_.insert(names_.at(handle));
+    return nullptr;
+  }
+  if (trail == 0) {
+    visited_.push_back({handle});
+    trail = visited_.size();
+  }
+  return &visited_[trail - 1];
+}
+
+void QueryScope::limit(Trail& trail, unsigned handle, std::string_view low, const std::optional<Bytes>& high) {
+  if (Visited* const keys = visited(trail, handle)) keys->limit = {{}, Bytes(low), high};
+}
+
+void QueryScope::moved(Trail& trail, unsigned handle, const Passed& passed) {
+  count_read();
+  Visited* const keys = visited(trail, handle);
+  if (keys == nullptr) return;
+  if (!keys->passed) keys->passed = {{}, Bytes(passed.low), Bytes()};
+  state::KeySpan& span = *keys->passed;
+  if (passed.low < span.low) span.low = passed.low;
+  if (!passed.last) {
+    span.high.reset();
+  } else if (span.high && *passed.last >= *span.high) {
+    span.high->assign(*passed.last).push_back('\0');
+  }
+}
+
+state::ReadSet QueryScope::take_reads() {
+  std::vector<state::KeySpan> spans;
+  spans.reserve(whole_tables_.size() + visited_.size());
+  for (const std::string& table : whole_tables_) spans.push_back({table});
+  for (Visited& keys : visited_) {
+    if (!keys.passed) continue;
+    state::KeySpan span{names_.at(keys.handle), std::max(keys.passed->low, keys.limit.low),
+                        is_below(keys.limit.high, keys.passed->high) ? keys.limit.high : keys.passed->high};
+    if (span.contains(span.low)) spans.push_back(std::move(span));
+  }
+  return {merged(std::move(spans)), is_incomplete_};
+}
+
+}  // namespace flotilla::detail

@@ -1,0 +1,29 @@
+// What a run of a query has read. While no command changes any of it, another run would have the same result.
+#pragma once
+
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/types.hpp"
+
+namespace flotilla::state {
+
+/// The keys with low <= key < high, whether they exist or not.
+struct KeySpan {
+  std::string table;
+  Bytes low = {};
+  std::optional<Bytes> high = {};  ///< nullopt: to the end
+
+  bool contains(std::string_view key) const { return key >= low && (!high || key < *high); }
+  friend bool operator==(const KeySpan&, const KeySpan&) = default;
+};
+
+struct ReadSet {
+  std::vector<KeySpan> spans;  ///< sorted, and without overlaps
+  /// It has also read something whose changes the feed does not report, such as the timers, or an index that is not ready.
+  bool is_incomplete = false;
+};
+
+}  // namespace flotilla::state
