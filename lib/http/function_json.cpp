@@ -44,11 +44,6 @@ Result<std::vector<SharedType>> parameters_of(const model::Function& function, s
   return types;
 }
 
-bool takes_one_structure(const model::Function& function) {
-  return function.parameters.size() == 1 &&
-         (function.parameters[0].starts_with("struct(") || function.parameters[0].starts_with("named("));
-}
-
 /// A map whose keys are enumerations has the same type text as one with integers, but takes no texts for them. Its shape differs.
 bool takes_text_keys(const std::vector<SharedType>& types, std::string_view shape) {
   if (shape.find('#') == std::string_view::npos) return false;
@@ -74,22 +69,22 @@ Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& 
 
 }  // namespace
 
-Result<std::vector<Bytes>> detail::arguments_of_shape(const model::Function& function, std::string_view shape,
-                                                      std::string_view body) {
+Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, std::string_view body) {
   if (body.empty()) body = "[]";
   if (!function.is_typed) return json_arguments(body, false);
   auto parsed = http::Document::from_json(body, http::arguments_depth_max);
-  if (!parsed || !(parsed->root().is_array() || (parsed->root().is_object() && takes_one_structure(function)))) {
+  if (!parsed ||
+      !(parsed->root().is_array() || (parsed->root().is_object() && detail::takes_one_structure(function)))) {
     return fail(
         Errc::invalid_argument,
         fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{}, with at most {} levels and 64 MiB )"
                     "of parsed values",
-                    takes_one_structure(function) ? ", or one object" : "", ValueReader::depth_max));
+                    detail::takes_one_structure(function) ? ", or one object" : "", ValueReader::depth_max));
   }
   const http::Json& root = parsed->root();
   const auto types = parameters_of(function, root.is_array() ? root.size() : 1);
   if (!types) return fail(types.error());
-  http::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, shape)};
+  http::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
     source.number = arguments.size() + 1;
@@ -100,18 +95,16 @@ Result<std::vector<Bytes>> detail::arguments_of_shape(const model::Function& fun
   return arguments;
 }
 
-Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, std::string_view body) {
-  return detail::arguments_of_shape(function, {}, body);
-}
-
 Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
                                                        const std::vector<std::string>& words) {
   if (!function.is_typed) return words;
   const auto types = parameters_of(function, words.size());
   if (!types) return fail(types.error());
+  http::ArgumentSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
-    auto argument = argument_of_word(*type, words[arguments.size()], {.number = arguments.size() + 1});
+    source.number = arguments.size() + 1;
+    auto argument = argument_of_word(*type, words[arguments.size()], source);
     if (!argument) return fail(argument.error());
     arguments.push_back(std::move(*argument));
   }

@@ -30,10 +30,6 @@ std::string field_names(const TypeTree& type) {
   return names.empty() ? "it has none" : "its fields are " + names;
 }
 
-std::uint64_t largest_of(const TypeTree& integer) {
-  return UINT64_MAX >> (64 - integer.count() + (integer.kind == "i" ? 1 : 0));
-}
-
 /// Each function writes one value. If that is not of the type, it notes why, and returns false.
 class ArgumentEncoder {
  public:
@@ -89,8 +85,8 @@ class ArgumentEncoder {
   }
 
   bool add_integer(const TypeTree& type, const Json& value) {
-    const std::uint64_t largest = largest_of(type);
-    const std::int64_t least = type.kind == "i" ? -static_cast<std::int64_t>(largest) - 1 : 0;
+    const std::uint64_t largest = type.largest();
+    const std::int64_t least = type.least();
     if (value.is_number_unsigned()) {
       if (const auto number = value.get<std::uint64_t>(); number <= largest) return out_.natural(number), true;
     } else if (value.is_number_integer()) {

@@ -20,6 +20,8 @@ constexpr auto script = R"TEXT(_flotilla() {{
   elif [[ $word == -* ]]; then
     case ${{COMP_WORDS[1]}} in
 {options}    esac
+  elif [ "$COMP_CWORD" -eq 2 ] && [ "${{COMP_WORDS[1]}}" = token ]; then
+    words="create list revoke"
   fi
   COMPREPLY=($(compgen -W "$words" -- "$word"))
 }}

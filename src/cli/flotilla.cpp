@@ -15,6 +15,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/start.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/version.h"
 
@@ -77,7 +78,7 @@ std::optional<std::string> find_option_without_value(const CLI::App& app, const 
   };
   int arguments = 0;
   for (std::size_t i = 1; i < words.size() && words[i] != "--"; ++i) {
-    // For `call`, every word after the command and its first argument is data.
+    // For `call` and `query`, every word after the name and its first argument is data.
     if (!words[i].starts_with('-') && ++arguments == 2 && verbs[0]->get_prefix_command()) break;
     const std::string name = words[i].substr(0, words[i].find('='));
     const CLI::Option* const option = find(name);
@@ -105,9 +106,9 @@ int run(int count, char** words, const Commands& commands) {
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
-  for (const auto add : {add_data, add_watch, add_import}) add(program);
+  for (const auto add : {add_data, add_query, add_watch, add_import}) add(program);
   program.group = "Upkeep";
-  for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_completion}) add(program);
+  for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_token, add_completion}) add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_skip, add_recover, add_restore, add_log, add_explain, add_replay})
     add(program);
@@ -228,5 +229,7 @@ datadir::Surroundings surroundings() {
 }  // namespace flotilla::cli
 
 int flotilla::run_command_line(int count, char** words, const Commands& commands) {
-  return cli::run(count, words, commands);
+  Commands all = commands;
+  all.add(model::tokens);
+  return cli::run(count, words, all);
 }

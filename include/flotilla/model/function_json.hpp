@@ -12,17 +12,17 @@
 
 namespace flotilla::detail {
 
-/// As model::arguments_from_json(). With the CommandTypes::shape of the function, an array that version 1.0 accepts gives the
-/// same bytes as there, also if it has a map with integers as keys. A request id is only valid for the same bytes.
-[[nodiscard]] Result<std::vector<Bytes>> arguments_of_shape(const model::Function& function, std::string_view shape,
-                                                            std::string_view body);
+inline bool takes_one_structure(const model::Function& function) {
+  return function.parameters.size() == 1 &&
+         (function.parameters[0].starts_with("struct(") || function.parameters[0].starts_with("named("));
+}
 
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
 
 /// Encodes the arguments in a JSON array. An empty body has none. If the only parameter is a structure, the body may be its
-/// object alone. Error: invalid_argument, which names the wrong place.
+/// object alone. An array that version 1.0 accepts gives the same bytes as there, so its request id stays valid. Error: invalid_argument, which names the wrong place.
 [[nodiscard]] Result<std::vector<Bytes>> arguments_from_json(const Function& function, std::string_view body);
 
 /// Encodes the words of a command line, each of which is JSON. A text needs no quotes, even if it looks like a number. Error: as

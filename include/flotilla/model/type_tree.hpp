@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -23,6 +24,9 @@ struct TypeTree {
   /// The bits of a number, the size of an array, or how many structures an `outer` skips.
   std::size_t count() const;
   bool is_integer() const { return kind == "i" || kind == "u"; }
+  /// The range of an integer.
+  std::uint64_t largest() const { return UINT64_MAX >> (64 - count() + (kind == "i" ? 1 : 0)); }
+  std::int64_t least() const { return kind == "i" ? -static_cast<std::int64_t>(largest()) - 1 : 0; }
   /// Whether a value of it is one of its only part.
   bool is_wrapped_number() const { return kind == "date" || kind == "time" || kind == "duration"; }
   /// Whether its parts lie one after the other.

@@ -1,11 +1,30 @@
 #include "cli/common/connection.hpp"
 
+#include <unistd.h>
+
 #include <chrono>
+#include <cstdlib>
 #include <utility>
 
 #include <fmt/format.h>
 
+#include "flotilla/model/tokens.hpp"
+
 namespace flotilla::cli {
+
+bool ConnectionWords::load_token() {
+  const char* const variable = std::getenv("FLOTILLA_TOKEN");
+  if (token_file.empty() && (variable == nullptr || *variable == '\0')) return true;
+  const auto text = token_file.empty() ? std::string(variable) : read_secret(token_file, "token");
+  if (!text) return refuse(text.error()), false;
+  constexpr auto spaces = " \t\r\n";
+  token = text->substr(0, text->find_last_not_of(spaces) + 1);
+  token.erase(0, token.find_first_not_of(spaces));
+  if (detail::is_named_token(token)) return true;
+  refuse(Error(Errc::invalid_argument, fmt::format("{} has no named token. `flotilla token create` makes one",
+                                                   token_file.empty() ? "FLOTILLA_TOKEN" : token_file)));
+  return false;
+}
 
 CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description) {
   // No validator, because some versions of the parser ignore a variable that fails one.
@@ -38,6 +57,11 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
   file("--certificate", words.certificate, "instead of a secret", "FLOTILLA_CERTIFICATE");
   file("--key", words.key, "the private key of the certificate", "FLOTILLA_KEY");
   file("--authority", words.authority, "the authority of the cluster", "FLOTILLA_AUTHORITY");
+  verb.add_option("--token", words.token_file,
+                  "file with a named token, to act with its rights. It needs no secret, and --authority alone for TLS. "
+                  "Default: the file that FLOTILLA_TOKEN_FILE names, or the token itself in FLOTILLA_TOKEN")
+      ->option_text("FILE")
+      ->envname("FLOTILLA_TOKEN_FILE");
 }
 
 ClientOptions client_options(const ConnectionWords& words) {
@@ -48,11 +72,14 @@ ClientOptions client_options(const ConnectionWords& words) {
   options.key_file = words.key;
   options.authority_file = words.authority;
   options.cluster_id = words.cluster_id;
+  options.token = words.token;
   return options;
 }
 
-Result<Client> connect(const ConnectionWords& words) {
-  return Client::open(client_options(words));
+Result<Client> connect(const ConnectionWords& words, bool only_these) {
+  ClientOptions options = client_options(words);
+  options.only_these = only_these;
+  return Client::open(std::move(options));
 }
 
 Result<Client> connect_to_one(const ConnectionWords& words) {
@@ -78,6 +105,17 @@ Result<Client> reach_member(const ConnectionWords& words, const Address& address
     if (auto relayed = attempt(through)) return relayed;
   }
   return direct;
+}
+
+int keep_following(const std::function<Result<void>()>& connected) {
+  constexpr int failover_seconds = 3;
+  for (int away = 0; std::ferror(stdout) == 0; ::sleep(1)) {
+    const Result<void> now = connected();
+    if (!now && model::is_denied(now.error())) return refuse(now.error());
+    if (now && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
+    if (!now && ++away % 10 == failover_seconds) print(stderr, now.error().message() + "\n");
+  }
+  return Exit::output_failed;
 }
 
 }  // namespace flotilla::cli

@@ -34,7 +34,13 @@ struct Program {
     verb.group(group);
     verb.footer(std::move(details));
     const auto words = std::make_shared<Words>();
-    verb.callback([this, words, act] { run = [words, act] { return act(*words); }; });
+    const auto start = [words, act]() -> int {
+      if constexpr (requires { words->connection; }) {
+        if (!words->connection.load_token()) return Exit::wrong_usage;
+      }
+      return act(*words);
+    };
+    verb.callback([this, start] { run = start; });
     return {verb, *words};
   }
 };
@@ -56,6 +62,8 @@ void add_compare(Program& program);
 void add_members(Program& program);
 void add_data(Program& program);
 void add_watch(Program& program);
+void add_query(Program& program);
+void add_token(Program& program);
 void add_import(Program& program);
 void add_migrate(Program& program);
 void add_upkeep(Program& program);

@@ -5,13 +5,15 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "flotilla/replay.hpp"
+#include "repair/history.hpp"
 #include "state/schema/steps.hpp"
+#include "state/values/payload.hpp"
 
 namespace flotilla::cli {
 namespace {
 
 constexpr auto explain_details =
-    R"(Prints the time of the entry, its command with the arguments, the result, and all writes. DIR is not changed.
+    R"(Prints the time of the entry, its caller, its command with the arguments, the result, and all writes. DIR is not changed.
 
 To find the writes, this runs the commands in the log again. It needs room for the whole database in the directory for
 temporary files (TMPDIR). The installed program has only the built-in commands. For other commands, it prints what the
@@ -75,6 +77,17 @@ void add_command(Lines& lines, const Explanation& explained, bool typed, std::si
   if (explained.effect) add_effect(lines, explained, typed, bytes_max);
 }
 
+/// Adds the name of the token with which a command was called, if there is one.
+Result<void> add_caller(Lines& lines, const std::string& directory, Index index) {
+  const auto history = repair::History::open({.member_dir = directory});
+  if (!history) return fail(history.error());
+  const auto entry = (*history)->entry(index);
+  if (!entry) return fail(entry.error());
+  const auto command = state::decode_command(entry->payload.view());
+  if (command && !command->caller.name.empty()) lines.add("caller", "{}", printable(command->caller.name));
+  return {};
+}
+
 int run_explain(const ExplainWords& words, const Commands& commands) {
   ReplayOptions options;
   options.member_dir = words.directory;
@@ -86,6 +99,7 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
   lines.add("time", "{}", exact_time_text(explained->time));
   switch (explained->kind) {
     case Explanation::Kind::command:
+      if (const auto added = add_caller(lines, words.directory, explained->index); !added) return refuse(added.error());
       add_command(lines, *explained, is_typed(commands, explained->command),
                   words.full ? std::string_view::npos : shown_bytes_max);
       break;

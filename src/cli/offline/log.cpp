@@ -20,6 +20,7 @@ namespace {
 constexpr auto log_details =
     R"(Prints the entry, its time in UTC, the command and its arguments. This finds the entry that `flotilla explain` and
 `flotilla replay` need. It changes nothing. The arguments of this program's typed commands are printed as JSON.
+A call with a named token ends with `by` and its name.
 
 An entry may have several Redis commands. Each gets a line with the number of its database, such as redis[0] DEL("a").
 --command finds them in upper or lower case. The log has the call of a script, but not the commands that it runs.
@@ -39,13 +40,14 @@ struct LogWords {
 constexpr std::size_t argument_bytes_max = 40;
 constexpr std::size_t line_bytes_max = 160;
 
-std::string line_with(const raft::Entry& entry, std::string_view call) {
-  return fmt::format("{:>10}  {}  {}\n", entry.index.value,
-                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), call);
+std::string line_with(const raft::Entry& entry, std::string_view caller, std::string_view call) {
+  return fmt::format("{:>10}  {}  {}{}{}\n", entry.index.value,
+                     exact_time_text(LogTime(std::chrono::microseconds(entry.time))), call,
+                     caller.empty() ? "" : " by ", printable(caller));
 }
 
-std::string line_of(const raft::Entry& entry, std::string_view name, std::span<const std::string_view> args,
-                    bool typed = false) {
+std::string line_of(const raft::Entry& entry, std::string_view caller, std::string_view name,
+                    std::span<const std::string_view> args, bool typed = false) {
   std::string arguments;
   for (const std::string_view argument : args) {
     if (!arguments.empty()) arguments += ", ";
@@ -55,22 +57,24 @@ std::string line_of(const raft::Entry& entry, std::string_view name, std::span<c
     }
     arguments += value_text(argument, typed, argument_bytes_max);
   }
-  return line_with(entry, fmt::format("{}({})", name, arguments));
+  return line_with(entry, caller, fmt::format("{}({})", name, arguments));
 }
 
 /// Returns a line for each call of `wanted` in the entry. An empty `wanted` stands for all commands.
 std::string lines_of(const raft::Entry& entry, const state::CommandPayload& command, std::string_view wanted,
                      const Commands& commands) {
   const std::string label = command_label(command.name, entry.version());
+  const std::string_view caller = command.caller.name;
   const bool all = wanted.empty() || command.name == wanted || label == wanted;
   if (const auto step = state::step_entry_text(command.name, command.args))
-    return all ? line_with(entry, fmt::format("{}: {}", label, printable(*step))) : "";
+    return all ? line_with(entry, caller, fmt::format("{}: {}", label, printable(*step))) : "";
   const auto redis = decode_redis_entry(command.name, command.args);
-  if (!redis) return all ? line_of(entry, label, command.args, is_typed(commands, label)) : "";
+  if (!redis) return all ? line_of(entry, caller, label, command.args, is_typed(commands, label)) : "";
   std::string lines;
   std::string_view database = redis->database;
   for (const RedisEntry::Command& one : redis->commands) {
-    if (all || one.is(wanted)) lines += line_of(entry, fmt::format("{}[{}] {}", label, database, one.name), one.args);
+    if (all || one.is(wanted))
+      lines += line_of(entry, caller, fmt::format("{}[{}] {}", label, database, one.name), one.args);
     const bool selects = one.is("SELECT") && one.args.size() == 1 &&
                          one.args[0].find_first_not_of("0123456789") == std::string_view::npos;
     if (selects) database = one.args[0];

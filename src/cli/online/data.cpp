@@ -12,10 +12,12 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/key_type.hpp"
 #include "cli/common/report.hpp"
+#include "cli/online/calls.hpp"
 #include "cli/online/typed_rows.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/model/declaration.hpp"
+#include "flotilla/model/function_json.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -25,7 +27,8 @@ constexpr auto data_details =
 In JSON, bytes that are not UTF-8 appear as {"base64": "..."}.
 
 `flotilla call` passes its arguments as they are. Those of typed commands (flotilla/typed.hpp) are JSON, such as 5, true or
-'[1,2]'. What is no JSON is text, so a text that looks like a number needs quotes: '"5"'.
+'[1,2]'. A structure is an array of its fields, or an object with their names. A text needs no quotes, even if it looks like
+a number. If it is a string in JSON, such as '"5"', it loses them.
 
 `get` and `ls` print the rows of a declared table as JSON, once `flotilla migrate` has recorded its types. A key of several
 parts is a JSON array. `ls` also takes its first parts. A text that stands alone has no quotes:
@@ -87,34 +90,56 @@ void print_value(const DataWords& words, std::string_view value) {
   print(stdout, (words.json || words.typed ? json_of(words, value) : text_or_escaped(value)) + "\n");
 }
 
-/// A local read must not move on to a member that was not named.
 Result<Client> client_for(const DataWords& words) {
-  ClientOptions options = client_options(words.connection);
-  options.only_these = words.local;
-  return Client::open(std::move(options));
+  return connect(words.connection, words.local);
 }
 
-int run_call(const DataWords& words) {
-  auto client = client_for(words);
-  if (!client) return refuse(client.error());
-  const auto status = client->status();
+void print_result(const DataWords& words, const Bytes& result, bool is_typed) {
+  if (is_typed && !words.raw && !result.empty()) {
+    print(stdout, without_controls(json_result(result, true)) + "\n");
+  } else if (!result.empty() || words.json) {
+    print_value(words, result);
+  }
+}
+
+/// A member of version 1.0 says only which commands have types.
+int call_without_types(const DataWords& words, Client& client) {
+  const auto status = client.status();
   if (!status) return refuse(status.error());
   const std::vector<std::string>& all = status->typed_commands;
   const bool typed = std::find(all.begin(), all.end(), words.key) != all.end();
   std::vector<std::string> arguments = words.arguments;
   if (typed) std::transform(arguments.begin(), arguments.end(), arguments.begin(), typed_argument);
-  const auto result = run_command(*client, words, words.key, arguments);
+  const auto result = run_command(client, words, words.key, arguments);
   if (!result) {
     const bool needs_quotes = typed && detail::cause_of(result.error()).has(detail::Cause::not_text);
     const int exit = refuse(result.error());
     if (needs_quotes) print(stderr, fmt::format("{}\n", detail::row_of(detail::Cause::not_text).advice));
     return exit;
   }
-  if (typed && !words.raw && !result->empty()) {
-    print(stdout, without_controls(json_result(*result, true)) + "\n");
-  } else if (!result->empty() || words.json) {
-    print_value(words, *result);
-  }
+  print_result(words, *result, typed);
+  return Exit::done;
+}
+
+int run_call(const DataWords& words) {
+  auto client = client_for(words);
+  if (!client) return refuse(client.error());
+  const auto functions = model::functions_of(*client);
+  if (!functions && functions.error() == Errc::version_unsupported && !words.typed && words.connection.token.empty())
+    return call_without_types(words, *client);
+  if (!functions) return refuse(functions.error());
+  // If it is not listed, the member says why.
+  const auto listed = std::ranges::find(functions->commands, words.key, &model::Function::name);
+  const model::Function command = listed != functions->commands.end() ? *listed : model::Function{words.key};
+  const auto arguments = model::arguments_from_words(command, words.arguments);
+  if (!arguments) return refuse(arguments.error());
+  const auto result = run_command(*client, words, words.key, *arguments);
+  if (!result) return refuse(result.error());
+  if (!words.typed) return print_result(words, *result, command.is_typed), Exit::done;
+  const auto shown = model::result_as_json(command, *result);
+  if (!shown)
+    return refuse(Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message()));
+  print(stdout, without_controls(*shown) + "\n");
   return Exit::done;
 }
 
@@ -239,18 +264,6 @@ int run_ls(const DataWords& words) {
   return Exit::done;
 }
 
-/// The parser leaves an unknown option after the name of a command among its arguments, and also the "--" before them.
-std::vector<std::string> without_options(std::vector<std::string> words) {
-  if (words.empty()) return words;
-  const std::string& first = words.front();
-  if (first == "--") return {words.begin() + 1, words.end()};
-  if (first.size() > 1 && first[0] == '-' && (first[1] < '0' || first[1] > '9')) {
-    throw CLI::ValidationError(first,
-                               "there is no such option. If it is an argument of the command, put -- before NAME");
-  }
-  return words;
-}
-
 }  // namespace
 
 void add_data(Program& program) {
@@ -299,26 +312,10 @@ void add_data(Program& program) {
   };
 
   const Part call = add_writer("call", "run a command, and print its result", run_call);
-  CLI::Option* const name = call.verb.add_option(
-      "NAME", call.words.key,
-      "the command, followed by its arguments. Put options before it, because every word after the first argument is "
-      "an argument too. If the first argument looks like an option, put -- before NAME");
-  // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
-  name->check([call, name](const std::string&) {
-    if (name->count() == 0 && call.verb.remaining_size() > 0) throw CLI::ExtrasError(call.verb.remaining());
-    return std::string();
-  });
-  call.verb.validate_positionals()->prefix_command();
-  call.verb.parse_complete_callback([call, name] {
-    std::vector<std::string>& words = call.words.arguments;
-    words = without_options(call.verb.remaining());
-    if (name->count() > 0) return;
-    // Newer versions of the parser also leave NAME among the arguments, if it follows "--".
-    if (words.empty()) throw CLI::RequiredError("NAME");
-    call.words.key = words.front();
-    words.erase(words.begin());
-  });
+  add_name_and_arguments(call.verb, "command", true, call.words.key, call.words.arguments);
   add_output(call);
+  call.verb.add_flag("--typed", call.words.typed, "print the result as JSON with the names of its fields")
+      ->excludes("--raw");
 
   const Part get = add("get", "print the value of a key", run_get);
   add_key(get);

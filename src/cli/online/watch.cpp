@@ -1,5 +1,3 @@
-#include <unistd.h>
-
 #include <algorithm>
 #include <string>
 #include <utility>
@@ -24,7 +22,7 @@ recovery or a restore, start it again.
 The keys and rows of tables that have a stored schema at its start are printed as JSON. PREFIX is then a key or its first
 parts, as for `flotilla ls`.
 
-Exit status: 1 refused; 64 wrong usage.)";
+Exit status: 1 refused, or the token was revoked; 64 wrong usage.)";
 
 struct WatchWords {
   ConnectionWords connection;
@@ -98,8 +96,7 @@ class TypedChanges {
 int run_watch(const WatchWords& words) {
   auto client = connect(words.connection);
   if (!client) return refuse(client.error());
-  // A subscription waits for a member for ever, so a wrong address would look like silence.
-  if (const auto status = client->status(); !status) return refuse(status.error());
+  // A subscription waits for a member for ever, so this request also reports a wrong address.
   const auto tables = tables_with_types(*client, words.table, Consistency::local);
   if (!tables) return refuse(tables.error());
   const auto range = tables->empty() || words.prefix.empty() || words.table.empty()
@@ -118,14 +115,7 @@ int run_watch(const WatchWords& words) {
   };
   const auto subscription = client->subscribe({.table = words.table, .prefix = range->low}, tell);
   if (!subscription) return refuse(subscription.error());
-  // Runs until a signal ends the process. Silence must mean that nothing changes.
-  constexpr int failover_seconds = 3;
-  for (int away = 0; std::ferror(stdout) == 0; ::sleep(1)) {
-    const auto connected = subscription->connected();
-    if (connected && std::exchange(away, 0) >= failover_seconds) print(stderr, "A member answers again.\n");
-    if (!connected && ++away % 10 == failover_seconds) print(stderr, connected.error().message() + "\n");
-  }
-  return Exit::output_failed;
+  return keep_following([&] { return subscription->connected(); });
 }
 
 }  // namespace

@@ -1,0 +1,46 @@
+#include "cli/online/calls.hpp"
+
+#include <fmt/format.h>
+
+namespace flotilla::cli {
+namespace {
+
+/// The parser leaves an unknown option after the name of a command among its arguments, and also the "--" before them.
+std::vector<std::string> without_options(std::vector<std::string> words, std::string_view kind) {
+  if (words.empty()) return words;
+  const std::string& first = words.front();
+  if (first == "--") return {words.begin() + 1, words.end()};
+  if (first.size() > 1 && first[0] == '-' && (first[1] < '0' || first[1] > '9')) {
+    throw CLI::ValidationError(
+        first, fmt::format("there is no such option. If it is an argument of the {}, put -- before NAME", kind));
+  }
+  return words;
+}
+
+}  // namespace
+
+void add_name_and_arguments(CLI::App& verb, const std::string& kind, bool is_required, std::string& name,
+                            std::vector<std::string>& arguments) {
+  CLI::Option* const option = verb.add_option(
+      "NAME", name,
+      fmt::format("the {}, followed by its arguments. Put options before it, because every word after the first "
+                  "argument is an argument too. If the first argument looks like an option, put -- before NAME",
+                  kind));
+  // An unknown option before NAME would become the first argument. This check first runs when the parser reaches NAME.
+  option->check([&verb, option](const std::string&) {
+    if (option->count() == 0 && verb.remaining_size() > 0) throw CLI::ExtrasError(verb.remaining());
+    return std::string();
+  });
+  verb.validate_positionals()->prefix_command();
+  verb.parse_complete_callback([&verb, &name, &arguments, option, kind, is_required] {
+    arguments = without_options(verb.remaining(), kind);
+    if (option->count() > 0) return;
+    // Newer versions of the parser also leave NAME among the arguments, if it follows "--".
+    if (arguments.empty() && is_required) throw CLI::RequiredError("NAME");
+    if (arguments.empty()) return;
+    name = arguments.front();
+    arguments.erase(arguments.begin());
+  });
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,116 @@
+// The verb `query`.
+#include <algorithm>
+#include <mutex>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/online/calls.hpp"
+#include "flotilla/model/function_json.hpp"
+#include "flotilla/model/query.hpp"
+#include "flotilla/model/tokens.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto query_details =
+    R"(Without NAME, it lists the queries that you may run, with the types of their parameters and results.
+
+Each argument is JSON, such as 5, true or '{"lot":7}'. A text needs no quotes, even if it looks like a number. The result is
+one line of JSON, with the names of its fields:
+
+  flotilla query user_of 7
+  flotilla query --watch users_in Oslo
+
+--watch prints a line for each new result, until you end it with Ctrl-C. If a member is lost, it goes on with another one.
+Errors of the query go to standard error, and do not end it.
+
+Exit status: 0 done; 1 failed or refused; 64 wrong usage.)";
+
+struct QueryWords {
+  ConnectionWords connection;
+  std::string name;
+  std::vector<std::string> arguments;
+  bool local = false;
+  bool watch = false;
+};
+
+int list_queries(const std::vector<model::Function>& queries) {
+  for (const model::Function& query : queries) {
+    const std::string line =
+        query.is_typed ? fmt::format("{}({}) -> {}", query.name, fmt::join(query.parameters, ", "), query.result)
+                       : query.name + "(bytes...) -> bytes";
+    print(stdout, printable(line) + "\n");
+  }
+  if (queries.empty()) print(stderr, "The member has no queries that you may run.\n");
+  return Exit::done;
+}
+
+int print_answer(const model::Function& query, const Result<model::Answer<>>& answer) {
+  const Result<std::string> shown = answer ? model::result_as_json(query, answer->value) : fail(answer.error());
+  if (!shown) return refuse(shown.error());
+  print(stdout, without_controls(*shown) + "\n");
+  return Exit::done;
+}
+
+int follow_query(Client& client, const model::Function& query, std::vector<Bytes> arguments,
+                 const model::QueryOptions& options) {
+  std::mutex mutex;
+  std::optional<Error> refusal;
+  const auto tell = [&](const Result<model::Answer<>>& answer) {
+    if (answer || !model::is_denied(answer.error())) return static_cast<void>(print_answer(query, answer));
+    const std::lock_guard lock(mutex);
+    refusal = answer.error();
+  };
+  const auto live = client.live_query(query.name, std::move(arguments), tell, options);
+  if (!live) return refuse(live.error());
+  return keep_following([&] {
+    const Result<void> connected = live->connected();
+    const std::lock_guard lock(mutex);
+    return refusal ? fail(*refusal) : connected;
+  });
+}
+
+int run_query(const QueryWords& words) {
+  auto client = connect(words.connection, words.local);
+  if (!client) return refuse(client.error());
+  const auto functions = model::functions_of(*client);
+  if (!functions) return refuse(functions.error());
+  if (words.name.empty() && (words.watch || !words.arguments.empty()))
+    return refuse(Error(Errc::invalid_argument, "the name of the query is missing. `flotilla query` lists them"));
+  if (words.name.empty()) return list_queries(functions->queries);
+  // If it is not listed, the member says why.
+  const auto listed = std::ranges::find(functions->queries, words.name, &model::Function::name);
+  const bool is_listed = listed != functions->queries.end();
+  const model::Function query = is_listed ? *listed : model::Function{words.name};
+  auto arguments = model::arguments_from_words(query, words.arguments);
+  if (!arguments) {
+    const int status = refuse(arguments.error());
+    if (std::ranges::any_of(words.arguments, [](const std::string& word) { return word.starts_with("--"); }))
+      print(stderr, "Put options before the name of the query.\n");
+    return status;
+  }
+  const model::QueryOptions options{.consistency = words.local ? Consistency::local : Consistency::linearizable};
+  if (words.watch && is_listed) return follow_query(*client, query, std::move(*arguments), options);
+  return print_answer(query, client->query(query.name, *arguments, options));
+}
+
+}  // namespace
+
+void add_query(Program& program) {
+  auto [verb, words] =
+      program.add<QueryWords>("query", "run or follow a query, or list them", query_details, run_query);
+  add_connection(verb, words.connection);
+  add_name_and_arguments(verb, "query", false, words.name, words.arguments);
+  verb.add_flag("--local", words.local, "read what the member knows, which may be old. This works without a majority");
+  verb.add_flag("--watch", words.watch, "print the result again whenever it changes");
+}
+
+}  // namespace flotilla::cli

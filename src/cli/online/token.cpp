@@ -1,0 +1,153 @@
+// The verb `token`.
+#include <algorithm>
+#include <chrono>
+#include <string>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/table.hpp"
+#include "flotilla/model/functions.hpp"
+#include "flotilla/model/tokens.hpp"
+#include "flotilla/standard.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto token_details =
+    R"(A named token gives another program limited rights, over HTTP, with a Client, or here with --token. Whatever it is not
+granted is refused. docs/tokens.md explains the rights.
+
+  flotilla token create alice --command bid --query '*' --read lots >alice.token
+  flotilla token list
+  flotilla token revoke alice
+
+`create` prints the token, and nothing else, on standard output. It cannot be shown again, because the database has only its
+hash. Repeat an option to grant several names. A name that ends in * stands for all names that begin like it.
+
+After `revoke`, no command of the token runs, and its watches end. To change rights, revoke the token and create a new one.
+
+Exit status: 0 done; 1 refused, the output says why; 64 wrong usage.)";
+
+struct TokenWords {
+  ConnectionWords connection;
+  std::string action;
+  std::string name;
+  model::Rights rights;
+  bool json = false;
+};
+
+/// Such a name is granted nevertheless, because the next program may have it.
+void warn_of_unknown(const std::vector<std::string>& granted, const std::vector<model::Function>& known,
+                     std::string_view kind) {
+  for (const std::string_view name : granted) {
+    const auto matches = [name](const model::Function& function) {
+      return name.ends_with('*') ? function.name.starts_with(name.substr(0, name.size() - 1)) : function.name == name;
+    };
+    if (std::ranges::none_of(known, matches))
+      print(stderr, fmt::format("warning: {} matches no {}\n", in_quotes(name), kind));
+  }
+}
+
+int create_named_token(Client& client, const TokenWords& words) {
+  const auto token = model::create_token(client, words.name, words.rights);
+  if (!token) return refuse(token.error());
+  print(stdout, *token + "\n");
+  if (words.rights == model::Rights()) print(stderr, "warning: the token has no rights. See `flotilla token --help`\n");
+  const Commands standard = standard_commands();
+  for (const std::string& name : words.rights.commands) {
+    if (standard.all().contains(name))
+      print(stderr, fmt::format("warning: the standard command {} needs --write TABLE instead\n", in_quotes(name)));
+  }
+  if (const auto known = model::functions_of(client)) {
+    const std::string which = words.connection.token.empty() ? " of this program" : " that your own token may call";
+    warn_of_unknown(words.rights.commands, known->commands, "command" + which);
+    warn_of_unknown(words.rights.queries, known->queries, "query" + which);
+  }
+  return Exit::done;
+}
+
+std::string rights_text(const model::Rights& rights) {
+  std::string text = rights.administer ? "administer" : "";
+  const auto add = [&text](std::string_view kind, const std::vector<std::string>& names) {
+    for (const std::string& name : names)
+      text += fmt::format("{}{} {}", text.empty() ? "" : ", ", kind, printable(name));
+  };
+  add("command", rights.commands);
+  add("query", rights.queries);
+  add("read", rights.read);
+  add("write", rights.write);
+  return text.empty() ? "none" : text;
+}
+
+std::string token_json(const model::TokenInfo& token) {
+  const auto names = [](const std::vector<std::string>& all) { return list(all, json_bytes); };
+  return object({{"name", json_text(token.name)},
+                 {"created_us", fmt::to_string(token.created.time_since_epoch().count())},
+                 {"commands", names(token.rights.commands)},
+                 {"queries", names(token.rights.queries)},
+                 {"read", names(token.rights.read)},
+                 {"write", names(token.rights.write)},
+                 {"administer", json(token.rights.administer)}});
+}
+
+int list_named_tokens(Client& client, const TokenWords& words) {
+  const auto tokens = model::list_tokens(client);
+  if (!tokens) return refuse(tokens.error());
+  if (words.json) return print(stdout, list(*tokens, token_json) + "\n"), Exit::done;
+  Table table({{"name"}, {"created"}, {"rights"}});
+  for (const model::TokenInfo& token : *tokens) {
+    table.add({token.name, time_text(static_cast<std::uint64_t>(token.created.time_since_epoch().count())),
+               rights_text(token.rights)});
+  }
+  table.empty() ? print(stderr, "There are no named tokens.\n") : print(stdout, table.text());
+  return Exit::done;
+}
+
+std::string_view wrong_usage_of(const TokenWords& words) {
+  if (words.action != "create" && words.action != "list" && words.action != "revoke")
+    return "ACTION must be create, list or revoke";
+  if (words.action != "list" && words.name.empty()) return "NAME is required";
+  if (words.action == "list" && !words.name.empty()) return "`list` takes no NAME";
+  if (words.action != "create" && words.rights != model::Rights()) return "only `create` takes rights";
+  return words.action != "list" && words.json ? "only `list` takes --json" : "";
+}
+
+int run_token(const TokenWords& words) {
+  if (const std::string_view why = wrong_usage_of(words); !why.empty()) {
+    print(stderr, fmt::format("{}\n`flotilla token --help` explains the usage.\n", why));
+    return Exit::wrong_usage;
+  }
+  auto client = connect(words.connection);
+  if (!client) return refuse(client.error());
+  if (words.action == "create") return create_named_token(*client, words);
+  if (words.action == "list") return list_named_tokens(*client, words);
+  const auto revoked = model::revoke_token(*client, words.name);
+  return revoked ? int{Exit::done} : refuse(revoked.error());
+}
+
+}  // namespace
+
+void add_token(Program& program) {
+  auto [verb, words] =
+      program.add<TokenWords>("token", "create, list or revoke named tokens", token_details, run_token);
+  verb.add_option("ACTION", words.action, "create, list or revoke")->required();
+  verb.add_option("NAME", words.name, "1 to 64 letters, digits or characters of -_.@");
+  const auto grant = [&verb = verb](const char* option, std::vector<std::string>& names, const char* kind,
+                                    const char* description) {
+    verb.add_option(option, names, description)->option_text(kind)->allow_extra_args(false);
+  };
+  grant("--command", words.rights.commands, "NAME", "it may call this command, which may use any table");
+  grant("--query", words.rights.queries, "NAME", "it may run and follow this query, which may read any table");
+  grant("--read", words.rights.read, "TABLE", "it may read, list and watch this table, or follow this topic");
+  grant("--write", words.rights.write, "TABLE", "it may read this table, and change it with the standard commands");
+  verb.add_flag("--administer", words.rights.administer,
+                "it may see the status, change members, make backups, migrate, and create tokens with any rights");
+  verb.add_flag("--json", words.json, "with `list`: print JSON");
+  add_connection(verb, words.connection);
+}
+
+}  // namespace flotilla::cli
