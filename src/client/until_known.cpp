@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "flotilla/model/tokens.hpp"
 
 namespace flotilla::client {
 namespace {
@@ -18,6 +19,7 @@ bool is_worth_repeating(const Error& error) {
 
 /// Whether a command can end with this code, so that it tells what became of all earlier attempts, too.
 bool is_result(const Error& error) {
+  if (model::is_unknown_token(error)) return false;  // the token may have been valid for an earlier attempt
   return error == Errc::command_failed || error == Errc::invalid_argument || error == Errc::not_found ||
          error == Errc::too_many_tables || error == Errc::already_applied;
 }

@@ -1,6 +1,5 @@
 #include "db/callers.hpp"
 
-#include <chrono>
 #include <memory>
 #include <utility>
 
@@ -15,9 +14,6 @@
 
 namespace flotilla {
 namespace {
-
-/// A stranger can make a member wait this long for its leader.
-constexpr std::chrono::seconds sign_in_max{2};
 
 Result<model::Rights> rights_of(const detail::Caller& caller, const ReadTxn& txn) {
   const auto row = txn.table(state::tokens_table).get(caller.name());

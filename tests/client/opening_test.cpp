@@ -43,7 +43,10 @@ TEST_CASE("an opening member answers probes, looks closed to members, and loses 
     return true;
   };
   auto opening = std::async(std::launch::async, [&] { return DB::open(options, test::test_commands()); });
-  REQUIRE(replays.get_future().wait_for(60s) == std::future_status::ready);
+  if (replays.get_future().wait_for(60s) != std::future_status::ready) {
+    const auto opened = opening.get();
+    FAIL((opened ? std::string("the start has not asked twice") : opened.error().message()));
+  }
   CHECK(answer_to(options.listen, "GET /healthz HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 200"));
   CHECK(answer_to(options.listen, "HEAD /healthz?a HTTP/1.1\r\n\r\n").ends_with("\r\n\r\n"));
   CHECK(answer_to(options.listen, "GET /readyz HTTP/1.1\r\n\r\n").starts_with("HTTP/1.1 503"));

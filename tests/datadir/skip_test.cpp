@@ -31,6 +31,7 @@ class Scene {
     Options options = test_options(directory);
     options.skip_entries = std::move(skip_entries);
     options.accept_changed_replay = accept;
+    options.checkpoint_interval = std::chrono::hours(1);
     options.log_sink = [this](LogLevel, std::string_view line) {
       const std::lock_guard lock(mutex_);
       lines_ += std::string(line) + "\n";
@@ -52,10 +53,7 @@ class Scene {
   Path fresh() { return directory_ / std::to_string(++directories_); }
   Path killed(const Path& directory) {
     Path copy = fresh();
-    // The member may write a block meanwhile, and this file must not name one that the copy lacks.
-    const std::string synced = files::read_file(files::posix_file_system(), directory / "log/synced").value();
     copy_killed(directory, copy);
-    std::ofstream(copy / "log/synced", std::ios::binary) << synced;
     return copy;
   }
   /// Returns a directory whose member has died in fatal("a"). The log continues with fatal("b"), with a repetition of
@@ -282,11 +280,14 @@ TEST_CASE("the id of another cluster's entry makes no command fail, before or af
 
 TEST_CASE("a member that has applied an entry refuses to skip it, whether it was killed or closed") {
   Scene scene;
-  const Path closed = scene.crash();
-  const state::EntryId entry = fatal_entry(closed);
+  // A new directory, because a start that replays entries soon takes a checkpoint, which could include this entry.
+  const Path closed = scene.fresh();
   DB db = scene.open(closed).value();
+  REQUIRE(db.command("fatal", {"a"}).get());
+  const Index index = db.read()->index();
   REQUIRE(db.command("put", {"k", "v"}).get());
   const Path killed = scene.killed(closed);
+  const state::EntryId entry = repair::StoppedMember::open(killed).value().command_at(index).value().entry;
   REQUIRE(db.close());
   for (const Path& directory : {killed, closed}) {
     CHECK_FALSE(repair::StoppedMember::open(directory).value().check(entry));
@@ -296,7 +297,9 @@ TEST_CASE("a member that has applied an entry refuses to skip it, whether it was
 
   SUBCASE("a line that was added by hand makes the replay differ") {
     std::ofstream(killed / "skipped") << state::to_text(entry);
-    CHECK(scene.open(killed).error() == Errc::diverged);
+    const auto opened = scene.open(killed);
+    REQUIRE_FALSE(opened);
+    CHECK(opened.error() == Errc::diverged);
   }
   SUBCASE("accept_changed_replay gives up the result, unless a checkpoint has it") {
     CHECK(interruption_of(scene.crash_again(scene.killed(killed))).value().was_applied);

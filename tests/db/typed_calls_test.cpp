@@ -5,6 +5,7 @@
 #include <sstream>
 
 #include "flotilla/asio.hpp"
+#include "flotilla/model/query.hpp"
 #include "flotilla/testing.hpp"
 #include "flotilla/typed.hpp"
 #include "support/db_fixture.hpp"
@@ -49,6 +50,15 @@ TEST_CASE("a typed command gives its result to a caller that waits, to a complet
   CHECK(completed<int>([&](auto done) { db.command(add_points("ann", 2), std::move(done)); }).value() == 3);
   CHECK(db.async_call(add_points, "ann", 4, boost::asio::use_future).get().value() == 7);
   CHECK(db.get(points, "ann", Consistency::linearizable).value() == 7);
+}
+
+TEST_CASE("a query gives its result to a token of Asio") {
+  static constexpr model::Query<int(std::string)> points_of{"points_of"};
+  test::TempDir directory;
+  const auto read = [](model::Reader txn, const std::string& name) { return points(txn).at(name); };
+  DB db = DB::open(test::test_options(directory / "db"), point_commands().add(points_of, read)).value();
+  REQUIRE(db.call(add_points, "ann", 3));
+  CHECK(db.async_query(points_of("ann"), boost::asio::use_future).get().value() == 3);
 }
 
 TEST_CASE("commands, barriers and streams accept completions that cannot be copied") {

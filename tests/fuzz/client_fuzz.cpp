@@ -84,6 +84,7 @@ bool takes_long(Ask ask, Decoder in) {
   client::decode_head(in);
   if (ask == Ask::change) return services::decode_change(in.bytes()).has_value();
   if (ask == Ask::content) return in.u64() > 3;
+  if (ask == Ask::query || ask == Ask::live_query) return client::decode_query(in).options.at_least.value > 3;
   return ask == Ask::compact || ask == Ask::checkpoint || ask == Ask::backup;
 }
 
@@ -110,6 +111,7 @@ void read_answer(Decoder in) {
     case Ask::hello: record<client::Greeting>(in.rest()); break;
     case Ask::tables: record<std::vector<std::string>>(in.rest()); break;
     case Ask::content: record<Content>(in.rest()); break;
+    case Ask::functions: record<model::Functions>(in.rest()); break;
     case Ask::metrics:
       if (const auto metrics = client::decode_record<Metrics>(in.rest())) to_json(*metrics);
       break;

@@ -95,7 +95,8 @@ inline std::string get(DB& db, std::string_view key) {
 class Cluster {
  public:
   using Adjust = std::function<void(Options&)>;
-  explicit Cluster(std::size_t count, const Adjust& adjust = {}) : options_(count) {
+  explicit Cluster(std::size_t count, const Adjust& adjust = {}, Commands commands = test_commands())
+      : commands_(std::move(commands)), options_(count) {
     for (std::size_t i = 0; i < count; ++i) {
       options_[i] = test_options(dir_ / std::to_string(i));
       if (adjust) adjust(options_[i]);
@@ -138,10 +139,16 @@ class Cluster {
   DB& operator[](std::size_t i) { return *members_[i]; }
   std::size_t size() const { return members_.size(); }
   void stop(std::size_t i) { members_[i].reset(); }
-  void start(std::size_t i) {
-    auto db = DB::open(options_[i], test_commands());
+  void start(std::size_t i) { start(i, commands_); }
+  void start(std::size_t i, const Commands& commands) {
+    auto db = DB::open(options_[i], commands);
     if (!db) FAIL(db.error().message());
     members_[i].emplace(std::move(*db));
+  }
+  std::vector<Address> addresses() const {
+    std::vector<Address> all;
+    for (const Options& options : options_) all.push_back(options.listen);
+    return all;
   }
   bool running(std::size_t i) const { return members_[i].has_value(); }
   /// Waits until a running member leads, and returns its position.
@@ -167,6 +174,7 @@ class Cluster {
   }
 
  private:
+  const Commands commands_;
   TempDir dir_;
   std::vector<Options> options_;
   std::vector<std::optional<DB>> members_;

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "flotilla/command.hpp"
 #include "state/support.hpp"
 
 using namespace flotilla::state;
@@ -53,6 +54,27 @@ TEST_CASE("an encoded request has its name, and the bytes of its command and arg
   CHECK_FALSE(decode_command(bytes + "x"));
   const std::string without_name = encoded({7, 9}, 4, "put", args) + std::string(4 + 8, '\0');
   CHECK_FALSE(decode_command(without_name));
+}
+
+TEST_CASE("a caller travels in a command that no program can register") {
+  const std::vector<std::string_view> args{"k"};
+  const CallerName caller{"al", 7, true};
+  const std::string bytes(encode_command({1, 2}, 1, "put", args, {}, caller).view());
+  CHECK(state_test::to_hex(bytes).substr(2 * 24) == "0e000000" + state_test::to_hex("named tokens@2") +
+                                                        "03000000"
+                                                        "0b000000"
+                                                        "01"
+                                                        "0700000000000000"
+                                                        "616c"
+                                                        "03000000707574"
+                                                        "010000006b");
+  const CommandPayload command = decode_command(bytes).value();
+  CHECK((command.name == "put" && command.args == args && command_name(bytes) == "put" && has_caller(bytes)));
+  CHECK((command.caller.name == "al" && command.caller.id == 7 && command.caller.is_confined));
+  for (std::size_t size = 0; size < bytes.size(); ++size) CHECK_FALSE(decode_command(bytes.substr(0, size)));
+  CHECK_FALSE(decode_command(encode_command({1, 2}, 1, envelope_name, args).view()));
+  const auto nothing = [](flotilla::WriteTxn&, const flotilla::Args&) { return flotilla::Result<flotilla::Bytes>(); };
+  CHECK_FALSE(flotilla::Commands().add(std::string(envelope_name), nothing).check());
 }
 
 TEST_CASE("payloads have the documented bytes") {

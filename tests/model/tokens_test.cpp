@@ -1,0 +1,385 @@
+// Named tokens with real members and clients.
+#include <atomic>
+#include <fstream>
+#include <functional>
+#include <future>
+#include <map>
+#include <set>
+
+#include "client/frame_stream.hpp"
+#include "client/protocol.hpp"
+#include "flotilla/model/functions.hpp"
+#include "flotilla/model/recorded.hpp"
+#include "model/remote.hpp"
+#include "model/shop.hpp"
+#include "net/authority.hpp"
+#include "net/links/mux.hpp"
+#include "services/change.hpp"
+#include "state/values/payload.hpp"
+#include "state/values/rights.hpp"
+#include "support/copy_killed.hpp"
+
+namespace flotilla::model_test::remote::tokens {
+namespace {
+
+using client::Ask;
+
+Commands with_tokens() {
+  return program().add(model::tokens);
+}
+
+Client client_with(const std::vector<Address>& addresses, const std::string& token) {
+  return Client::open({.addresses = addresses,
+                       .timeout = patience,
+                       .log_sink = [](LogLevel, std::string_view) {},
+                       .token = token})
+      .value();
+}
+
+Client client_of(test::Cluster& cluster, const std::string& name, const model::Rights& rights) {
+  return client_with(cluster.addresses(), model::create_token(cluster[0], name, rights).value());
+}
+
+model::Caller caller_of(DB& db, const std::string& token) {
+  std::promise<Result<model::Caller>> found;
+  model::sign_in(db, token, [&](Result<model::Caller> caller) { found.set_value(std::move(caller)); });
+  return found.get_future().get().value();
+}
+
+template <class T>
+bool lacks(const Result<T>& result, std::string_view words) {
+  return fails_with(result, Errc::invalid_argument, words) && model::is_denied(result.error()) &&
+         !model::is_unknown_token(result.error());
+}
+
+/// A connection that sends what a test wants, even if a Client would not.
+class Wire {
+ public:
+  Wire(StreamMux& mux, const Address& address, Tag tag) : stream_(mux.dial(address, tag).value()) {}
+
+  /// Returns the first answer; `closed` if the member ends the connection instead.
+  Result<Bytes> ask(Ask ask, std::string_view body) {
+    const std::string request = client::encode(client::RequestHead{1}) + std::string(body);
+    for (const SharedBytes& part : net::to_wire(net::to_frame(static_cast<std::uint8_t>(ask), request)))
+      static_cast<void>(stream_.write(part.view()));
+    while (true) {
+      const auto bytes = stream_.read(1, patience);
+      if (!bytes || bytes->empty()) return fail(Error(Errc::closed));
+      std::string_view rest = *bytes;
+      const auto frame = reader_.next(rest);
+      if (!frame) continue;
+      Decoder in(frame->body.view());
+      return client::decode_result(in);
+    }
+  }
+
+ private:
+  Stream stream_;
+  net::FrameReader reader_{1U << 20};
+};
+
+struct Request {
+  Ask ask;
+  std::string body;
+  std::set<std::string> allowed;  ///< the names of the tokens that may send it
+};
+
+std::vector<Request> all_requests(const Address& address) {
+  const auto body = [](const auto&... texts) {
+    std::string bytes;
+    (Encoder(bytes).bytes(texts), ...);
+    return bytes;
+  };
+  const auto command = [&](const std::string& name, const std::vector<std::string>& args) {
+    std::string bytes;
+    Encoder(bytes).bytes("").u64(0).bytes(name).u32(static_cast<std::uint32_t>(args.size()));
+    for (const std::string& arg : args) bytes += body(arg);
+    return bytes;
+  };
+  const std::string local(1, '\0');
+  const std::set<std::string> all{"nobody", "caller", "asker", "reader", "writer", "admin", "wild"};
+  const std::set<std::string> readers{"reader", "writer", "wild"};
+  const std::set<std::string> admin{"admin"};
+  return {
+      {Ask::hello, "", all},
+      {Ask::command, command("sign", sign("k").args), {"caller", "wild"}},
+      {Ask::command, command("put", {"t", "k", "v"}), {"writer", "wild"}},
+      {Ask::command, command("put", {"u", "k", "v"}), {"wild"}},
+      {Ask::command, command("put", {"flotilla:tokens", "k", "v"}), {}},
+      {Ask::command, command("__tokens", state::revocation_args("missing")), admin},
+      {Ask::command, command("__schema", {"x"}), admin},
+      {Ask::get, local + body("t", "k"), readers},
+      {Ask::get, local + body("u", "k"), {"wild"}},
+      {Ask::get, local + body("flotilla:tokens", "admin"), admin},
+      {Ask::read, client::encode("t", Rows()), readers},
+      {Ask::read, client::encode("users.by_email", Rows()), {"reader", "wild"}},
+      {Ask::tables, "", all},
+      {Ask::schema, local + body(""), all},
+      {Ask::schema, local + body("users"), {"reader", "wild"}},
+      {Ask::functions, "", all},
+      {Ask::query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
+      {Ask::query, client::encode("__tokens", {""}, {}), admin},
+      {Ask::live_query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
+      {Ask::subscribe, client::encode(Subscribe{.table = "t"}), readers},
+      {Ask::subscribe, client::encode(Subscribe{.table = "t", .topic = "u"}), {"wild"}},
+      {Ask::subscribe, client::encode(Subscribe{}), {}},
+      {Ask::status, "", admin},
+      {Ask::metrics, "", admin},
+      {Ask::change, body(services::encode(services::Change::remove(NodeId{7}))), admin},
+      {Ask::compact, "", admin},
+      {Ask::checkpoint, "", admin},
+      {Ask::backup, "", admin},
+      {Ask::content, std::string(8, '\0'), admin},
+      {Ask::relay, body(address), {}},
+  };
+}
+
+TEST_CASE("each request of a client is refused for each token that lacks its right") {
+  test::Cluster cluster(1, patient, with_tokens().add(shop::program_1()));
+  DB& db = cluster[0];
+  REQUIRE_OK(db.migrate());
+  const Address address = cluster.options(0).listen;
+  std::map<std::string, std::string> tokens;
+  for (const auto& [name, rights] : std::map<std::string, model::Rights>{{"nobody", {}},
+                                                                         {"caller", {.commands = {"sign", "put"}}},
+                                                                         {"asker", {.queries = {"who_*"}}},
+                                                                         {"reader", {.read = {"t", "users"}}},
+                                                                         {"writer", {.write = {"t"}}},
+                                                                         {"admin", {.administer = true}},
+                                                                         {"wild", {{"*"}, {"*"}, {"*"}, {"*"}}}}) {
+    tokens[name] = model::create_token(db, name, rights).value();
+  }
+  StreamMux mux = StreamMux::open({}).value();
+  const auto signed_in = [&](const std::string& token) {
+    Wire wire(mux, address, net::token_clients_tag);
+    REQUIRE_OK(wire.ask(Ask::hello, token));
+    return wire;
+  };
+  std::set<Ask> tested;
+  for (const Request& request : all_requests(address)) {
+    INFO(static_cast<int>(request.ask), " ", request.body);
+    tested.insert(request.ask);
+    const auto is_refused = [](const Result<Bytes>& answer) {
+      REQUIRE((answer || answer.error() != Errc::closed));
+      return !answer &&
+             (model::is_denied(answer.error()) || answer.error().message().find("not relay") != std::string::npos);
+    };
+    for (const auto& token : tokens) {
+      INFO(token.first);
+      CHECK(is_refused(signed_in(token.second).ask(request.ask, request.body)) !=
+            request.allowed.contains(token.first));
+    }
+    CHECK_FALSE(is_refused(Wire(mux, address, net::clients_tag).ask(request.ask, request.body)));
+
+    CHECK_FALSE(Wire(mux, address, net::token_clients_tag).ask(request.ask, request.body));
+    Wire guessing(mux, address, net::token_clients_tag);
+    CHECK(model::is_unknown_token(guessing.ask(Ask::hello, "flt_wild_" + std::string(64, '0')).error()));
+    CHECK(fails_with(guessing.ask(request.ask, request.body), Errc::closed));
+
+    const model::Rights everything{{"*"}, {"*"}, {"*"}, {"*"}, true};
+    Wire revoked = signed_in(model::create_token(db, "old", everything).value());
+    REQUIRE_OK(model::revoke_token(db, "old"));
+    REQUIRE_OK(model::create_token(db, "old", everything));
+    CHECK(fails_with(revoked.ask(request.ask, request.body), Errc::invalid_argument, "unknown or revoked"));
+    REQUIRE_OK(model::revoke_token(db, "old"));
+  }
+  Wire wire(mux, address, net::clients_tag);
+  for (unsigned type = 0; type < 256; ++type) {
+    INFO("the list above lacks the request ", type);
+    if (!tested.contains(static_cast<Ask>(type)))
+      CHECK(fails_with(wire.ask(static_cast<Ask>(type), ""), Errc::version_unsupported));
+  }
+
+  Client reader = client_with({address}, tokens["reader"]);
+  CHECK(reader.tables().value() == std::vector<std::string>{"t", "users", "users.by_email"});
+  Client caller = client_with({address}, tokens["caller"]);
+  CHECK(detail::SchemaRows::of(caller, {}, Consistency::local).value().empty());
+  const model::Functions functions = model::functions_of(caller).value();
+  CHECK((functions.commands.size() == 1 && functions.commands[0].name == "sign" && functions.queries.empty()));
+  CHECK(lacks(caller.query(who_asks), R"(caller may not run the query "who_asks". That needs the right `query`)"));
+}
+
+TEST_CASE("all members and replays see the same caller, and a client cannot choose it") {
+  test::Cluster cluster(3, patient, with_tokens());
+  const std::string token = model::create_token(cluster[1], "alice", {.commands = {"*"}, .queries = {"*"}}).value();
+  for (std::size_t member = 0; member < 3; ++member) {
+    Client alice = client_with({cluster.options(member).listen}, token);
+    CHECK(alice.call(sign, std::to_string(member)).value() == "alice");
+    CHECK(alice.query(who_asks).value() == "alice");
+  }
+  CHECK(cluster[0].call_until_known(sign("own")).value().empty());
+  CHECK(cluster[0].query(who_asks).value().empty());
+  const model::Caller alice = caller_of(cluster[0], token);
+  Client full = client_with(cluster.addresses(), "");
+  CHECK(fails_with(full.call(sign("x"), {.caller = alice}), Errc::invalid_argument, "another caller"));
+  CHECK(fails_with(full.query(who_asks(), {.caller = alice}), Errc::invalid_argument, "another caller"));
+  CHECK(fails_with(
+      full.command(state::envelope_name, {std::string(9, '\0') + "bob", "sign", encode_value(std::string("x"))}).get(),
+      Errc::unknown_command));
+  for (std::size_t member = 0; member < 3; ++member) {
+    for (const char* key : {"0", "1", "2"})
+      CHECK(cluster[member].get("signed", key, Consistency::linearizable).value() == "by alice");
+  }
+
+  test::Cluster alone(1, patient, with_tokens());
+  REQUIRE_OK(client_of(alone, "bob", {.commands = {"sign"}}).call(sign, "k"));
+  REQUIRE_OK(model::revoke_token(alone[0], "bob"));
+  test::copy_killed(alone.options(0).data_dir, alone.path() / "killed");
+  alone.stop(0);
+  alone.options(0).data_dir = alone.path() / "killed";
+  alone.start(0);
+  CHECK(alone[0].get("signed", "k", Consistency::linearizable).value() == "by bob");
+
+  testing::Scratch scratch(with_tokens());
+  scratch.set_caller("carol");
+  CHECK(scratch.call(sign, "k").value() == "carol");
+}
+
+TEST_CASE("tokens are listed without their secrets, and wrong ones are not made") {
+  test::Cluster cluster(1, patient, with_tokens());
+  DB& db = cluster[0];
+  Client admin = client_of(cluster, "admin", {.administer = true});
+  const model::Rights rights{.commands = {"a*"}, .read = {"t"}};
+  const std::string token = model::create_token(admin, "b_o@b", rights).value();
+  const auto listed = model::list_tokens(admin).value();
+  CHECK((listed.size() == 2 && listed.at(1).name == "b_o@b" && listed.at(1).rights == rights));
+  CHECK(db.get("flotilla:tokens", "b_o@b").value()->find(token.substr(token.size() - 16)) == std::string::npos);
+  CHECK(caller_of(db, token).name() == "b_o@b");
+  CHECK(fails_with(model::create_token(db, "admin", {}), Errc::invalid_argument, "already"));
+  CHECK(fails_with(model::create_token(db, "a/b", {}), Errc::invalid_argument, "letters"));
+  CHECK(fails_with(model::create_token(db, "c", {.read = {"*x"}}), Errc::invalid_argument, "only at its end"));
+  CHECK(fails_with(model::revoke_token(db, "c"), Errc::not_found));
+  CHECK(fails_with(Client::open({.addresses = {"127.0.0.1:1"}, .token = "word"}), Errc::invalid_argument,
+                   "not one that"));
+  CHECK(with_tokens().size() == program().size());
+  CHECK(db.commands().size() == program().size());
+}
+
+TEST_CASE("standard commands change only the token's tables, and no command changes the tokens") {
+  Commands commands = with_tokens();
+  commands.add("anywhere", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    return txn.table(args[0]).put("k", "v"), Bytes();
+  });
+  commands.add("remove", 2, [](WriteTxn&, const Args&) -> Result<Bytes> { return "mine"; });
+  test::Cluster cluster(1, patient, commands);
+  put(cluster[0], "seen", "k", "v");
+  put(cluster[0], "hidden", "k", "secret");
+  Client client = client_of(cluster, "bob", {.commands = {"anywhere"}, .read = {"seen"}, .write = {"own*"}});
+  const auto batch = [&](std::vector<std::string> steps) { return client.command("batch", steps).get(); };
+  REQUIRE_OK(batch({"equals", "seen", "k", "v", "put", "own1", "k", "v"}));
+  CHECK(lacks(batch({"put", "own2", "k", "v", "put", "seen", "k", "w"}), R"(bob may not write to "seen")"));
+  CHECK(lacks(batch({"equals", "hidden", "k", "secret", "put", "own2", "k", "v"}), "hidden"));
+  CHECK(lacks(client.command("cas", {"hidden", "k", "guess", "new"}).get(), "hidden"));
+  CHECK(lacks(client.command("compare_and_remove", {"seen", "k", "v"}).get(), "seen"));
+  CHECK_FALSE(cluster[0].get("own2", "k").value());
+  CHECK(lacks(client.command("remove", {"own1", "k"}).get(), "call the command"));
+  REQUIRE_OK(client.command("anywhere", {"hidden"}).get());
+  CHECK(lacks(client.command("anywhere", {"flotilla:tokens"}).get(), "flotilla:tokens"));
+
+  Client reader = client_of(cluster, "reader", {.read = {"*"}});
+  const Index before = cluster[0].read()->index();
+  CHECK(lacks(reader.command("put", {"own1", "k", "v"}).get(), R"(write to "own1")"));
+  CHECK(lacks(reader.call(sign, "k"), "sign"));
+  CHECK(cluster[0].read()->index() == before);  // such a token cannot fill the log
+}
+
+TEST_CASE("each token has request ids of its own") {
+  test::Cluster cluster(1, patient, with_tokens());
+  Client alice = client_of(cluster, "alice", {.commands = {"sign"}});
+  Client bob = client_of(cluster, "bob", {.commands = {"sign"}});
+  for (const std::string& id : {std::string("order"), std::string(255, 'x')}) {
+    CHECK(alice.call(sign("k"), {.request_id = id}).value() == "alice");
+    CHECK(bob.call(sign("k"), {.request_id = id}).value() == "bob");
+    CHECK(alice.call(sign("k"), {.request_id = id}).value() == "alice");
+    CHECK(cluster[0].get("signed", "k").value() == "by bob");
+  }
+  CHECK(fails_with(bob.call(sign("k"), {.request_id = std::string(256, 'x')}), Errc::invalid_argument, "256 bytes"));
+}
+
+TEST_CASE("a command that follows the revocation in the log does not run") {
+  std::promise<void> sent;
+  const Commands commands = with_tokens().add(
+      "hold", [go = sent.get_future().share()](WriteTxn&, const Args&) -> Result<Bytes> { return go.wait(), Bytes(); });
+  test::Cluster cluster(1, patient, commands);
+  DB& db = cluster[0];
+  const model::Caller alice = caller_of(db, model::create_token(db, "alice", {.commands = {"sign"}}).value());
+  auto held = db.command("hold", {});
+  auto revoked = db.command("__tokens", state::revocation_args("alice"));
+  auto late = db.command(sign("k"), {.caller = alice});
+  sent.set_value();
+  CHECK(fails_with(late.get(), Errc::invalid_argument, "revoked"));
+  CHECK_FALSE(db.get("signed", "k").value());
+}
+
+TEST_CASE("a revocation ends the token's subscriptions and live queries, also on other members") {
+  test::Cluster cluster(3, patient, with_tokens());
+  put(cluster[0], "t", "k", "before");
+  Client client = client_of(cluster, "alice", {.queries = {"value_of"}, .read = {"t", "idle"}});
+  std::atomic<int> before = 0;
+  std::atomic<int> after = 0;
+  const auto count = [&](const ClientNews& news) {
+    for (const Event& event : news.events) ++(event.value == "before" ? before : after);
+  };
+  const ClientSubscription watch = client.subscribe({.table = "t"}, count).value();
+  const ClientSubscription idle = client.subscribe({.table = "idle"}, count).value();
+  const ClientSubscription other = client.subscribe({.table = "u"}, count).value();
+  Heard<std::optional<std::string>> heard;
+  const model::LiveQuery live = client.live_query(value_of("t", "k"), heard.handler()).value();
+  heard.until("before");
+  const auto is_denied = [](const ClientSubscription& one) {
+    const Result<void> state = one.connected();
+    return !state && model::is_denied(state.error());
+  };
+  test::eventually([&] { return before > 0 && idle.connected() && is_denied(other); });
+  auto revoked = cluster[1].command("__tokens", state::revocation_args("alice"));
+  REQUIRE_OK(revoked.get());
+  put(cluster[1], "t", "k", "after");
+  CHECK(model::is_unknown_token(heard.until_error()));
+  test::eventually([&] { return is_denied(watch) && is_denied(idle) && !live.connected(); });
+  CHECK(after == 0);
+  CHECK(fails_with(client.get("t", "k"), Errc::invalid_argument, "unknown or revoked"));
+}
+
+TEST_CASE("a token replaces the secret, with TLS if the client has the authority") {
+  const test::TempDir directory;
+  const test::Authority authority(directory.path(), "authority");
+  const net::CredentialFiles files = authority.sign("member", true);
+  const auto secured = [&](Options& options) {
+    patient(options);
+    options.certificate_file = files.certificate;
+    options.key_file = files.key;
+    options.authority_file = files.authority;
+  };
+  test::Cluster cluster(1, secured, with_tokens());
+  ClientOptions options{.addresses = cluster.addresses(), .timeout = patience};
+  CHECK_FALSE(Client::open(options).value().query(who_asks(), {.timeout = 200ms}));
+  options.token = model::create_token(cluster[0], "alice", {.queries = {"*"}}).value();
+  CHECK(Client::open(options).value().query(who_asks).value() == "alice");
+  options.authority_file = files.authority;
+  CHECK(Client::open(options).value().query(who_asks).value() == "alice");
+  options.authority_file = test::Authority(directory.path(), "other").sign("member", true).authority;
+  CHECK_FALSE(Client::open(options).value().query(who_asks(), {.timeout = 200ms}));
+}
+
+TEST_CASE("tokens are refused while a voter's program lacks them") {
+  test::Cluster cluster(3, patient, with_tokens());
+  const model::Caller alice =
+      caller_of(cluster[0], model::create_token(cluster[0], "alice", {.commands = {"sign"}}).value());
+  REQUIRE_OK(cluster[2].barrier().get());
+  cluster.stop(2);
+  cluster.start(2, program());
+  put(cluster[2], "t", "k", "v");  // so its commands are recorded
+  REQUIRE_OK(cluster[0].transfer_leadership(cluster.id(0), {.timeout = patience}).get());
+  CHECK(fails_with(model::create_token(cluster[0], "bob", {}), Errc::unknown_command, "every voter has model::tokens"));
+  CHECK(fails_with(cluster[0].call(sign("k"), {.caller = alice}), Errc::unknown_command,
+                   "every voter has model::tokens"));
+  Client client = client_with({cluster.options(2).listen}, "flt_alice_" + std::string(64, '0'));
+  CHECK(fails_with(client.query(who_asks(), {.timeout = 200ms}), Errc::no_leader, "Only members with model::tokens"));
+  cluster.stop(2);
+  cluster.start(2);
+  put(cluster[2], "t", "k", "v");
+  CHECK(cluster[0].call_until_known(sign("k"), {.caller = alice}).value() == "alice");
+}
+
+}  // namespace
+}  // namespace flotilla::model_test::remote::tokens
