@@ -16,6 +16,26 @@ CallOptions call_options(std::int64_t timeout_ms, const char* request_id = nullp
   return call;
 }
 
+Consistency consistency_of(int consistency) {
+  if (consistency != FLOTILLA_LOCAL && consistency != FLOTILLA_LINEARIZABLE) {
+    throw std::invalid_argument("a read is either FLOTILLA_LOCAL or FLOTILLA_LINEARIZABLE");
+  }
+  return consistency == FLOTILLA_LOCAL ? Consistency::local : Consistency::linearizable;
+}
+
+detail::QueryOptions query_options(int consistency, std::int64_t timeout_ms) {
+  return {.consistency = consistency_of(consistency), .timeout = call_options(timeout_ms).timeout};
+}
+
+std::vector<Bytes> copies_of(const flotilla_bytes* args, std::size_t count) {
+  const std::vector<std::string_view> views = views_of(args, count);
+  return {views.begin(), views.end()};
+}
+
+void pass_error(flotilla_done_fn done, void* context, const Error& error) {
+  done(context, static_cast<int>(error.errc()), bytes_of(error.message()));
+}
+
 /// Puts the value of a result into a new handle.
 template <class Handle, class T>
 int give_handle(Result<T>&& result, Handle** handle) {
@@ -89,7 +109,7 @@ int flotilla_command_async(flotilla_db* db, const char* name, const flotilla_byt
     require(db, name, done);
     const auto complete = [done, context](const Result<Bytes>& result) {
       if (result) return done(context, FLOTILLA_OK, bytes_of(*result));
-      done(context, static_cast<int>(result.error().errc()), bytes_of(result.error().message()));
+      pass_error(done, context, result.error());
     };
     db->db.command(name, views_of(args, count), complete, call_options(timeout_ms, request_id));
   });
@@ -98,11 +118,31 @@ int flotilla_command_async(flotilla_db* db, const char* name, const flotilla_byt
 int flotilla_read(flotilla_db* db, int consistency, int64_t timeout_ms, flotilla_txn** txn) {
   return guarded([&] {
     require(db, txn);
-    if (consistency != FLOTILLA_LOCAL && consistency != FLOTILLA_LINEARIZABLE) {
-      throw std::invalid_argument("a read is either FLOTILLA_LOCAL or FLOTILLA_LINEARIZABLE");
-    }
-    const Consistency wanted = consistency == FLOTILLA_LOCAL ? Consistency::local : Consistency::linearizable;
+    const Consistency wanted = consistency_of(consistency);
     return give_handle(db->db.read(wanted, call_options(timeout_ms)), txn);
+  });
+}
+
+int flotilla_query(flotilla_db* db, const char* name, const flotilla_bytes* args, size_t count, int consistency,
+                   int64_t timeout_ms, flotilla_buffer* result) {
+  return guarded([&]() -> int {
+    require(db, name);
+    const auto answer = db->db.query(name, copies_of(args, count), query_options(consistency, timeout_ms));
+    if (!answer) return report(answer.error());
+    give(answer->value, result);
+    return FLOTILLA_OK;
+  });
+}
+
+int flotilla_query_async(flotilla_db* db, const char* name, const flotilla_bytes* args, size_t count, int consistency,
+                         int64_t timeout_ms, flotilla_done_fn done, void* context) {
+  return guarded([&] {
+    require(db, name, done);
+    const auto complete = [done, context](const Result<detail::AnswerOf<Bytes>>& answer) {
+      if (answer) return done(context, FLOTILLA_OK, bytes_of(answer->value));
+      pass_error(done, context, answer.error());
+    };
+    db->db.query(name, copies_of(args, count), complete, query_options(consistency, timeout_ms));
   });
 }
 

@@ -45,6 +45,7 @@ struct flotilla_txn {
   const std::optional<flotilla::ReadTxn> owned;
   const flotilla::ReadTxn* const read = nullptr;
   flotilla::WriteTxn* const write = nullptr;
+  bool is_query = false;
   flotilla::Bytes result;
   bool has_result = false;
   std::map<std::pair<std::string, int>, flotilla_table> tables;  ///< by name and kind

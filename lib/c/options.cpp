@@ -1,8 +1,9 @@
-// The options of flotilla.h, and commands that are written in C.
+// The options of flotilla.h, and commands and queries that are written in C.
 #include <algorithm>
 
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/standard.hpp"
 
 using namespace flotilla;
@@ -10,11 +11,10 @@ using namespace flotilla::c;
 
 namespace {
 
-Result<Bytes> run_command(flotilla_command_fn run, void* context, std::uint32_t flags, WriteTxn& write,
-                          const Args& args) {
+Result<Bytes> run_function(flotilla_command_fn run, void* context, std::uint32_t flags, flotilla_txn& txn,
+                           const Args& args) {
   std::vector<flotilla_bytes> views(args.size());
   std::transform(args.begin(), args.end(), views.begin(), bytes_of);
-  flotilla_txn txn(&write);
   const unsigned long shortages_before = memory_shortages();
   // The message of an earlier command must not become part of this result, because a restarted member would not have it.
   flotilla_fail(FLOTILLA_OK, "");
@@ -65,8 +65,9 @@ int flotilla_options_add_command(flotilla_options* options, const char* name, ui
     require(options, name, run);
     if (flags > (FLOTILLA_REMOVING | FLOTILLA_EXPLICIT_OUTCOME))
       throw std::invalid_argument("this version of the library does not know these flags");
-    const CommandFn command = [run, context, flags](WriteTxn& txn, const Args& args) {
-      return run_command(run, context, flags, txn, args);
+    const CommandFn command = [run, context, flags](WriteTxn& write, const Args& args) {
+      flotilla_txn txn(&write);
+      return run_function(run, context, flags, txn, args);
     };
     if ((flags & FLOTILLA_REMOVING) != 0) {
       options->commands.add_removing(name, version, command);
@@ -80,5 +81,26 @@ int flotilla_options_add_standard_commands(flotilla_options* options) {
   return guarded([&] {
     require(options);
     options->commands.add(standard_commands());
+  });
+}
+
+int flotilla_options_add_query(flotilla_options* options, const char* name, uint32_t flags, flotilla_query_fn run,
+                               void* context) {
+  return guarded([&] {
+    require(options, name, run);
+    if (flags != 0 && flags != FLOTILLA_EXPLICIT_OUTCOME)
+      throw std::invalid_argument("the only flag of a query is FLOTILLA_EXPLICIT_OUTCOME");
+    options->commands.add_query(name, [run, context, flags](const ReadTxn& read, const Args& args) {
+      flotilla_txn txn(&read);
+      txn.is_query = true;
+      return run_function(run, context, flags, txn, args);
+    });
+  });
+}
+
+int flotilla_options_add_tokens(flotilla_options* options) {
+  return guarded([&] {
+    require(options);
+    options->commands.add(model::tokens);
   });
 }

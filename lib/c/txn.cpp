@@ -66,6 +66,13 @@ int flotilla_txn_index(flotilla_txn* txn, uint64_t* index) {
   });
 }
 
+int flotilla_txn_caller(flotilla_txn* txn, flotilla_bytes* name) {
+  return guarded([&] {
+    require(txn, name);
+    *name = bytes_of(txn->read != nullptr ? txn->read->caller() : txn->write->caller());
+  });
+}
+
 void flotilla_txn_free(flotilla_txn* txn) {
   if (txn != nullptr && txn->owned) delete txn;
 }
@@ -132,7 +139,8 @@ int flotilla_table_clear(flotilla_table* table) {
 
 int flotilla_txn_set_result(flotilla_txn* txn, flotilla_bytes result) {
   return guarded([&] {
-    of_command(txn);
+    require(txn);
+    if (!txn->is_query) of_command(txn);
     txn->result = view_of(result);
     txn->has_result = true;
   });

@@ -109,6 +109,9 @@ enum { FLOTILLA_PLAIN = 0, FLOTILLA_SORTED_DUPLICATES = 1 };
 int flotilla_txn_table(flotilla_txn* txn, const char* name, int kind, flotilla_table** table);
 /// Gives the newest log entry that the transaction sees. For a command, that is its own entry.
 int flotilla_txn_index(flotilla_txn* txn, uint64_t* index);
+/// Gives the name of the token with which a command or a query was called. It is the same on all members. It is empty for a
+/// timer, for a caller with all rights, such as the application itself, and in other read transactions.
+int flotilla_txn_caller(flotilla_txn* txn, flotilla_bytes* name);
 /// Ends a transaction of flotilla_read(). It has no effect on a transaction that a callback received.
 void flotilla_txn_free(flotilla_txn* txn);
 
@@ -139,7 +142,7 @@ int flotilla_table_put(flotilla_table* table, flotilla_bytes key, flotilla_bytes
 int flotilla_table_remove(flotilla_table* table, flotilla_bytes key, const flotilla_bytes* value);
 /// Removes all pairs.
 int flotilla_table_clear(flotilla_table* table);
-/// Sets the result that the caller gets if the command succeeds. The default is empty.
+/// Sets the result that the caller gets if the command succeeds. The default is empty. A query may call this too.
 int flotilla_txn_set_result(flotilla_txn* txn, flotilla_bytes result);
 /// Gives the time at which the leader accepted the command, in microseconds since 1970. It is the same on all members.
 int flotilla_txn_time(flotilla_txn* txn, int64_t* time_us);
@@ -195,6 +198,18 @@ int flotilla_options_add_command(flotilla_options* options, const char* name, ui
 /// Registers "put", "remove", "compare_and_swap" and the other commands of standard.hpp.
 int flotilla_options_add_standard_commands(flotilla_options* options);
 
+/// A query: a function that only reads, and runs on one member, outside the log. It need not be deterministic. Several
+/// threads may run it at the same time. It ends as a command does, but it neither runs again nor stops the member. After
+/// its timeout, its reads fail.
+typedef int (*flotilla_query_fn)(void* context, flotilla_txn* txn, const flotilla_bytes* args, size_t count);
+
+/// Registers a query. `flags` is 0 or FLOTILLA_EXPLICIT_OUTCOME. `context` must be valid until the database is closed, and
+/// all calls of flotilla_query() have returned. flotilla_open() fails if two queries have the same name.
+int flotilla_options_add_query(flotilla_options* options, const char* name, uint32_t flags, flotilla_query_fn run,
+                               void* context);
+/// Lets clients sign in with named tokens (model/tokens.hpp), which `flotilla token` creates. All members must call it.
+int flotilla_options_add_tokens(flotilla_options* options);
+
 // --- The database
 
 /// An open member. Several threads may use it at the same time.
@@ -221,7 +236,7 @@ int flotilla_status(flotilla_db* db, flotilla_buffer* json);
 int flotilla_command(flotilla_db* db, const char* name, const flotilla_bytes* args, size_t count,
                      const char* request_id, int64_t timeout_ms, flotilla_buffer* result);
 
-/// Receives the result of a command or, after an error, its message. The bytes end when it returns. It must not block.
+/// Receives the result of a command or a query or, after an error, its message. The bytes end when it returns. It must not block.
 typedef void (*flotilla_done_fn)(void* context, int code, flotilla_bytes result);
 /// Runs a command without waiting. If this returns FLOTILLA_OK, `done` is called exactly once. That may happen in the
 /// caller's thread, before this returns.
@@ -234,6 +249,14 @@ enum { FLOTILLA_LOCAL = 0, FLOTILLA_LINEARIZABLE = 1 };
 
 /// Opens a read transaction. End it soon with flotilla_txn_free(), because the database file grows while it is open.
 int flotilla_read(flotilla_db* db, int consistency, int64_t timeout_ms, flotilla_txn** txn);
+
+/// Runs a query in the caller's thread, in a transaction like that of flotilla_read(). `result` may be null. Returns
+/// FLOTILLA_UNKNOWN_COMMAND if the program has no such query.
+int flotilla_query(flotilla_db* db, const char* name, const flotilla_bytes* args, size_t count, int consistency,
+                   int64_t timeout_ms, flotilla_buffer* result);
+/// Runs a query on one of the threads of the option "query_threads". `done` is called as by flotilla_command_async().
+int flotilla_query_async(flotilla_db* db, const char* name, const flotilla_bytes* args, size_t count, int consistency,
+                         int64_t timeout_ms, flotilla_done_fn done, void* context);
 
 // --- The change feed
 

@@ -37,6 +37,19 @@ static int store(void* runs, flotilla_txn* txn, const flotilla_bytes* args, size
   return flotilla_txn_set_result(txn, args[0]);
 }
 
+/// Returns the value of a key. It also tries what a query must not do.
+static int look_up(void* context, flotilla_txn* txn, const flotilla_bytes* args, size_t count) {
+  flotilla_table* table;
+  flotilla_bytes value, caller = flotilla_text("unset");
+  CHECK(context == NULL && count == 1);
+  if (is(args[0], "stop")) return flotilla_fail(FLOTILLA_STOP_MEMBER, "not here");
+  CHECK(flotilla_txn_caller(txn, &caller) == FLOTILLA_OK && is(caller, ""));
+  OK(flotilla_txn_table(txn, "t", FLOTILLA_PLAIN, &table));
+  CHECK(flotilla_table_put(table, args[0], args[0]) == FLOTILLA_INVALID_ARGUMENT);
+  const int code = flotilla_table_get(table, args[0], &value);
+  return code == FLOTILLA_OK ? flotilla_txn_set_result(txn, value) : code;
+}
+
 static int runs;
 static flotilla_db* db;
 static sem_t happened;
@@ -71,6 +84,9 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   CHECK(flotilla_options_set(options, "map_size", "1 GB") == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_options_set_log(options, note_warning, &happened));
   for (int i = 0; i < 2; ++i) OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
+  CHECK(flotilla_options_add_query(options, "look_up", FLOTILLA_REMOVING, look_up, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_options_add_query(options, "look_up", 0, look_up, NULL));
+  OK(flotilla_options_add_tokens(options));
   OK(flotilla_open(options, &db));
   flotilla_options_free(options);
   CHECK(sem_trywait(&happened) == 0);
@@ -126,6 +142,25 @@ static void a_command_does_not_get_the_message_of_an_error_that_it_handled(void)
   CHECK(call("handled", NULL, NULL) == FLOTILLA_INVALID_ARGUMENT && strstr(flotilla_message(), "without a message"));
 }
 
+static void answered(void* context, int code, flotilla_bytes result) {
+  CHECK(code == FLOTILLA_OK && is(result, "stored"));
+  sem_post(context);
+}
+
+static void a_query_gives_its_result_or_its_error_and_cannot_stop_the_member(void) {
+  const flotilla_bytes key = flotilla_text("a"), absent = flotilla_text("absent"), stop = flotilla_text("stop");
+  flotilla_buffer result;
+  CHECK(flotilla_query(db, "look_up", &stop, 1, FLOTILLA_LOCAL, 60000, NULL) == FLOTILLA_COMMAND_FAILED);
+  CHECK(flotilla_query(db, "look_up", &absent, 1, FLOTILLA_LOCAL, 60000, NULL) == FLOTILLA_NOT_FOUND);
+  CHECK(flotilla_query(db, "store", &key, 1, FLOTILLA_LOCAL, 60000, NULL) == FLOTILLA_UNKNOWN_COMMAND);
+  CHECK(flotilla_query(db, "look_up", &key, 1, 2, 60000, NULL) == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_query(db, "look_up", &key, 1, FLOTILLA_LINEARIZABLE, 60000, &result));
+  CHECK(strcmp(result.data, "stored") == 0);
+  flotilla_buffer_free(&result);
+  OK(flotilla_query_async(db, "look_up", &key, 1, FLOTILLA_LOCAL, 60000, answered, &happened));
+  sem_wait(&happened);
+}
+
 static void absurd_sizes_are_errors(void) {
   const flotilla_bytes endless = {"a", (size_t)-1}, small = {"a", 1};
   CHECK(flotilla_command(db, "store", &endless, 1, NULL, 0, NULL) == FLOTILLA_INVALID_ARGUMENT);
@@ -152,6 +187,7 @@ static void a_read_transaction_outlives_its_database(void) {
   flotilla_free(db);
   OK(flotilla_txn_table(txn, "t", FLOTILLA_PLAIN, &table));
   CHECK(flotilla_table_put(table, key, key) == FLOTILLA_INVALID_ARGUMENT);
+  CHECK(flotilla_txn_set_result(txn, key) == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_table_cursor(table, &cursor));
   CHECK(flotilla_cursor_move(cursor, FLOTILLA_SEEK, &key, &value) == FLOTILLA_OK && is(key, "b") &&
         is(value, "stored"));
@@ -171,6 +207,7 @@ int main(int count, char** words) {
   a_command_without_memory_runs_again();
   a_subscriber_and_a_completion_hear_of_a_command();
   a_command_does_not_get_the_message_of_an_error_that_it_handled();
+  a_query_gives_its_result_or_its_error_and_cannot_stop_the_member();
   absurd_sizes_are_errors();
   null_pointers_are_errors();
   a_read_transaction_outlives_its_database();

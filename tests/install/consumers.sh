@@ -34,11 +34,12 @@ else
   cmake_options+=("-DCMAKE_PREFIX_PATH=$work/root/usr")
   [ "$("$work/root/usr/bin/flotilla" --version)" = "flotilla $version" ]
   FLOTILLA_LIBRARY=$libdir/libflotilla-c.so.1 PYTHONPATH=$work/root/usr/lib/python3/dist-packages \
-    python3 -c "import flotilla; flotilla.DB('$work/python').command('noop')"
+    python3 -c "import flotilla.aio, flotilla.remote; flotilla.DB('$work/python').command('noop')"
+  [ -f "$work/root/usr/lib/python3/dist-packages/flotilla/py.typed" ]
   sed -n '/^```c$/,/^```$/{/^```/!p}' "$source/docs/c.md" >"$work/install/make/visits.c"
   make -C "$work/install/make"
   LD_LIBRARY_PATH=$libdir "$work/install/make/service"
-  for run in 1 2; do [ "$(LD_LIBRARY_PATH=$libdir "$work/install/make/visits" "$work/visits")" = "/home $run" ]; done
+  for run in 1 2; do [ "$(LD_LIBRARY_PATH=$libdir "$work/install/make/visits" "$work/visits")" = "visit $run: /home $run" ]; done
 fi
 
 cd "$work"

@@ -18,11 +18,15 @@ for run in 1 2; do [ "$(venv/bin/python "$source/tests/install/hello.py")" = "he
 
 venv/bin/python - <<'PYTHON'
 import importlib.metadata
+import importlib.resources
 import re
 import sys
 
 import flotilla
+import flotilla.aio
+import flotilla.remote
 
+assert importlib.resources.files(flotilla).joinpath("py.typed").is_file()
 assert importlib.metadata.version("flotilla-db") == flotilla.__version__
 with open("/proc/self/maps") as maps:
     loaded = set(re.findall(r"/.*/lib(?:flotilla|fmt|lmdb|lua|xxhash).*", maps.read()))

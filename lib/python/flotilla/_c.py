@@ -11,6 +11,7 @@ from ctypes import CFUNCTYPE, POINTER, c_char_p, c_int, c_int64, c_size_t, c_uin
 from ._errors import Error
 
 OK, INVALID_ARGUMENT, COMMAND_FAILED, NOT_FOUND, NO_MEMORY, EXCEPTION, STOP_MEMBER = 0, 10, 11, 45, 100, 101, 102
+VERSION_UNSUPPORTED = 37
 FIRST, LAST, NEXT, PREVIOUS, SEEK = range(5)
 
 
@@ -81,6 +82,14 @@ FUNCTIONS = {
     "subscribe": [c_int, Handle, c_char_p, Bytes, c_char_p, FeedFn, c_void_p, NewHandle],
     "subscription_free": [None, Handle],
 }
+# A library of version 1.0 lacks these, and still serves the programs that do not call them.
+NEWER_FUNCTIONS = {
+    "txn_caller": [c_int, Handle, BytesAt],
+    "options_add_query": [c_int, Handle, c_char_p, c_uint32, CommandFn, c_void_p],
+    "options_add_tokens": [c_int, Handle],
+    "query": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, BytesAt],
+    "query_async": [c_int, Handle, c_char_p, BytesAt, c_size_t, c_int, c_int64, DoneFn, c_void_p],
+}
 
 
 def load():
@@ -94,7 +103,11 @@ def load():
                               "built it. Install them, or build the wheel on this system") from None
         raise ImportError(f"{cause}. Install Flotilla and run ldconfig, or set FLOTILLA_LIBRARY to the path of "
                           "libflotilla-c.so.1") from None
-    for name, (result, *parameters) in FUNCTIONS.items():
+    for name, (result, *parameters) in (FUNCTIONS | NEWER_FUNCTIONS).items():
+        if name in NEWER_FUNCTIONS and not hasattr(loaded, "flotilla_" + name):
+            setattr(loaded, "flotilla_" + name, lambda *_: loaded.flotilla_fail(
+                VERSION_UNSUPPORTED, b"queries, tokens and callers need version 1.1 of Flotilla's library. Update it"))
+            continue
         function = getattr(loaded, "flotilla_" + name)
         function.restype, function.argtypes = result, parameters
     return loaded
@@ -148,8 +161,8 @@ def require_plain(function):
     """Refuses a function whose body would not run when it is called."""
     for is_deferred in inspect.iscoroutinefunction, inspect.isasyncgenfunction, inspect.isgeneratorfunction:
         if is_deferred(function) or is_deferred(type(function).__call__):
-            raise TypeError("a command or a handler must not use `async def` or `yield`, because its body would never "
-                            "run; a plain handler can call asyncio.run_coroutine_threadsafe()")
+            raise TypeError("a command, a query or a handler must not use `async def` or `yield`, because its body would "
+                            "never run; a plain handler can call asyncio.run_coroutine_threadsafe()")
 
 
 def place(exception, function):

@@ -5,7 +5,7 @@ import os
 import threading
 from ctypes import c_uint32
 
-from . import _c, _exit, _names
+from . import _c, _exit, _names, _queries
 from ._c import library
 from ._txn import Lease, WriteTxn
 
@@ -17,11 +17,17 @@ os.register_at_fork(after_in_child=threads_in_commands.clear)  # new threads of 
 
 
 class Commands:
-    """The commands of an application. With `standard`, they include "put", "remove" and the others of standard.hpp."""
+    """The commands and the queries of an application.
 
-    def __init__(self, *, standard=True):
+    With `standard`, they include "put", "remove" and the others of standard.hpp. With `tokens`, which all members must set,
+    clients can sign in with named tokens.
+    """
+
+    def __init__(self, *, standard=True, tokens=False):
         self._standard = standard
+        self._tokens = tokens
         self._added = []
+        self._queries = []
 
     def add(self, function=None, *, name=None, version=1, removing=False):
         """Registers `function(txn, *args)`, which returns bytes, a str or None. This also works as a decorator.
@@ -31,17 +37,36 @@ class Commands:
         """
         if function is None:
             return functools.partial(self.add, name=name, version=version, removing=removing)
-        if not callable(function):
-            raise TypeError("a command is a function; to give it another name, write add(function, name=...)")
-        _c.require_plain(function)
-        if any(db._commands is self for db in list(_exit.databases)):
-            raise _c.Error("a database is already open with these commands, and would not know this one. It was not "
-                           "added. Add all commands before you call DB()", "invalid_argument")
+        self._admit(function, "command", "add")
         flags = _EXPLICIT_OUTCOME | (_REMOVING if removing else 0)
         self._added.append((function, _c.text(name or function.__name__), _c.integer(c_uint32, version), flags))
         return function
 
+    def query(self, function=None, *, name=None):
+        """Registers `function(txn, *args)`, which only reads, and returns bytes, a str or None. This also works as a decorator.
+
+        It runs on one member, and need not be deterministic. Several threads may run it at the same time.
+        """
+        if function is None:
+            return functools.partial(self.query, name=name)
+        self._admit(function, "query", "query")
+        self._queries.append((function, _c.text(name or function.__name__)))
+        return function
+
+    def _admit(self, function, kind, method):
+        if not callable(function):
+            raise TypeError(f"a {kind} is a function; to give it another name, write {method}(function, name=...)")
+        _c.require_plain(function)
+        if any(db._commands is self for db in list(_exit.databases)):
+            raise _c.Error("a database is already open with these commands, and would not know this one. It was not "
+                           "added. Add all commands before you call DB()", "invalid_argument")
+
     def _register(self, options, contexts):
+        if self._tokens:
+            _c.check(library.flotilla_options_add_tokens(options))
+        for function, name in self._queries:
+            contexts.append(_c.new_context(function))
+            _queries.register(options, name, contexts[-1])
         if self._standard:
             _c.check(library.flotilla_options_add_standard_commands(options))
         for function, *details in self._added:

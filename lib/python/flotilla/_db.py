@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from concurrent.futures import Future
 from ctypes import c_uint32
 
-from . import _c, _exit, _feed
+from . import _c, _exit, _feed, _queries
 from ._c import Error, library
 from ._commands import Commands, threads_in_commands
 from ._txn import ReadLease, ReadTxn
@@ -53,7 +53,7 @@ class DB(_c.Uncopyable):
                             "make one, and add() each function to it")
         self._handle = _c.Handle()
         self._commands = commands
-        self._contexts = []  # of the commands
+        self._contexts = []  # of the commands and the queries
         self._subscriptions = {}  # handles by context
         with _exit.delayed():
             try:
@@ -84,15 +84,23 @@ class DB(_c.Uncopyable):
 
     def submit(self, name, *args, request_id="", timeout=None):
         """Runs a command without waiting, and returns a concurrent.futures.Future, whose callbacks must not block."""
-        call = self._call(name, args, request_id, timeout)
-        future = Future()
-        future.set_running_or_notify_cancel()  # a command cannot be taken back
-        with _exit.delayed():
-            context = _c.new_context(future)
-            if code := library.flotilla_command_async(*call, _complete, context):
-                del _c.contexts[context]
-                _c.check(code)
-        return future
+        return _start(library.flotilla_command_async, self._call(name, args, request_id, timeout))
+
+    async def async_command(self, name, *args, request_id="", timeout=None):
+        """Does what command() does, without blocking the event loop. If it is cancelled, the command may still take effect."""
+        return await _outcome(self.submit(name, *args, request_id=request_id, timeout=timeout))
+
+    def query(self, name, *args, linearizable=False, timeout=None):
+        """Runs a query on this thread, and returns its result. It sees what read() would."""
+        return _queries.run(self._query_call(name, args, linearizable, timeout))
+
+    async def async_query(self, name, *args, linearizable=False, timeout=None):
+        """Runs a query on a thread of the database, without blocking the event loop."""
+        return await _outcome(_start(library.flotilla_query_async, self._query_call(name, args, linearizable, timeout)))
+
+    def _query_call(self, name, args, linearizable, timeout):
+        *call, _, milliseconds = self._call(name, args, None, timeout)
+        return *call, bool(linearizable), milliseconds
 
     def _call(self, name, args, request_id, timeout):
         if threading.get_ident() in threads_in_commands:
@@ -164,6 +172,23 @@ def _option_text(name, value):
     if isinstance(value, int):
         return str(value).lower()  # a bool is an int
     return ",".join(value) if isinstance(value, (list, tuple)) else os.fsencode(value)
+
+
+def _start(function, call):
+    future = Future()
+    future.set_running_or_notify_cancel()  # a call cannot be taken back
+    with _exit.delayed():
+        context = _c.new_context(future)
+        if code := function(*call, _complete, context):
+            del _c.contexts[context]
+            _c.check(code)
+    return future
+
+
+def _outcome(future):
+    import asyncio  # only here, because programs without it should not wait for its import
+
+    return asyncio.wrap_future(future)
 
 
 @_c.DoneFn

@@ -176,6 +176,12 @@ class Txn:
         """Returns the newest log entry that this transaction sees."""
         return self._output(c_uint64, library.flotilla_txn_index).value
 
+    @property
+    def caller(self):
+        """The name of the token with which a command or a query was called. It is "" for the application and for timers."""
+        with self._lease:  # the name ends with the transaction
+            return self._output(_c.Bytes, library.flotilla_txn_caller).copy().decode()
+
     def _output(self, kind, function, *args):
         with self._lease as handle:
             return _c.output(kind, function, handle, *args)
