@@ -32,7 +32,8 @@ namespace flotilla {
 
 struct HttpOptions {
   /// Requests must have this token, in a header `Authorization: Bearer TOKEN`, or as the password that a browser asks
-  /// for. /healthz and /readyz need none. Empty: only programs on the same machine may send requests.
+  /// for. It has all rights. /healthz and /readyz need none. Empty: programs on the same machine have all rights. In both
+  /// cases, a client at any address may send a named token instead (model/tokens.hpp), and then has only its rights.
   std::string token = {};
   /// Names under which this member is reached, such as "db.example.com", besides its addresses. Requests with another
   /// `Host` are refused, so that a web page on another host cannot use the browser of somebody who may.
@@ -42,12 +43,15 @@ struct HttpOptions {
   /// holds a read transaction until it has all rows, so keep this below Options::readers_max. Further listings get the
   /// status 503, and further watchers are disconnected and try again.
   unsigned listings_max = 512;
-  /// How often clients that watch a table are told that the connection still works, while nothing changes.
+  /// How often clients that watch a table or a query are told that the connection still works, while nothing changes.
   std::chrono::milliseconds heartbeat{10'000};
+  /// Web origins whose pages may call this member, such as "https://shop.example.com" or "http://localhost:3000". Their
+  /// requests need `Authorization: Bearer TOKEN`, also on the same machine.
+  std::vector<std::string> origins = {};
 };
 
 /// Adds the HTTP server to the port of `db`. It ends with the database. Error: invalid_argument, if the database has no
-/// port or another service owns the first letters of HTTP requests.
+/// port, another service owns the first letters of HTTP requests, or the token or an origin is malformed.
 [[nodiscard]] Result<void> serve_http(DB& db, HttpOptions options = HttpOptions());
 
 }  // namespace flotilla

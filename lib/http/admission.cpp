@@ -6,6 +6,8 @@
 #include <arpa/inet.h>
 
 #include "common/access.hpp"
+#include "flotilla/model/tokens.hpp"
+#include "http/origins.hpp"
 #include "http/text.hpp"
 
 namespace flotilla::http {
@@ -53,25 +55,24 @@ bool is_from_other_site(const beast::request_header<>& request, std::string_view
   return (site == "cross-site" || site == "same-site") && !follows_link;
 }
 
-bool has_token(std::string_view authorization, std::string_view token) {
-  constexpr std::string_view bearer = "Bearer ";
+constexpr std::string_view bearer = "Bearer ";
+
+bool is_bearer(std::string_view authorization) {
+  return is_same_word(authorization.substr(0, bearer.size()), bearer);
+}
+
+/// Returns an empty string if there is none.
+std::string token_in(std::string_view authorization) {
   constexpr std::string_view basic = "Basic ";
-  if (is_same_word(authorization.substr(0, bearer.size()), bearer))
-    return is_equal_secret(authorization.substr(bearer.size()), token);
-  if (!is_same_word(authorization.substr(0, basic.size()), basic)) return false;
+  if (is_bearer(authorization)) return std::string(authorization.substr(bearer.size()));
+  if (!is_same_word(authorization.substr(0, basic.size()), basic)) return {};
   const auto user = base64_decode(authorization.substr(basic.size()));
   const std::size_t colon = user ? user->find(':') : std::string::npos;
-  return colon != std::string::npos && is_equal_secret(std::string_view(*user).substr(colon + 1), token);
+  return colon == std::string::npos ? std::string() : user->substr(colon + 1);
 }
 
-}  // namespace
-
-bool is_probe(const beast::request_header<>& request) {
-  const auto path = request.target().substr(0, request.target().find('?'));
-  return path == "/healthz" || path == "/readyz";
-}
-
-std::optional<Objection> objection_to(const beast::request_header<>& request, const Address& remote,
+/// Returns why the request is refused whatever token it has, or nullopt.
+std::optional<Objection> objection_to(const beast::request_header<>& request, bool is_open, bool is_listed,
                                       const HttpOptions& options) {
   const std::string_view encoding = field_of(request, beast::field::transfer_encoding);
   if (request.count(beast::field::transfer_encoding) > 1 || (!encoding.empty() && !is_same_word(encoding, "chunked"))) {
@@ -82,23 +83,53 @@ std::optional<Objection> objection_to(const beast::request_header<>& request, co
   if (!one_host || request.count(beast::field::origin) > 1) {
     return Objection{beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`"};
   }
-  if (!is_probe(request) && !is_known(host, options.hosts)) {
+  if (!is_open && !is_known(host, options.hosts)) {
     return Objection{beast::status::misdirected_request,
                      "this member is not known under the name in `Host`; add that name, without a port, to "
                      "HttpOptions::hosts or --http-hosts"};
   }
-  if (is_from_other_site(request, host)) {
-    return Objection{beast::status::forbidden, "web pages on another host or port must not use this member"};
+  if (!is_listed && is_from_other_site(request, host)) {
+    return Objection{beast::status::forbidden,
+                     "web pages on another host or port must not use this member, unless their origin is in "
+                     "HttpOptions::origins or --http-origins"};
   }
-  if (is_probe(request)) return std::nullopt;
-  if (options.token.empty()) {
-    if (is_this_machine(remote)) return std::nullopt;
-    return Objection{
-        beast::status::forbidden,
-        "this member has no token, so it serves only loopback clients: set --http-token or HttpOptions::token"};
-  }
-  if (has_token(field_of(request, beast::field::authorization), options.token)) return std::nullopt;
-  return Objection{beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`"};
+  return std::nullopt;
+}
+
+}  // namespace
+
+Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
+                const HttpOptions& options) {
+  using As = Admission::As;
+  const bool is_listed = listed_origin(request, options) != nullptr;
+  if (const auto objection = objection_to(request, is_open, is_listed, options)) return {.objection = objection};
+  if (is_listed && request.method() == beast::verb::options) return {As::preflight};
+  if (is_open) return {As::stranger};
+
+  const Objection lacks_token{beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`"};
+  const std::string_view authorization = field_of(request, beast::field::authorization);
+  // A browser adds the password that its user has given to the status page, also to the requests of other pages.
+  if (is_listed && !is_bearer(authorization)) return {.objection = lacks_token};
+  std::string token = token_in(authorization);
+  if (!options.token.empty() && is_equal_secret(token, options.token)) return {As::application};
+  if (detail::is_named_token(token)) return {.as = As::holder, .named_token = std::move(token)};
+  if (!options.token.empty() || is_listed) return {.objection = lacks_token};
+  if (is_this_machine(remote)) return {As::application};
+  // A browser asks for a password only after a 401.
+  const bool can_ask = field_of(request, beast::field::accept).starts_with("text/html");
+  return {.objection = Objection{can_ask ? beast::status::unauthorized : beast::status::forbidden,
+                                 "this member has no token, so it serves only loopback clients and named tokens: send "
+                                 "one, or set --http-token or HttpOptions::token"}};
+}
+
+void address_reply(const beast::request_header<>& request, const HttpOptions& options,
+                   beast::response_header<>& reply) {
+  const std::string* const origin = listed_origin(request, options);
+  if (origin != nullptr) share_with(*origin, reply);
+  if (reply.result() != beast::status::unauthorized) return;
+  // After `Basic`, a browser would ask its user for a password although a script has sent the request.
+  const bool is_script = origin != nullptr || is_bearer(field_of(request, beast::field::authorization));
+  reply.set(beast::field::www_authenticate, is_script ? R"(Bearer realm="flotilla")" : R"(Basic realm="flotilla")");
 }
 
 }  // namespace flotilla::http

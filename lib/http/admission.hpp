@@ -2,6 +2,7 @@
 #pragma once
 
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 
@@ -18,10 +19,23 @@ struct Objection {
   std::string_view why;
 };
 
-/// Whether the request asks for the member's health, which needs no token.
-bool is_probe(const beast::request_header<>& request);
-/// Returns why the request is refused, or nullopt.
-std::optional<Objection> objection_to(const beast::request_header<>& request, const Address& remote,
-                                      const HttpOptions& options);
+struct Admission {
+  enum class As : std::uint8_t {
+    stranger,     ///< it has proved nothing, so it gets only a refusal or an open route
+    preflight,    ///< a stranger too: a browser that asks whether its page may send a request
+    holder,       ///< of `named_token`, which has not been looked up yet
+    application,  ///< it has all rights
+  };
+  As as = As::stranger;
+  std::optional<Objection> objection = {};  ///< why the request is refused
+  std::string named_token = {};
+};
+
+/// `is_open`: the path needs no token.
+Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
+                const HttpOptions& options);
+
+/// Adds the headers that depend on who has asked: those for a page of another origin, and the challenge of a 401.
+void address_reply(const beast::request_header<>& request, const HttpOptions& options, beast::response_header<>& reply);
 
 }  // namespace flotilla::http

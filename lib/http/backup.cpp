@@ -35,7 +35,7 @@ std::future<Result<Backup>> begin_backup(DB& db, const std::shared_ptr<Presence>
   return future;
 }
 
-/// Cancels the backup if the client goes, or if this coroutine is destroyed.
+/// Cancels the backup if the client goes, if its token is revoked, or if this coroutine is destroyed.
 asio::awaitable<Result<Backup>> wait_for_backup(Exchange& exchange) {
   const auto presence = std::make_shared<Presence>();
   const std::shared_ptr<void> cancel_at_end(nullptr, [presence](void*) { presence->has_gone = true; });
@@ -46,6 +46,7 @@ asio::awaitable<Result<Backup>> wait_for_backup(Exchange& exchange) {
   // Only a write shows whether a silent client still reads. These begin late enough that a small backup needs none.
   unsigned silent_rounds = 0;
   for (unsigned next_probe = 5; making.wait_for(std::chrono::seconds(0)) != std::future_status::ready;) {
+    if (const Result<void> allowed = exchange.check_right(); !allowed) co_return fail(allowed.error());
     if (presence->is_silent && ++silent_rounds == next_probe) {
       next_probe *= 2;
       co_await exchange.probe();
@@ -65,7 +66,6 @@ struct Download {
 }  // namespace
 
 asio::awaitable<void> answer_backup(Exchange& exchange) {
-  if (!exchange.is(beast::verb::get)) co_return co_await exchange.refuse_method("GET");
   {  // A member that was cut off long ago would make an old backup without a warning.
     const Result<ReadTxn> current = co_await open_read(exchange, "consistency");
     if (!current) co_return co_await exchange.send(current.error());

@@ -9,6 +9,7 @@
 #include "flotilla/cause.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "flotilla/model/errors.hpp"
+#include "http/admission.hpp"
 
 namespace flotilla::http {
 
@@ -25,6 +26,8 @@ Reply make_reply(beast::status status, std::string_view type, std::string body) 
 }
 
 beast::status status_of(const Error& error) {
+  if (model::is_unknown_token(error)) return beast::status::unauthorized;
+  if (model::is_denied(error)) return beast::status::forbidden;
   if (error == Errc::invalid_argument) return beast::status::bad_request;
   if (error == Errc::not_found) return beast::status::not_found;
   if (error == Errc::entry_too_large) return beast::status::payload_too_large;
@@ -35,13 +38,41 @@ beast::status status_of(const Error& error) {
   return beast::status::service_unavailable;
 }
 
-Reply make_reply(const Error& error) {
+static std::string error_fields(const Error& error) {
   const auto parts = detail::parts_of_error(error);
   const std::string typed = parts ? fmt::format(R"(,"name":{},"data":{})", json(parts->name), parts->json) : "";
-  Reply reply = make_reply(status_of(error), "application/json",
-                           fmt::format("{{\"error\":{}{}}}\n", json(error.message()), typed));
-  reply.set("Flotilla-Error", std::string(to_string(static_cast<Errc>(error.code().value()))));
+  return fmt::format(R"("error":{}{})", json(error.message()), typed);
+}
+
+static std::string code_name(const Error& error) {
+  return std::string(to_string(static_cast<Errc>(error.code().value())));
+}
+
+Reply make_reply(const Error& error) {
+  Reply reply = make_reply(status_of(error), "application/json", fmt::format("{{{}}}\n", error_fields(error)));
+  reply.set("Flotilla-Error", code_name(error));
   return reply;
+}
+
+std::string failure_event(const Error& error) {
+  const std::string data = fmt::format(R"({{{},"code":{},"status":{}}})", error_fields(error), json(code_name(error)),
+                                       static_cast<unsigned>(status_of(error)));
+  return fmt::format("event: failure\ndata: {}\n\n", data);
+}
+
+Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted) {
+  Result<ReadTxn> txn = db.read();
+  if (!txn) return txn;
+  if (const Result<void> allowed = caller.check(*txn, wanted); !allowed) return fail(allowed.error());
+  return txn;
+}
+
+Result<ReadTxn> Exchange::read() const {
+  return read_as(db, caller, routing.permission);
+}
+
+Result<void> Exchange::check_right() const {
+  return is_named() ? read().map([](const ReadTxn&) {}) : Result<void>();
 }
 
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of) {
@@ -116,7 +147,8 @@ void Exchange::end_write() {
 }
 
 /// Beast would pass each field on its own, which takes longer than everything else here.
-std::string Exchange::head_of(const Reply& reply) const {
+std::string Exchange::head_of(Reply& reply) const {
+  address_reply(request, options, reply);
   std::string head =
       fmt::format("{}{} {}\r\n", answer_begin.substr(probed_bytes), reply.result_int(), std::string(reply.reason()));
   for (const auto& field : reply) {
@@ -185,6 +217,7 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
   Reply reply = make_reply(beast::status::ok, type, {});
   reply.keep_alive(keep_alive);
   reply.chunked(true);
+  sends_events = type.starts_with("text/event-stream");
   const std::string head = head_of(reply);
   answer_begun = true;
   begin_write(0);
@@ -194,6 +227,24 @@ asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
 
 asio::awaitable<void> Exchange::write(std::string text) {
   if (text.empty()) co_return;  // an empty chunk would end the answer
+  if (is_named()) co_await end_if_refused();
+  is_within_event = !text.ends_with("\n\n");
+  co_await write_chunk(text);
+}
+
+asio::awaitable<void> Exchange::end_if_refused() {
+  const Result<void> allowed = check_right();
+  if (allowed) co_return;
+  if (sends_events && !is_within_event) {
+    const std::string reason = failure_event(allowed.error());
+    co_await write_chunk(reason);
+    co_await end_stream();
+    client.stream().finish_writing();
+  }
+  throw boost::system::system_error(asio::error::operation_aborted);
+}
+
+asio::awaitable<void> Exchange::write_chunk(const std::string& text) {
   const std::string head = fmt::format("{:x}\r\n", text.size());
   const std::array<asio::const_buffer, 3> chunk = {asio::buffer(head), asio::buffer(text), asio::buffer("\r\n", 2)};
   begin_write(text.size());
@@ -208,31 +259,41 @@ asio::awaitable<void> Exchange::end_stream() {
   end_write();
 }
 
-asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters) {
-  if (const auto wrong = exchange.check_parameters(parameters)) co_return fail(*wrong);
+Result<model::QueryOptions> read_options(const Exchange& exchange, std::string_view parameters) {
+  if (const auto wrong = exchange.check_parameters(parameters)) return fail(*wrong);
   const std::string wanted = exchange.target.value("consistency").value_or("linearizable");
   constexpr std::string_view at_least = "at_least:";
+  model::QueryOptions options{.consistency = Consistency::local, .caller = exchange.caller};
   if (wanted == "linearizable") {
-    const Result<Index> reached = co_await async_barrier(exchange.db, use_awaitable);
-    if (!reached) co_return fail(reached.error());
+    options.consistency = Consistency::linearizable;
   } else if (wanted.starts_with(at_least)) {
     const auto index = parse_number(std::string_view(wanted).substr(at_least.size()));
-    if (!index) {
-      co_return fail(Errc::invalid_argument,
-                     "consistency=at_least: needs the index of a log entry, such as at_least:42");
-    }
+    if (!index)
+      return fail(Errc::invalid_argument, "consistency=at_least: needs the index of a log entry, such as at_least:42");
+    options.at_least = Index{*index};
+  } else if (wanted != "local") {
+    return fail(Errc::invalid_argument, "consistency is local, linearizable or at_least:INDEX");
+  }
+  return options;
+}
+
+asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters) {
+  const Result<model::QueryOptions> wanted = read_options(exchange, parameters);
+  if (!wanted) co_return fail(wanted.error());
+  if (wanted->consistency == Consistency::linearizable) {
+    const Result<Index> reached = co_await async_barrier(exchange.db, use_awaitable);
+    if (!reached) co_return fail(reached.error());
+  } else if (wanted->at_least) {
     asio::steady_timer pause(exchange.client.get_executor());
     for (const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(10);;) {
-      if (Result<ReadTxn> read = exchange.db.read(); !read || read->index().value >= *index) co_return read;
+      if (Result<ReadTxn> read = exchange.read(); !read || read->index() >= wanted->at_least) co_return read;
       if (std::chrono::steady_clock::now() > deadline)
-        co_return fail(Errc::timeout, fmt::format("this member has not applied entry {} yet", *index));
+        co_return fail(Errc::timeout, fmt::format("this member has not applied entry {} yet", wanted->at_least.value));
       pause.expires_after(std::chrono::milliseconds(10));
       co_await pause.async_wait(use_awaitable);
     }
-  } else if (wanted != "local") {
-    co_return fail(Errc::invalid_argument, "consistency is local, linearizable or at_least:INDEX");
   }
-  co_return Result<ReadTxn>(exchange.db.read());
+  co_return exchange.read();
 }
 
 asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()>& work) {
@@ -246,6 +307,7 @@ asio::awaitable<Result<void>> async_long_read(DB& db, const std::function<void()
 CallOptions call_options(const Exchange& exchange) {
   CallOptions options;
   options.request_id = exchange.header("Idempotency-Key");
+  options.caller = exchange.caller;
   return options;
 }
 

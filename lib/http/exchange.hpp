@@ -7,6 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <flotilla/asio.hpp>
 
@@ -14,8 +15,12 @@
 #include <boost/beast/http.hpp>
 
 #include "flotilla/http.hpp"
+#include "flotilla/model/functions.hpp"
+#include "flotilla/model/query.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/stream_limits.hpp"
 #include "http/listings.hpp"
+#include "http/routes.hpp"
 #include "http/text.hpp"
 
 namespace flotilla::http {
@@ -45,18 +50,33 @@ class Watchdog {
   const std::shared_ptr<char> alive_ = std::make_shared<char>();
 };
 
+class Page;
+
 struct Exchange {
   DB& db;
   const HttpOptions& options;
   const Listings& listings;
+  Page& page;
+  const std::vector<model::Function>& queries;  ///< all of the program, sorted by name
   AsioStream& client;
   Watchdog& watchdog;
   detail::HeldMemory& unsent;
   const Request& request;
   const Target& target;
+  const Routing& routing;
+  const model::Caller& caller;
   bool keep_alive;
   bool answer_begun = false;
   std::size_t probed_bytes = 0;  ///< see probe()
+  bool sends_events = false;
+  bool is_within_event = false;  ///< the last write has ended in the middle of one
+
+  /// Whether the client has only the rights of a named token.
+  bool is_named() const { return !caller.name().empty(); }
+  /// Opens a local read transaction, in which the caller has the right that the route needs.
+  Result<ReadTxn> read() const;
+  /// Succeeds if the caller still has that right, as far as this member knows.
+  Result<void> check_right() const;
 
   /// Returns the value of a header. Several with one name count as one, with commas (RFC 9110, 5.3).
   std::string header(std::string_view name) const;
@@ -80,14 +100,19 @@ struct Exchange {
   asio::awaitable<void> refuse_method(std::string_view allowed);
   /// For answers that are made while they are sent. Call end_stream() at last.
   asio::awaitable<void> begin_stream(std::string_view type);
+  /// Calls end_if_refused() first, so nothing is sent that has happened after a revocation.
   asio::awaitable<void> write(std::string text);
   asio::awaitable<void> end_stream();
+  /// Throws, as a failed write does, if the token was revoked. A stream of events first gets the reason and its end. Other
+  /// streams get no end, so that the client sees that they are incomplete.
+  asio::awaitable<void> end_if_refused();
   /// Sends one more of the few bytes with which every answer begins. If the client has gone, the second call throws.
   asio::awaitable<void> probe();
 
  private:
   /// Returns the status line and the headers, without what probe() has sent.
-  std::string head_of(const Reply& reply) const;
+  std::string head_of(Reply& reply) const;
+  asio::awaitable<void> write_chunk(const std::string& text);
   /// These two surround each write. The first one throws, as a failed write does, if the port has expelled the client.
   void begin_write(std::size_t held_bytes);
   void end_write();
@@ -102,15 +127,21 @@ inline constexpr std::size_t piece_bytes = 64u << 10;
 Reply make_reply(beast::status status, std::string_view type, std::string body);
 Reply make_reply(const Error& error);
 beast::status status_of(const Error& error);
+/// The server-sent event that reports an error.
+std::string failure_event(const Error& error);
 
 using ReplyOf = Reply (*)(const Exchange&, const ReadTxn&);
 /// Makes a reply from `txn`, or from its error. Then ends `txn`, because a slow client must not keep it open.
 Reply read_reply(const Exchange& exchange, Result<ReadTxn>& txn, ReplyOf reply_of);
 
-/// Opens a read transaction as current as the request asks for: ?consistency=local, linearizable or at_least:INDEX. Fails
-/// if the request has other parameters than these.
+/// Opens a local read transaction, in which `caller` has the right.
+Result<ReadTxn> read_as(DB& db, const model::Caller& caller, const model::Permission& wanted);
+/// Returns the caller, and how current the request wants its read to be: ?consistency=local, linearizable or at_least:INDEX.
+/// Fails if the request has other parameters than these.
+Result<model::QueryOptions> read_options(const Exchange& exchange, std::string_view parameters);
+/// Waits as read_options() says, and then returns Exchange::read().
 asio::awaitable<Result<ReadTxn>> open_read(Exchange& exchange, std::string_view parameters = "consistency");
-/// The options of a command: Idempotency-Key is its request id.
+/// The options of a command: its caller, and the Idempotency-Key as its request id.
 CallOptions call_options(const Exchange& exchange);
 
 /// See detail::run_long_read().
@@ -127,13 +158,26 @@ asio::awaitable<T> result_of(Exchange& exchange, std::future<T> future) {
   co_return future.get();
 }
 
-// The answers to the requests whose path begins with...
-asio::awaitable<void> answer_tables(Exchange& exchange);      // /tables
-asio::awaitable<void> answer_batch(Exchange& exchange);       // /batch
-asio::awaitable<void> answer_commands(Exchange& exchange);    // /commands
-asio::awaitable<void> answer_members(Exchange& exchange);     // /members, /transfer
-asio::awaitable<void> answer_backup(Exchange& exchange);      // /backup
-asio::awaitable<void> answer_operations(Exchange& exchange);  // the others
+/// Calls the handler of the route, or says that there is none.
+asio::awaitable<void> answer(Exchange& exchange);
+
+// The handlers of routes.cpp.
+asio::awaitable<void> answer_tables(Exchange& exchange);
+asio::awaitable<void> answer_rows(Exchange& exchange);
+asio::awaitable<void> answer_change(Exchange& exchange);
+asio::awaitable<void> answer_batch(Exchange& exchange);
+asio::awaitable<void> answer_commands(Exchange& exchange);
+asio::awaitable<void> answer_query(Exchange& exchange);
+asio::awaitable<void> answer_schema(Exchange& exchange);
+asio::awaitable<void> answer_members(Exchange& exchange);
+asio::awaitable<void> answer_backup(Exchange& exchange);
+asio::awaitable<void> answer_probe(Exchange& exchange);
+asio::awaitable<void> answer_status(Exchange& exchange);
+asio::awaitable<void> answer_metrics(Exchange& exchange);
+asio::awaitable<void> answer_page(Exchange& exchange);
+asio::awaitable<void> answer_page_events(Exchange& exchange);
+asio::awaitable<void> answer_page_tables(Exchange& exchange);
+
 /// Sends what changes, until the client goes.
 asio::awaitable<void> watch(Exchange& exchange);
 

@@ -1,6 +1,7 @@
 // Reads the bodies and ids that clients send. It needs no connection, so tests/fuzz/http_fuzz.cpp can call it.
 #pragma once
 
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +17,7 @@ namespace flotilla::http {
 struct Steps {
   std::string_view command = "remove_batch";
   std::vector<std::string> args;
+  std::map<std::string, bool> tables;  ///< those that the steps name, and whether one of them changes it
 };
 Result<Steps> parse_batch(std::string_view body);
 

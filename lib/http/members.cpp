@@ -36,30 +36,21 @@ Done start_change(DB& db, beast::verb method, const std::string& member, const s
   return id ? db.replace(*id, *added) : db.add_learner(added->id, added->address);
 }
 
-/// The methods of a path, or an empty string if there is no such path.
-std::string_view methods_of(const Target& target) {
-  if (target.first == "transfer") return target.second.empty() ? "POST" : "";
-  if (target.second.empty()) return target.rest.empty() ? "GET, HEAD, POST, PUT" : "";
-  if (!target.has_rest) return "DELETE";
-  return target.rest == "promote" || target.rest == "replace" ? "POST" : "";
-}
-
 }  // namespace
 
 asio::awaitable<void> answer_members(Exchange& exchange) {
   const Target& target = exchange.target;
-  const std::string_view methods = methods_of(target);
-  if (methods.empty()) co_return co_await exchange.send(Error(Errc::not_found, "there is no such path"));
-  const auto name = exchange.request.method_string();
-  if (exchange.is(beast::verb::unknown) || methods.find({name.data(), name.size()}) == std::string_view::npos) {
-    co_return co_await exchange.refuse_method(methods);
-  }
   const bool transfers = target.first == "transfer";
-  if (const auto wrong = exchange.check_parameters(transfers ? "to" : "")) co_return co_await exchange.send(*wrong);
+  const std::string_view parameters = transfers ? "to" : "";
+  if (const auto wrong = exchange.check_parameters(parameters)) co_return co_await exchange.send(*wrong);
   if (exchange.reads()) {
     const Json all = Json::parse(to_json(exchange.db.status()), nullptr, false);
     std::string body = all["members"].dump() + "\n";
     co_return co_await exchange.send(beast::status::ok, "application/json", std::move(body));
+  }
+  if (exchange.is_named()) {  // the leader does not check the token, and this member may not know of a revocation yet
+    const Result<ReadTxn> current = co_await open_read(exchange, parameters);
+    if (!current) co_return co_await exchange.send(current.error());
   }
   Done change;
   if (transfers) {

@@ -7,6 +7,7 @@ http_page = configure_file(input: 'page_text.hpp.in', output: 'page_text.hpp', c
 http_api = configure_file(input: 'openapi_text.hpp.in', output: 'openapi_text.hpp',
   configuration: {'openapi': import('fs').read('openapi.json')})
 http_sources = files('admission.cpp', 'backup.cpp', 'batch.cpp', 'call_json.cpp', 'commands.cpp', 'exchange.cpp',
+  'events.cpp', 'live_queries.cpp', 'origins.cpp', 'queries.cpp', 'routes.cpp',
   'input.cpp', 'members.cpp', 'operations.cpp', 'page.cpp', 'recorded.cpp', 'rows.cpp', 'server.cpp', 'tables.cpp', 'text.cpp',
   'typed_errors.cpp',  'typed_rows.cpp', 'value.cpp', 'watch.cpp')
 http_sources += files('function_json.cpp', 'typed_value.cpp')

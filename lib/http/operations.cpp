@@ -117,30 +117,28 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
 
 }  // namespace
 
-asio::awaitable<void> answer_operations(Exchange& exchange) {
-  const std::string& path = exchange.target.first;
-  const bool known = path == "status" || path == "metrics" || path == "healthz" || path == "readyz";
-  if (!known || !exchange.target.second.empty()) {
-    co_return co_await exchange.send(
-        Error(Errc::not_found, "there is no such path; GET /openapi.json describes all requests"));
-  }
-  if (!exchange.reads()) co_return co_await exchange.refuse_method("GET, HEAD");
-  const bool is_probe = path == "healthz" || path == "readyz";  // some load balancers add parameters of their own
-  if (const auto wrong = exchange.check_parameters(""); wrong && !is_probe) co_return co_await exchange.send(*wrong);
+/// Takes any parameters, because some load balancers add their own.
+asio::awaitable<void> answer_probe(Exchange& exchange) {
   const Status status = exchange.db.status();
-  if (is_probe) {
-    // Alive: restarting the process would not help. Ready: it can serve clients.
-    std::string text = path == "readyz" ? why_not_ready(status) : status.fault ? status.fault->message() : "";
-    const bool good = text.empty();
-    text += good ? "ok\n" : "\n";
-    const auto code = good ? beast::status::ok : beast::status::service_unavailable;
-    co_return co_await exchange.send(code, "text/plain", std::move(text));
-  }
-  if (path == "metrics") {
-    std::string text = prometheus(status, exchange.db.metrics());
-    co_return co_await exchange.send(beast::status::ok, "text/plain; version=0.0.4", std::move(text));
-  }
-  std::string body = to_json(status) + "\n";
+  // Alive: restarting the process would not help. Ready: it can serve clients.
+  std::string text = exchange.target.first == "readyz" ? why_not_ready(status)
+                     : status.fault                    ? status.fault->message()
+                                                       : "";
+  const bool good = text.empty();
+  text += good ? "ok\n" : "\n";
+  const auto code = good ? beast::status::ok : beast::status::service_unavailable;
+  co_await exchange.send(code, "text/plain", std::move(text));
+}
+
+asio::awaitable<void> answer_metrics(Exchange& exchange) {
+  if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
+  std::string text = prometheus(exchange.db.status(), exchange.db.metrics());
+  co_await exchange.send(beast::status::ok, "text/plain; version=0.0.4", std::move(text));
+}
+
+asio::awaitable<void> answer_status(Exchange& exchange) {
+  if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
+  std::string body = to_json(exchange.db.status()) + "\n";
   co_await exchange.send(beast::status::ok, "application/json", std::move(body));
 }
 

@@ -275,11 +275,9 @@ std::string Observer::history() const {
   return all + "]";
 }
 
-namespace {
-
-asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
+asio::awaitable<void> answer_page_events(Exchange& exchange) {
   if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, "text/event-stream", "");
-  const std::shared_ptr<const Observer> observer = page.observe(exchange.db);
+  const std::shared_ptr<const Observer> observer = exchange.page.observe(exchange.db);
   co_await exchange.begin_stream("text/event-stream");
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());
   co_await exchange.write(std::move(text));
@@ -296,6 +294,8 @@ asio::awaitable<void> send_events(Exchange& exchange, Page& page) {
     co_await pause.async_wait(use_awaitable);
   }
 }
+
+namespace {
 
 /// Returns the fields that a row of a recorded table has in addition.
 std::string shown_json(const model::JsonRow& row) {
@@ -342,13 +342,13 @@ Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
   return make_reply(beast::status::ok, "application/json", std::move(body));
 }
 
-asio::awaitable<void> send_tables(Exchange& exchange) {
-  Result<ReadTxn> txn = exchange.db.read();
+}  // namespace
+
+asio::awaitable<void> answer_page_tables(Exchange& exchange) {
+  Result<ReadTxn> txn = exchange.read();
   Reply reply = read_reply(exchange, txn, shown_tables);
   co_await exchange.send(std::move(reply));
 }
-
-}  // namespace
 
 std::shared_ptr<const Observer> Page::observe(DB& db) {
   const std::lock_guard lock(mutex_);
@@ -358,9 +358,7 @@ std::shared_ptr<const Observer> Page::observe(DB& db) {
   }
 }
 
-asio::awaitable<void> answer_page(Exchange& exchange, Page& page) {
-  if (exchange.target.second == "events") co_return co_await send_events(exchange, page);
-  if (exchange.target.second == "tables") co_return co_await send_tables(exchange);
+asio::awaitable<void> answer_page(Exchange& exchange) {
   Reply reply = make_reply(beast::status::ok, "text/html; charset=utf-8", std::string(page_text));
   reply.set("Content-Security-Policy",
             "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:; connect-src "

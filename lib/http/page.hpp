@@ -87,7 +87,4 @@ class Page {
   std::unique_ptr<Observer> observer_;
 };
 
-/// "/", /status/events, /status/tables and what is below.
-asio::awaitable<void> answer_page(Exchange& exchange, Page& page);
-
 }  // namespace flotilla::http

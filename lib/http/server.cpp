@@ -10,8 +10,9 @@
 #include "flotilla/http.hpp"
 #include "http/admission.hpp"
 #include "http/exchange.hpp"
+#include "http/origins.hpp"
 #include "http/page.hpp"
-#include "http/typed_rows.hpp"
+#include "http/sign_in.hpp"
 
 namespace flotilla {
 namespace http {
@@ -22,10 +23,37 @@ constexpr std::chrono::seconds idle_max{120};    ///< between two requests
 constexpr std::chrono::seconds request_max{30};  ///< for the rest of a request that has begun
 constexpr std::chrono::seconds linger_max{5};    ///< for the rest of a request that was refused
 
+/// What all connections share.
+struct Server {
+  const HttpOptions options;
+  const std::vector<model::Function> queries;
+  const Listings listings{options.listings_max};
+  Page page = {};
+};
+
+struct Connection {
+  DB& db;
+  const HttpOptions& options;
+  AsioStream& client;
+  Watchdog watchdog{client};
+  detail::HeldMemory body{client.stream()};
+  boost::beast::flat_buffer buffer = {};
+  SignIn sign_in = {};
+  bool stranger = !options.token.empty() || !is_this_machine(client.stream().remote());
+};
+
+/// A request, and what its header has decided.
+struct Arrival {
+  beast::request_parser<beast::string_body> parser;
+  Target target;
+  bool is_malformed = false;
+  Routing routing;
+  Admission::As admitted_as = Admission::As::stranger;
+  model::Caller caller;
+};
+
 Reply refusal(beast::status status, std::string_view why) {
-  Reply reply = make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
-  if (status == beast::status::unauthorized) reply.set(beast::field::www_authenticate, "Basic realm=\"flotilla\"");
-  return reply;
+  return make_reply(status, "application/json", fmt::format("{{\"error\":{}}}\n", json(why)));
 }
 
 /// The answer to a request that could not be read.
@@ -38,24 +66,16 @@ Reply refusal_of(const boost::system::error_code& error) {
   return refusal(too_large ? beast::status::payload_too_large : beast::status::bad_request, error.message());
 }
 
-asio::awaitable<void> answer(Exchange& exchange, Page& page) {
-  const std::string& path = exchange.target.first;
-  if (path == "tables") return answer_tables(exchange);
-  if (path == "commands" || (path == "openapi.json" && exchange.target.second.empty()))
-    return answer_commands(exchange);
-  if (path == "schema" && exchange.target.second.empty()) return answer_schema(exchange);
-  if (path == "batch" && exchange.target.second.empty()) return answer_batch(exchange);
-  if (path == "members" || path == "transfer") return answer_members(exchange);
-  if (path == "backup" && exchange.target.second.empty()) return answer_backup(exchange);
-  const bool of_page = path.empty() || (path == "status" && !exchange.target.second.empty());
-  if (of_page && exchange.reads()) return answer_page(exchange, page);
-  return answer_operations(exchange);
+asio::awaitable<void> answer_preflight(Exchange& exchange) {
+  Reply reply = make_reply(beast::status::no_content, {}, {});
+  allow_requests(reply);
+  co_await exchange.send(std::move(reply));
 }
 
 /// A request for which there is too little memory ends its connection, and nothing else.
-asio::awaitable<void> try_to_answer(Exchange& exchange, Page& page) {
+asio::awaitable<void> try_to_answer(Exchange& exchange) {
   try {
-    co_return co_await answer(exchange, page);
+    co_return co_await answer(exchange);
   } catch (const std::bad_alloc&) {
     exchange.keep_alive = false;
   }
@@ -67,11 +87,15 @@ asio::awaitable<void> try_to_answer(Exchange& exchange, Page& page) {
 }
 
 /// Sends an answer, and ends the connection.
-asio::awaitable<void> send_last(AsioStream& client, Watchdog& watchdog, Reply reply) {
+asio::awaitable<void> send_last(Connection& connection, const Request& request, Reply reply) {
+  AsioStream& client = connection.client;
+  Watchdog& watchdog = connection.watchdog;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
+  address_reply(request, connection.options, reply);
   reply.keep_alive(false);
   reply.prepare_payload();
+  if (request.method() == beast::verb::head) reply.body().clear();
   watchdog.expect(write_max);
   co_await beast::async_write(client, reply, token);
   // If the connection were closed while the client still sends, it might never see the answer.
@@ -129,10 +153,37 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
   co_return error;
 }
 
+/// Finds the route and the caller from the header. Returns the refusal, if there is one.
+asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& arrival) {
+  const Request& request = arrival.parser.get();
+  auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
+  arrival.is_malformed = !target;
+  if (target) {
+    arrival.target = std::move(*target);
+    const std::string_view method(request.method_string().data(), request.method_string().size());
+    arrival.routing = find_route(method, arrival.target);
+  }
+  const Admission admission =
+      admit(request, arrival.routing.is_open, connection.client.stream().remote(), connection.options);
+  if (admission.objection) co_return refusal(admission.objection->status, admission.objection->why);
+  arrival.admitted_as = admission.as;
+  if (admission.as == Admission::As::holder) {
+    Result<model::Caller> holder =
+        co_await connection.sign_in.holder_of(connection.db, admission.named_token, arrival.routing.permission);
+    if (!holder) co_return make_reply(holder.error());
+    arrival.caller = std::move(*holder);
+  }
+  const bool is_known = admission.as == Admission::As::holder || admission.as == Admission::As::application;
+  if (is_known && std::exchange(connection.stranger, false)) detail::set_stranger(connection.client.stream(), false);
+  co_return std::nullopt;
+}
+
 /// Reads a request. Returns false if the connection has ended, or cannot be understood any more.
-asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& options, Watchdog& watchdog,
-                                   boost::beast::flat_buffer& buffer, beast::request_parser<beast::string_body>& parser,
-                                   detail::HeldMemory& memory, bool& stranger) {
+asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
+  AsioStream& client = connection.client;
+  Watchdog& watchdog = connection.watchdog;
+  boost::beast::flat_buffer& buffer = connection.buffer;
+  beast::request_parser<beast::string_body>& parser = arrival.parser;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
   if (buffer.size() == 0) {  // a client may be silent between its requests, but not within one
@@ -144,16 +195,12 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
   if (!error) error = co_await read_header(client, buffer, parser);
   if (!error) {
     // Strangers cannot make this member keep their bodies.
-    if (const auto objection = objection_to(parser.get(), client.stream().remote(), options)) {
-      Reply reply = refusal(objection->status, objection->why);
-      co_await send_last(client, watchdog, std::move(reply));
+    std::optional<Reply> refused = co_await identify(connection, arrival);
+    if (refused) {
+      co_await send_last(connection, parser.get(), std::move(*refused));
       co_return false;
     }
-    if (stranger && !is_probe(parser.get())) {
-      stranger = false;
-      detail::set_stranger(client.stream(), false);
-    }
-    if (stranger && !parser.is_done()) error = beast::error::body_limit;
+    if (connection.stranger && !parser.is_done()) error = beast::error::body_limit;
     watchdog.expect(request_max);
     if (!error && parser.get()[beast::field::expect] == "100-continue") {
       const std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
@@ -161,7 +208,7 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
     }
   }
   try {
-    if (!error && !parser.is_done()) error = co_await read_body(client, buffer, parser, memory);
+    if (!error && !parser.is_done()) error = co_await read_body(client, buffer, parser, connection.body);
   } catch (const std::bad_alloc&) {
     error = beast::error::bad_alloc;
   }
@@ -172,35 +219,43 @@ asio::awaitable<bool> read_request(AsioStream& client, const HttpOptions& option
     co_return false;
   }
   Reply reply = refusal_of(error);
-  co_await send_last(client, watchdog, std::move(reply));
+  co_await send_last(connection, parser.get(), std::move(reply));
   co_return false;
 }
 
-asio::awaitable<void> serve(DB& db, std::shared_ptr<const HttpOptions> options, std::shared_ptr<Page> page,
-                            Listings listings, AsioStream client) {
-  boost::beast::flat_buffer buffer;
-  Watchdog watchdog(client);
-  detail::HeldMemory body(client.stream());
+asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream client) {
+  const HttpOptions& options = server->options;
+  Connection connection{db, options, client};
   detail::HeldMemory unsent(client.stream());
-  bool stranger = !options->token.empty() || !is_this_machine(client.stream().remote());
-  if (stranger) detail::set_stranger(client.stream(), true);
+  if (connection.stranger) detail::set_stranger(client.stream(), true);
   for (bool more = true; more;) {
-    body.set(0);
-    beast::request_parser<beast::string_body> parser;
-    parser.header_limit(header_bytes_max);
-    parser.body_limit(options->body_bytes_max);
-    if (!co_await read_request(client, *options, watchdog, buffer, parser, body, stranger)) break;
-    const Request request = parser.release();
-    more = request.keep_alive();
-    const auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
-    const Target parsed = target.value_or(Target());
-    Exchange exchange{db, *options, listings, client, watchdog, unsent, request, parsed, more};
-    if (target) {
-      co_await try_to_answer(exchange, *page);
-      more = more && exchange.keep_alive;
-    } else {
+    connection.body.set(0);
+    Arrival arrival;
+    arrival.parser.header_limit(header_bytes_max);
+    arrival.parser.body_limit(options.body_bytes_max);
+    if (!co_await read_request(connection, arrival)) break;
+    const Request& request = arrival.parser.get();
+    Exchange exchange{.db = db,
+                      .options = options,
+                      .listings = server->listings,
+                      .page = server->page,
+                      .queries = server->queries,
+                      .client = client,
+                      .watchdog = connection.watchdog,
+                      .unsent = unsent,
+                      .request = request,
+                      .target = arrival.target,
+                      .routing = arrival.routing,
+                      .caller = arrival.caller,
+                      .keep_alive = request.keep_alive()};
+    if (arrival.admitted_as == Admission::As::preflight) {
+      co_await answer_preflight(exchange);
+    } else if (arrival.is_malformed) {
       co_await exchange.send(Error(Errc::invalid_argument, "the path is malformed"));
+    } else {
+      co_await try_to_answer(exchange);
     }
+    more = exchange.keep_alive;
   }
   client.stream().finish_writing();
 }
@@ -219,9 +274,14 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (std::ranges::any_of(options.token, [](unsigned char c) { return (c < ' ' && c != '\t') || c == 0x7f; }))
     return fail(Errc::invalid_argument,
                 "the token has a control character, which an HTTP header cannot carry. Use text");
-  const auto shared = std::make_shared<const HttpOptions>(std::move(options));
-  const auto page = std::make_shared<http::Page>();
-  const http::Listings listings(shared->listings_max);
+  for (std::string& origin : options.origins) {
+    Result<std::string> normal = http::normal_origin(origin);
+    if (!normal) return fail(normal.error());
+    origin = std::move(*normal);
+  }
+  auto functions = model::functions_of(db);
+  if (!functions) return fail(functions.error());
+  const std::shared_ptr<http::Server> server(new http::Server{std::move(options), std::move(functions->queries)});
   // As long as somebody listens, this member keeps the newest changes. Without them, a watcher that comes from another
   // member would have to begin again.
   Subscribe nothing;
@@ -230,11 +290,10 @@ Result<void> serve_http(DB& db, HttpOptions options) {
   if (!begun) return tl::unexpected(begun.error());
   const auto keeps_changes = std::make_shared<Subscription>(std::move(*begun));
   // All methods begin with one of these letters: CONNECT, DELETE, GET, HEAD, OPTIONS, PATCH, POST, PUT, TRACE.
-  return db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), shared, page, listings,
-                                                 keeps_changes](Stream stream) {
+  return db.streams().peeked_service("CDGHOPT", [&db = db.pinned(), server, keeps_changes](Stream stream) {
     AsioStream client(std::move(stream));
     const auto thread = client.get_executor();
-    boost::asio::co_spawn(thread, http::serve(db, shared, page, listings, std::move(client)), boost::asio::detached);
+    boost::asio::co_spawn(thread, http::serve(db, server, std::move(client)), boost::asio::detached);
   });
 }
 

@@ -11,9 +11,10 @@
 namespace flotilla::http {
 namespace {
 
-Reply tables_of(const Exchange&, const ReadTxn& txn) {
+Reply tables_of(const Exchange& exchange, const ReadTxn& txn) {
   std::string body = "[";
   for (const std::string& name : txn.tables()) {
+    if (!exchange.caller.check(txn, {model::Permission::Kind::read, name})) continue;
     body +=
         fmt::format("{}{{\"name\":{},\"rows\":{}}}", body.size() > 1 ? "," : "", json(name), txn.table(name).size());
   }
@@ -149,29 +150,33 @@ asio::awaitable<void> change_value(Exchange& exchange) {
   co_await changed(exchange);
 }
 
+asio::awaitable<void> refuse_empty_name(Exchange& exchange) {
+  co_await exchange.send(Error(Errc::invalid_argument, "the name of the table is empty"));
+}
+
 }  // namespace
 
 asio::awaitable<void> answer_tables(Exchange& exchange) {
+  return exchange.target.flag("watch") ? refuse_empty_name(exchange) : read_and_send(exchange, tables_of);
+}
+
+asio::awaitable<void> answer_rows(Exchange& exchange) {
   const Target& target = exchange.target;
-  const bool has_key = target.has_rest && !target.rest.empty();
-  const bool watches = exchange.reads() && target.flag("watch");
-  if (target.second.empty() && (target.has_rest || watches)) {
-    co_return co_await exchange.send(Error(Errc::invalid_argument, "the name of the table is empty"));
-  }
-  if (watches && exchange.is(beast::verb::head)) co_return co_await exchange.refuse_method("GET");
-  if (watches) co_return co_await watch(exchange);
-  if (exchange.reads() && target.second.empty()) co_return co_await read_and_send(exchange, tables_of);
+  if (target.second.empty()) co_return co_await refuse_empty_name(exchange);
+  if (target.flag("watch") && exchange.is(beast::verb::head)) co_return co_await exchange.refuse_method("GET");
+  if (target.flag("watch")) co_return co_await watch(exchange);
+  if (!target.has_rest) co_return co_await list_rows(exchange);
   // A lookup of an empty key must not succeed with all the rows.
-  if (exchange.reads() && target.has_rest && !has_key) {
+  if (target.rest.empty()) {
     co_return co_await exchange.send(
         Error(Errc::invalid_argument, "the key is empty. To list the table, leave out the last slash"));
   }
-  if (exchange.reads() && !has_key) co_return co_await list_rows(exchange);
   const ReplyOf one_row = target.flag("typed") ? typed_row_of : value_of;
-  if (exchange.reads()) co_return co_await read_and_send(exchange, one_row, "consistency, typed");
-  const bool changes = exchange.is(beast::verb::put) || exchange.is(beast::verb::delete_);
-  if (changes && has_key) co_return co_await change_value(exchange);
-  co_await exchange.refuse_method(has_key ? "GET, HEAD, PUT, DELETE" : "GET, HEAD");
+  co_await read_and_send(exchange, one_row, "consistency, typed");
+}
+
+asio::awaitable<void> answer_change(Exchange& exchange) {
+  return exchange.target.second.empty() ? refuse_empty_name(exchange) : change_value(exchange);
 }
 
 }  // namespace flotilla::http

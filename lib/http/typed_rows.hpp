@@ -22,6 +22,5 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
 std::string next_token(std::string_view key);
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn);
-asio::awaitable<void> answer_schema(Exchange& exchange);
 
 }  // namespace flotilla::http

@@ -8,6 +8,7 @@
 
 #include <fmt/format.h>
 
+#include "http/events.hpp"
 #include "http/exchange.hpp"
 #include "http/input.hpp"
 #include "http/rows.hpp"
@@ -155,7 +156,7 @@ class News : public std::enable_shared_from_this<News> {
     if (heard.index > position_.index) position_ = heard;
     return position_;
   }
-  /// The client has gone.
+  /// The client has gone, or its token was revoked.
   void end() {
     const std::lock_guard lock(mutex_);
     lost_ = true;
@@ -198,13 +199,6 @@ asio::awaitable<void> send_content(Exchange& exchange, std::shared_ptr<const Rea
   co_await exchange.write(std::move(text));
 }
 
-/// A browser's EventSource gives up after an error status, but tries again after an empty stream.
-asio::awaitable<void> refuse(Exchange& exchange, const Error& why) {
-  if (exchange.header("Accept") != "text/event-stream" || why == Errc::invalid_argument)
-    co_return co_await exchange.send(why);
-  co_await exchange.send(beast::status::ok, "text/event-stream", fmt::format(": {}\n\n", json(why.message())));
-}
-
 }  // namespace
 
 asio::awaitable<void> watch(Exchange& exchange) {
@@ -231,10 +225,10 @@ asio::awaitable<void> watch(Exchange& exchange) {
     const std::string_view parameters =
         is_typed ? "watch, prefix, from, consistency, typed, key" : "watch, prefix, from, consistency, typed";
     const Result<ReadTxn> current = co_await open_read(exchange, parameters);
-    if (!current) co_return co_await refuse(exchange, current.error());
+    if (!current) co_return co_await refuse_events(exchange, current.error());
     if (is_typed) {
       const Result<TypedRows> selected = select_typed(*current, exchange.target, false);
-      if (!selected) co_return co_await refuse(exchange, selected.error());
+      if (!selected) co_return co_await refuse_events(exchange, selected.error());
       typed = *selected;
       wanted.prefix = typed->range.low;
     }
@@ -243,11 +237,12 @@ asio::awaitable<void> watch(Exchange& exchange) {
   const auto subscription =
       exchange.db.subscribe(wanted, [&db = exchange.db, news](const flotilla::News& heard) { news->hear(db, heard); });
   if (!subscription) co_return co_await exchange.send(subscription.error());
-  // While it listens, a client sends nothing more. So the end of this read shows that it has gone, long before a write
-  // fails. Its place is then free for others.
-  exchange.keep_alive = false;
-  exchange.client.stream().async_read(1, [news](const Result<Bytes>&) { news->end(); });
-  co_await exchange.begin_stream("text/event-stream; charset=utf-8");
+  Result<Subscription> revocation;
+  if (exchange.is_named()) revocation = model::on_revocation(exchange.db, exchange.caller, [news] { news->end(); });
+  if (!revocation) co_return co_await exchange.send(revocation.error());
+  asio::awaitable<void> beginning = begin_events(exchange, [news] { news->end(); });
+  co_await std::move(beginning);
+  Standstill standstill;
   while (!news->lost()) {
     co_await news->wait(exchange.options.heartbeat);
     if (const auto content = news->take_content()) {
@@ -259,13 +254,14 @@ asio::awaitable<void> watch(Exchange& exchange) {
     const FeedPosition heard = subscription->heard();
     std::string text = news->take_texts();
     if (text.empty()) {
-      if (exchange.db.status().fault) break;  // no more changes will come
+      if (standstill.is_reached(exchange)) break;
       // The client can continue from here, even if it hears of no change until this member has forgotten the old ones.
       const auto position = news->move_to(heard);
       text = position ? fmt::format("id: {}\n\n", id_of(*position)) : ": still here\n\n";
     }
     co_await exchange.write(std::move(text));
   }
+  co_await exchange.end_if_refused();
   // Without these changes, the client would come back with the same id, and be too far behind again.
   const bool needs_content = news->take_content() != nullptr;
   while (!needs_content) {

@@ -14,6 +14,8 @@
 #include "fuzz/wire.hpp"
 #include "http/admission.hpp"
 #include "http/input.hpp"
+#include "http/origins.hpp"
+#include "http/routes.hpp"
 #include "http/text.hpp"
 #include "http/value.hpp"
 
@@ -39,6 +41,7 @@ void target(std::string_view text) {
   const http::Target again = http::parse_target(written).value();
   check(again.first == parsed->first && again.second == parsed->second && again.rest == parsed->rest);
   check(again.query == parsed->query);
+  if (http::find_route("GET", again).is_open) check(again.first == "healthz" || again.first == "readyz");
 }
 
 /// The value of a header or of a parameter.
@@ -48,11 +51,12 @@ void value(std::string_view text) {
   if (const auto position = http::parse_id(text)) check(http::parse_id(http::id_of(*position)) == position);
   if (const auto bytes = http::base64_decode(text)) check(http::base64_decode(http::base64(*bytes)) == bytes);
   if (const auto end = http::end_of_prefix(std::string(text))) check(*end > std::string(text) + '\xff');
+  if (const auto origin = http::normal_origin(text)) check(http::normal_origin(*origin).value() == *origin);
   if (http::has_tag(text, "\"a\"", http::Compare::strong)) check(http::has_tag(text, "\"a\"", http::Compare::weak));
   check(json_arguments('[' + http::json(text) + ']', false).value().at(0) == text);
 }
 
-/// A request is admitted only with the token, under a known name, and from no web page of another host.
+/// A request is admitted only with a token, under a known name, and from no web page of another host unless it is listed.
 void header(std::string_view text) {
   http::beast::request_parser<http::beast::empty_body> parser;
   boost::system::error_code error;
@@ -60,23 +64,29 @@ void header(std::string_view text) {
   if (error || !parser.is_header_done()) return;
   const auto& request = parser.get();
   const auto field = [&](const char* name) { return std::string(request[name]); };
-  const bool needs_token = request.target() != "/healthz" && request.target() != "/readyz";
-  HttpOptions options{.token = "", .hosts = {"db.example"}};
-  if (needs_token) check(http::objection_to(request, "192.0.2.1:1", options).has_value());
+  using As = http::Admission::As;
+  HttpOptions options{.token = "", .hosts = {"db.example"}, .origins = {"https://shop.example"}};
+  const bool is_listed = field("Origin") == options.origins[0];
+  check(http::admit(request, false, "192.0.2.1:1", options).as != As::application);
+  if (is_listed) check(http::admit(request, false, "127.0.0.1:1", options).as != As::application);
   options.token = "token";
-  if (http::objection_to(request, "192.0.2.1:1", options)) return;
+  const http::Admission admission = http::admit(request, false, "192.0.2.1:1", options);
+  check(admission.objection.has_value() == (admission.as == As::stranger));
+  if (admission.objection) return;
 
   using boost::beast::iequals;
   const std::string host = field("Host");
   const std::string name = host.substr(0, host.find(':'));
   const bool is_address = name.starts_with('[') || name.find_first_not_of("0123456789.") == std::string::npos;
-  check(!needs_token || is_address || iequals(name, "localhost") || iequals(name, "db.example"));
+  check(is_address || iequals(name, "localhost") || iequals(name, "db.example"));
   const std::string origin = field("Origin");
-  check(origin.empty() || iequals(origin.substr(origin.find("://")), "://" + host));
-  check(field("Sec-Fetch-Site") != "cross-site" || field("Sec-Fetch-Dest") == "document");
+  check(is_listed || origin.empty() || iequals(origin.substr(origin.find("://")), "://" + host));
+  check(is_listed || field("Sec-Fetch-Site") != "cross-site" || field("Sec-Fetch-Dest") == "document");
+  if (admission.as == As::preflight) return check(is_listed && request.method() == http::beast::verb::options);
   const std::string authorization = field("Authorization");
   const std::string proof = authorization.substr(authorization.find(' ') + 1);
-  check(!needs_token || proof == "token" || http::base64_decode(proof).value().ends_with(":token"));
+  const std::string token = admission.as == As::holder ? admission.named_token : options.token;
+  check(proof == token || (!is_listed && http::base64_decode(proof).value().ends_with(':' + token)));
 }
 
 void call(std::string_view body) {
@@ -109,7 +119,8 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
        "hGET / HTTP/1.1\r\nHost: db.example:1\r\nOrigin: http://DB.example:1\r\nAuthorization: Bearer token\r\n\r\n",
        "hPUT / HTTP/1.1\r\nHost: [::1]\r\nTransfer-Encoding: chunked\r\nAuthorization: Basic dTp0b2tlbg==\r\n\r\n",
        "hGET /healthz HTTP/1.0\r\nSec-Fetch-Site: cross-site\r\nSec-Fetch-Dest: document\r\n\r\n",
-       "vdXNlcjp0b2tlbg==", R"(vW/"a", "a")", "v0123456789abcdef0123456789abcdef-42-ff",
+       "hOPTIONS / HTTP/1.1\r\nHost: [::1]\r\nOrigin: https://shop.example\r\nAuthorization: Bearer token\r\n\r\n",
+       "vHTTPS://Shop.example:443/", "vdXNlcjp0b2tlbg==", R"(vW/"a", "a")", "v0123456789abcdef0123456789abcdef-42-ff",
        "v\xf0\x9f\x98\x80\xe2\x82\xac", 'c' + nested, 'w' + nested, 'c' + std::string(16, '[') + std::string(16, ']'),
        'm' + member, "m[" + member + ']', 'r' + typed_argument(nested),
        R"(b[{"op":"put","table":"t","key":{"base64":"AA"},"value":"v"},{"op":"absent","table":"t","key":"k"}])",

@@ -1,6 +1,7 @@
 // A member with the HTTP server, and requests through a real socket.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <functional>
 #include <map>
@@ -40,11 +41,12 @@ inline constexpr Command<void()> nothing{"nothing"};
 class HttpServer {
  public:
   explicit HttpServer(HttpOptions http = HttpOptions(), std::size_t feed_bytes_max = 64u << 20,
-                      Commands commands = standard_commands())
-      : db_(open(feed_bytes_max, std::move(commands))), address_(db_.status().listen) {
+                      Commands commands = standard_commands(), const Address& join = {})
+      : db_(open(feed_bytes_max, std::move(commands), join)), address_(db_.status().listen) {
     REQUIRE(serve_http(db_, std::move(http)).has_value());
     // The leader records its address with a log entry. That entry must not come between those of a test.
-    REQUIRE(eventually([&] { return db_.status().members.at(0).address == address_; }));
+    const auto is_this = [&](const MemberInfo& member) { return member.voter && member.address == address_; };
+    REQUIRE(eventually([&] { return std::ranges::any_of(db_.status().members, is_this); }));
     REQUIRE(db_.barrier().get().has_value());
   }
   DB& db() { return db_; }
@@ -99,13 +101,14 @@ class HttpServer {
   }
 
  private:
-  DB open(std::size_t feed_bytes_max, Commands commands) {
+  DB open(std::size_t feed_bytes_max, Commands commands, const Address& join) {
     Options options;
     options.feed_bytes_max = feed_bytes_max;
     options.data_dir = directory_ / "data";
     options.map_size = 64u << 20;
     options.listen = "127.0.0.1:0";
-    options.bootstrap = true;
+    options.bootstrap = join.empty();
+    if (!join.empty()) options.join = {join};
     options.log_sink = [](LogLevel, std::string_view) {};
     commands.add(add, [](WriteTxn&, std::int64_t left, std::int64_t right) { return left + right; });
     commands.add(order, [](WriteTxn&, const Order& what, const std::vector<std::string>& notes) {
