@@ -4,6 +4,7 @@ executable('distance', 'distance.cpp', dependencies: standard_dep)
 executable('timers', 'timers.cpp', dependencies: standard_dep)
 executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 executable('index', 'index.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])
+executable('queries', 'queries.cpp', include_directories: include_directories('..'), dependencies: flotilla_dep)
 subdir('tpcc')
 
 # Workers of compare.py, which run the same workloads on Flotilla and other databases.
