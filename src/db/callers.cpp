@@ -71,8 +71,7 @@ void model::sign_in(DB& db, std::string_view token, CompletionOf<Caller> done) {
   auto known = holder_of(db, *name, hash);
   if (known || !is_unknown_token(known.error())) return done(std::move(known));
   db.barrier([&db = db.pinned(), name = std::string(*name), hash = std::move(hash), done = std::move(done)](
-                 const Result<Index>& reached) { done(reached ? holder_of(db, name, hash) : fail(reached.error())); },
-             {.timeout = sign_in_max});
+                 const Result<Index>& reached) { done(reached ? holder_of(db, name, hash) : fail(reached.error())); });
 }
 
 Result<Subscription> model::on_revocation(DB& db, const Caller& caller, std::function<void()> revoked) {
