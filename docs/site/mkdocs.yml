@@ -26,6 +26,8 @@ nav:
       - docs/tables.md
       - docs/schema-changes.md
       - docs/reading.md
+      - docs/queries.md
+      - docs/tokens.md
       - docs/services.md
       - docs/testing.md
       - docs/upgrading.md

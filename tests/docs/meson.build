@@ -2,7 +2,8 @@
 test('docs', find_program('pages.py'), suite: 'style')
 test('docs_self', find_program('pages_test.py'), suite: 'style')
 # The code of the guides that is not part of an example.
-test('docs_guide', executable('test_guide', 'guide_test.cpp', 'tables_guide_test.cpp', dependencies: [flotilla_testing_dep, test_dep],
+test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_test.cpp', 'tables_guide_test.cpp',
+  dependencies: [flotilla_testing_dep, test_dep],
   include_directories: include_directories('../../examples/bank')), suite: 'release', timeout: 60)
 # The terminal sessions on these pages, which also run the examples.
 test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 120,
