@@ -41,14 +41,6 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
   return {};
 }
 
-Reply schema_of(const Exchange&, const ReadTxn& txn) {
-  const auto tables = model::recorded_tables(txn);
-  if (!tables) return make_reply(tables.error());
-  std::string list;
-  for (const model::RecordedTable& table : *tables) list += (list.empty() ? "" : ",") + table.description();
-  return make_reply(beast::status::ok, "application/json", fmt::format("{{\"tables\":[{}]}}\n", list));
-}
-
 }  // namespace
 
 Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view name) {
@@ -101,13 +93,6 @@ Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn) {
       make_reply(beast::status::ok, "application/json", rows->table.json(rows->range.low, row).object() + "\n");
   reply.set("Flotilla-Index", std::to_string(txn.index().value));
   return reply;
-}
-
-asio::awaitable<void> answer_schema(Exchange& exchange) {
-  if (!exchange.reads()) co_return co_await exchange.refuse_method("GET, HEAD");
-  Result<ReadTxn> txn = co_await open_read(exchange);
-  Reply reply = read_reply(exchange, txn, schema_of);
-  co_await exchange.send(std::move(reply));
 }
 
 }  // namespace flotilla::http

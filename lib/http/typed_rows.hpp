@@ -1,4 +1,4 @@
-// The requests that use the stored schema: /schema, and /tables with the parameter `typed`.
+// The requests that use the stored schema: /tables with the parameter `typed`.
 #pragma once
 
 #include <string>

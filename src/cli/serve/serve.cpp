@@ -11,6 +11,7 @@
 #include <sys/resource.h>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include "base/file_access.hpp"
 #include "base/output.hpp"
@@ -39,7 +40,8 @@ That needs --cluster or --join. Without them, it refuses to work, or forms a sec
 
 All members need the same commands. The program `flotilla` has the standard ones (put, remove, batch and others) and, even
 without --redis, those of redis::data_types(). Another program has only those that it passes to run_command_line().
-If it declares tables, the member logs the steps that are pending, and leaves them to `flotilla migrate`.
+Both accept named tokens; see `flotilla token`.
+If the program declares tables, the member logs the steps that are pending, and leaves them to `flotilla migrate`.
 SIGINT and SIGTERM end the member cleanly, and a second signal does not hurry it. Closing its terminal ends it too.
 Without a terminal, it ignores SIGHUP. Log lines go to standard error. The token, the password and the configuration may
 come from a pipe, and the start then waits for its writer.
@@ -67,6 +69,7 @@ struct ServeWords {
   bool http = false;
   std::string http_token;
   std::vector<std::string> http_hosts;
+  std::vector<std::string> http_origins;
   bool redis = false;
   std::string redis_password;
   unsigned connections = 10'000;
@@ -147,6 +150,7 @@ std::string greeting(const ServeWords& words, const Status& status, const Comman
   std::string services = secret;
   if (words.http) services += " --http";
   if (!words.http_token.empty()) services += " --http-token " + words.http_token;
+  if (!words.http_origins.empty()) services += fmt::format(" --http-origins {}", fmt::join(words.http_origins, ","));
   if (words.redis && words.redis_password.empty()) services += " --redis";
   if (!words.redis_password.empty()) services += " --redis-password " + words.redis_password;
   // Without a token or a password, these servers accept only clients on a loopback address.
@@ -302,7 +306,7 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   }
   if (!db) return refuse(db.error());
   if (words.http || !token->empty()) {
-    HttpOptions http{.token = *token, .hosts = words.http_hosts};
+    HttpOptions http{.token = *token, .hosts = words.http_hosts, .origins = words.http_origins};
     http.body_bytes_max = std::max<std::size_t>(http.body_bytes_max, options.entry_bytes_max);
     if (const auto served = serve_http(*db, http); !served) return refuse(served.error());
   }
@@ -370,6 +374,8 @@ void add_serve(Program& program) {
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
   texts("--http-hosts", words.http_hosts,
         "the DNS names under which HTTP clients may address this member, without ports");
+  texts("--http-origins", words.http_origins,
+        "like --http. Pages of these web origins, such as https://shop.example.com, may call this member with a token");
   text("--http-token", words.http_token, "FILE",
        "like --http. Requests need the token in the first line of this file, and may come from other machines");
   verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");
@@ -409,6 +415,7 @@ void add_serve(Program& program) {
   text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
   verb.parse_complete_callback([&verb = verb, &words = words] {
     if (!words.config.empty()) read_config(verb, words.config);
+    words.http = words.http || !words.http_origins.empty();
   });
 }
 

@@ -36,6 +36,8 @@ std::map<std::string, Example> examples(const std::string& own) {
       {"describe", {"/commands"}},
       {"openapi", {"/openapi.json"}},
       {"call_command", {"/commands/noop"}},
+      {"call_query", {"/queries/none", "", 404}},
+      {"get_query", {"/queries/none", "", 404}},
       {"list_members", {"/members"}},
       {"add_member", {"/members", other, 204}},
       {"change_members", {"/members", "[" + own + "]", 204}},
@@ -88,7 +90,7 @@ TEST_CASE("each request that the member describes exists, and has the answer tha
   std::size_t asked = 0;
   for (const auto& [path, methods] : document["paths"].items()) {
     for (const auto& [method, operation] : methods.items()) {
-      if (method == "parameters") continue;
+      if (method == "parameters" || method == "x-right") continue;
       const std::string name = operation["operationId"];
       CAPTURE(name);
       const auto found = all.find(name);
@@ -125,7 +127,7 @@ TEST_CASE("a typed command gets numbers, structures and bytes as they were writt
   CHECK(has(server.ask("POST", "/commands/add", "[30, 12]"), R"({"result":42})"));
   CHECK(has(server.ask("POST", "/commands/add", "[9007199254740993, 0]"), R"({"result":9007199254740993})"));
   CHECK(status_of(server.ask("POST", "/commands/add", R"(["5", 12])")) == 400);
-  CHECK(status_of(server.ask("POST", "/commands/add?typed", "[30, 12]")) == 400);
+  CHECK(status_of(server.ask("POST", "/commands/add?types", "[30, 12]")) == 400);
   CHECK(
       has(server.ask("POST", "/commands/order", R"([{"item":{"base64":"/w=="},"count":3,"price":1.5},["urgent","x"]])"),
           R"({"result":[{"count":3,"item":{"base64":"/w=="},"price":1.5},{"urgent":true,"x":false}]})"));
