@@ -51,6 +51,10 @@ struct Thing {
   Part part;
   std::optional<std::string> note;
 };
+struct Move {
+  int user = 0;
+  std::string city;
+};
 struct SoldOut {
   int item = 0;
   std::string why;
@@ -88,6 +92,18 @@ void add_users(Commands& commands) {
   commands.add(Command<void(int, User)>{"save"}, [](WriteTxn& txn, int id, const User& user) {
     Users(txn).put(id, {user.email, user.city, user.tags});
   });
+  commands.add(Command<User(Move)>{"relocate"}, [](WriteTxn& txn, const Move& move) {
+    const auto user = Users(txn).update(move.user, [&](auto& row) { row.city = move.city; });
+    return User{user.email, user.city, user.tags};
+  });
+  commands.add(model::Query<std::vector<User>(std::string)>{"users_in"},
+               [](model::Reader txn, const std::string& city) {
+                 std::vector<User> found;
+                 for (const auto& [id, user] : Users(txn).all()) {
+                   if (user.city == city) found.push_back({user.email, user.city, user.tags});
+                 }
+                 return found;
+               });
   commands.add(Command<void(int)>{"erase"}, [](WriteTxn& txn, int id) { Users(txn).remove(id); });
   commands.add(Command<void(int)>{"fill"}, [](WriteTxn& txn, int count) {
     for (int id = 0; id < count; ++id) {
@@ -135,5 +151,8 @@ int main(int count, char** arguments) {
   commands.add(Command<void(int)>{"buy"}, [](WriteTxn&, int item) -> Result<void> {
     return model::reject(SoldOut{item, "a \"quoted\" ]"});
   });
+  commands.add(model::Query<std::optional<Thing>(Place)>{"thing_at"},
+               [](model::Reader txn, const Place& place) { return things(txn).get(place); });
+  commands.add(model::Query<std::string()>{"caller"}, [](model::Reader txn) { return std::string(txn.caller()); });
   return run_command_line(count, arguments, commands);
 }

@@ -24,4 +24,8 @@ declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with
   dependencies: db_dep)
 test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
+test('cli_callers', find_program('callers_test.py'), args: [flotilla_program, declared_tables],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
+test('typescript', find_program('../typescript/client_test.py'), args: [flotilla_program, declared_tables],
+  env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'release', timeout: 180)
 test('cli_outside', find_program('outside_test.sh'), args: flotilla_program, suite: 'process', timeout: 180, priority: 2)

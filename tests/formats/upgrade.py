@@ -147,6 +147,33 @@ def check_mixed(cluster, members, steps):
         cluster.check(f'the {side} build is a client of the {other} one')
 
 
+def check_refused_by_1_0(cluster, old, new):
+    """`old` runs version 1.0, which has neither queries nor named tokens."""
+    def refusal(member, verb, *words):
+        ran = new.program.attempt(verb, '-c', member.address, *words)
+        require(ran.returncode == 1 and not ran.stdout, f'{verb} is not refused: {ran.stdout}{ran.stderr}')
+        return ran.stderr
+    for leader in old, new:
+        cluster.lead(leader)
+        for member in old, new:
+            why = refusal(member, 'token', 'create', 'early')
+            require('needs version 1.1' in why, f'a token is refused with: {why}')
+    why = refusal(old, 'query')
+    require('version' in why, f'queries are refused with: {why}')
+    new.program.run('call', '-c', old.address, 'put', 'clients', 'called', 'yes')
+    cluster.check('queries and named tokens are refused while a voter runs version 1.0')
+
+
+def check_named_token(cluster):
+    first = cluster.members[0]
+    file = first.directory.with_name('token')
+    file.write_text(first.run('token', 'create', 'late', '--write', 'clients'))
+    for member in cluster.members:
+        member.run('query', '--token', file)
+        member.run('put', '--token', file, 'clients', 'last', member.address)
+    cluster.check('a named token works on all members')
+
+
 def upgrade(cluster, old, new, back):
     first, second, third = cluster.members
     steps = cluster.steps
@@ -154,12 +181,17 @@ def upgrade(cluster, old, new, back):
     cluster.restart(third, new)
     cluster.check('a follower is closed and upgraded')
     check_mixed(cluster, {'old': first, 'new': third}, steps)
+    is_from_1_0 = old.run('--version').startswith('flotilla 1.0.')
+    if is_from_1_0:
+        check_refused_by_1_0(cluster, first, third)
     cluster.lead(second)
     cluster.restart(second, new, Member.kill)
     cluster.check('the leader is killed and upgraded')
     cluster.lead(first)
     cluster.restart(first, new)
     cluster.check('the last old member leads, and is closed and upgraded')
+    if not (back and is_from_1_0):
+        check_named_token(cluster)
     if back:
         for member, end in zip(cluster.members, (Member.close, Member.kill, Member.close)):
             workload.run(member, steps)

@@ -67,9 +67,14 @@ check_packages() {
 # For the tests of the status page.
 install_browser() {
   install_missing chromium
+  install_node_modules tests/page
+}
+
+# install_node_modules FOLDER: what its package-lock.json names.
+install_node_modules() {
   command -v npm >/dev/null || install_missing nodejs npm
-  [ tests/page/node_modules/.package-lock.json -nt tests/page/package-lock.json ] && return
+  [ "$1/node_modules/.package-lock.json" -nt "$1/package-lock.json" ] && return
   mkdir -p build
-  npm --prefix tests/page ci --no-audit --no-fund >build/npm.log 2>&1 ||
-    die "npm could not install what tests/page/package.json names" "its whole output: build/npm.log"
+  npm --prefix "$1" ci --no-audit --no-fund >build/npm.log 2>&1 ||
+    die "npm could not install what $1/package.json names" "its whole output: build/npm.log"
 }
