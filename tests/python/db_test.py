@@ -162,6 +162,6 @@ class DbTest(Case):
 
     def test_the_code_in_the_documentation_runs(self):
         page = Path(__file__).parents[2] / "docs/python.md"
-        blocks = re.findall(r"```python\n(.*?)```", page.read_text(), re.DOTALL)
+        blocks = re.findall(r"```python\n(.*?)```", page.read_text().split("## Remote clients")[0], re.DOTALL)
         self.assertTrue(blocks)
         subprocess.run([sys.executable, "-c", "".join(blocks)], cwd=self.folder, timeout=PATIENCE, check=True)

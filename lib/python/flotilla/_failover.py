@@ -29,12 +29,11 @@ def seconds_of(timeout: Timeout) -> float:
     return seconds
 
 
-def error_of(status: int, code: str | None, fields: dict[str, Any]) -> Error:
-    """`fields` is the body of an error. A member names no code for what it refuses before it asks the database."""
+def error_of(status: int, code: str, fields: dict[str, Any]) -> Error:
+    """`fields` is the body of an error."""
     message = fields["error"]
     kind = Denied if status in (401, 403) else Error
-    error = kind(message.decode(errors="replace") if isinstance(message, bytes) else message,
-                 code or ("overloaded" if status == 503 else "invalid_argument"))
+    error = kind(message.decode(errors="replace") if isinstance(message, bytes) else message, code)
     error.status, error.name, error.data = status, fields.get("name"), fields.get("data")
     return error
 
@@ -46,11 +45,11 @@ def is_of_member(error: Error) -> bool:
 
 def _error_in(response: Response, body: bytes) -> Error:
     status = response.status
+    # An error without a code may come from a proxy, which may have passed the request on before it failed.
+    code = response.headers.get("flotilla-error", "outcome_unknown" if status >= 500 else "invalid_argument")
     with contextlib.suppress(ValueError, TypeError, KeyError):
-        return error_of(status, response.headers.get("flotilla-error"), _json.decode(body))
+        return error_of(status, code, _json.decode(body))
     text = "a redirect, which this client does not follow" if 300 <= status < 400 else repr(body[:200])
-    # A proxy may have passed the request on before it failed.
-    code = "outcome_unknown" if status >= 500 else None
     return error_of(status, code, {"error": f"the answer has the status {status}: {text}"})
 
 
