@@ -92,6 +92,11 @@ class Callers(SchemaCase):
         for options in [], ['--local']:
             self.assertEqual(json.loads(self.verb('query', *options, 'users_in', 'Oslo')), [USER])
         self.assertEqual(self.verb('query', 'users_in', '12'), '[]\n')
+        before = json.loads(self.verb('query', '--json', 'users_in', 'Oslo'))
+        self.call(self.served, 'erase', 7)
+        after = json.loads(self.verb('query', '--json', 'users_in', 'Oslo'))
+        self.assertEqual((before['result'], after['result']), ([USER], []))
+        self.assertGreater(after['index'], before['index'])
         for options in [], ['--watch']:
             self.assertIn('nothing', self.refused('query', *options, 'nothing'))
         self.assertIn('0 given, 1 needed', self.refused('query', 'users_in'))

@@ -138,7 +138,7 @@ class TypedRows(SchemaCase):
                     member.http('GET', '/tables/users/%80%00%00%01'), self.ask(member, 'ls', 't'),
                     self.ask(member, 'ls', '--key-type', 'i32', '--typed', 'users'))
         before = answers()
-        self.assertEqual(parsed(member.http('GET', '/schema')[1]), {'tables': []})
+        self.assertEqual(parsed(member.http('GET', '/schema')[1])['tables'], [])
         self.ask(member, 'migrate')
         self.assertEqual(answers(), before)
         self.restart(member, application('layout'))

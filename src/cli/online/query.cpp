@@ -40,6 +40,7 @@ struct QueryWords {
   std::vector<std::string> arguments;
   bool local = false;
   bool watch = false;
+  bool json = false;
 };
 
 int list_queries(const std::vector<model::Function>& queries) {
@@ -53,19 +54,21 @@ int list_queries(const std::vector<model::Function>& queries) {
   return Exit::done;
 }
 
-int print_answer(const model::Function& query, const Result<model::Answer<>>& answer) {
+int print_answer(const QueryWords& words, const model::Function& query, const Result<model::Answer<>>& answer) {
   const Result<std::string> shown = answer ? model::result_as_json(query, answer->value) : fail(answer.error());
   if (!shown) return refuse(shown.error());
-  print(stdout, without_controls(*shown) + "\n");
+  const std::string line =
+      words.json ? fmt::format(R"({{"result":{},"index":{}}})", *shown, answer->index.value) : *shown;
+  print(stdout, without_controls(line) + "\n");
   return Exit::done;
 }
 
-int follow_query(Client& client, const model::Function& query, std::vector<Bytes> arguments,
+int follow_query(const QueryWords& words, Client& client, const model::Function& query, std::vector<Bytes> arguments,
                  const model::QueryOptions& options) {
   std::mutex mutex;
   std::optional<Error> refusal;
   const auto tell = [&](const Result<model::Answer<>>& answer) {
-    if (answer || !model::is_denied(answer.error())) return static_cast<void>(print_answer(query, answer));
+    if (answer || !model::is_denied(answer.error())) return static_cast<void>(print_answer(words, query, answer));
     const std::lock_guard lock(mutex);
     refusal = answer.error();
   };
@@ -83,7 +86,7 @@ int run_query(const QueryWords& words) {
   if (!client) return refuse(client.error());
   const auto functions = model::functions_of(*client);
   if (!functions) return refuse(functions.error());
-  if (words.name.empty() && (words.watch || !words.arguments.empty()))
+  if (words.name.empty() && (words.watch || words.json || !words.arguments.empty()))
     return refuse(Error(Errc::invalid_argument, "the name of the query is missing. `flotilla query` lists them"));
   if (words.name.empty()) return list_queries(functions->queries);
   // If it is not listed, the member says why.
@@ -98,8 +101,8 @@ int run_query(const QueryWords& words) {
     return status;
   }
   const model::QueryOptions options{.consistency = words.local ? Consistency::local : Consistency::linearizable};
-  if (words.watch && is_listed) return follow_query(*client, query, std::move(*arguments), options);
-  return print_answer(query, client->query(query.name, *arguments, options));
+  if (words.watch && is_listed) return follow_query(words, *client, query, std::move(*arguments), options);
+  return print_answer(words, query, client->query(query.name, *arguments, options));
 }
 
 }  // namespace
@@ -111,6 +114,8 @@ void add_query(Program& program) {
   add_name_and_arguments(verb, "query", false, words.name, words.arguments);
   verb.add_flag("--local", words.local, "read what the member knows, which may be old. This works without a majority");
   verb.add_flag("--watch", words.watch, "print the result again whenever it changes");
+  verb.add_flag("--json", words.json,
+                "print an object with the result, and the index of the last log entry that it includes");
 }
 
 }  // namespace flotilla::cli
