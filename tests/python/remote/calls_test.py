@@ -152,6 +152,10 @@ class Blocking(RemoteCase):
         first = next(live)
         self.assertEqual([first.value.pop(), next(live).value], [user(100), []])
         self.assertIn(b'Last-Event-ID: %d\r\n' % first.index, resumed[0])
+        direct.call('save', 7, {**user(7), 'tags': ['x' * 500] * 8500})
+        self.assertIn('over the limit', str(self.raised(Error, next, live)))
+        direct.call('erase', 7)
+        self.assertEqual(next(live).value, [])
         with ThreadPoolExecutor() as pool:
             rest = pool.submit(list, live)
             direct.query('caller')
