@@ -56,11 +56,7 @@ class Stream(Generic[T]):
 
     def close(self) -> None:
         """Does the same without waiting."""
-        self._source.interrupt()
-        self._source.release()
-        if self._filling:
-            with contextlib.suppress(RuntimeError):  # the loop is closed
-                self._filling.cancel()
+        _end(self._source, self._filling)
 
     async def __aenter__(self) -> "Stream[T]":
         return self
@@ -68,7 +64,18 @@ class Stream(Generic[T]):
     async def __aexit__(self, *_: object) -> None:
         await self.aclose()
 
-    __del__ = close
+    def __del__(self) -> None:
+        if self._filling and not self._source.is_closed:
+            with contextlib.suppress(RuntimeError):  # the loop is closed
+                # The garbage collector runs on any thread.
+                self._filling.get_loop().call_soon_threadsafe(_end, self._source, self._filling)
+
+
+def _end(source: Source[T], filling: asyncio.Task[None] | None) -> None:
+    source.interrupt()
+    source.release()
+    if filling:
+        filling.cancel()
 
 
 def _awaiting(function: Callable[Concatenate[Calls, P], Coroutine[Any, Any, T]]
