@@ -137,7 +137,8 @@ class Callers(SchemaCase):
         bob = self.token('bob', '--query', 'caller').read_text()
 
         def caller(environment, *words):
-            return json.loads(Program(sys.argv[1], environment).run('query', '-c', self.served.address, *words, 'caller'))
+            program = Program(sys.argv[1], environment)
+            return json.loads(program.run('query', '-c', self.served.address, *words, 'caller'))
         self.assertEqual(caller({}), '')
         self.assertEqual(caller({'FLOTILLA_TOKEN': bob}), 'bob')
         self.assertEqual(caller({'FLOTILLA_TOKEN': bob, 'FLOTILLA_TOKEN_FILE': str(alice)}), 'alice')
@@ -186,10 +187,11 @@ class Callers(SchemaCase):
         self.verb('call', '--token', self.token('alice', '--command', 'define'), 'define', 'a', 'b')
         self.verb('call', 'define', 'c', 'd')
         self.served.close()
-        named, plain = application('indexes').run('log', '--command', 'define', self.served.directory).splitlines()
+        program = application('indexes')
+        named, plain = program.run('log', '--command', 'define', self.served.directory).splitlines()
         self.assertRegex(named, r'define\("a", "b"\) by alice$')
         self.assertRegex(plain, r'define\("c", "d"\)$')
-        explained = [application('indexes').run('explain', self.served.directory, line.split()[0]) for line in (named, plain)]
+        explained = [program.run('explain', self.served.directory, line.split()[0]) for line in (named, plain)]
         self.assertRegex(explained[0], r'(?s)\ncaller +alice\n.*it ran')
         self.assertNotIn('caller', explained[1])
 

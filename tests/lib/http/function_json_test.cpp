@@ -42,7 +42,7 @@ struct Blob {
   std::string base64;
 };
 struct Tree {
-  std::vector<std::pair<int, Tree>> children;
+  std::vector<std::pair<int, std::vector<Tree>>> children;
 };
 struct Maze {
   std::map<bool, std::vector<Maze>> doors;
@@ -124,7 +124,7 @@ TEST_CASE("a result is accepted as an argument: maps") {
 }
 
 TEST_CASE("a structure that contains itself is accepted as deep as it can be stored") {
-  CHECK(round_trip(Tree{{{1, Tree{}}}}) == R"({"children":[[1,{"children":[]}]]})");
+  CHECK(round_trip(Tree{{{1, std::vector<Tree>(1)}}}) == R"({"children":[[1,[{"children":[]}]]]})");
   Maze maze;
   for (int depth = 2; depth + 3 <= 32; depth += 3) maze = Maze{{{true, {maze}}}};
   const std::string deepest = round_trip(maze);
