@@ -55,6 +55,10 @@ struct TooLow {
   static constexpr std::string_view error_name = "too_low";
   std::string message() const { return "bid more than " + std::to_string(price); }
 };
+struct Closed {
+  Id lot = 0;
+  static constexpr std::string_view error_name = "closed";
+};
 
 constexpr Command<Id(NewLot)> open_lot{"open_lot"};
 constexpr Command<Id(Offer)> bid{"bid"};
@@ -70,7 +74,7 @@ Result<Id> run_open_lot(WriteTxn& txn, const NewLot& lot) {
 
 Result<Id> run_bid(WriteTxn& txn, const Offer& offer) {
   Lot lot = lots(txn).at(offer.lot);
-  if (!lot.is_open) return fail(Errc::command_failed, "the lot is closed");
+  if (!lot.is_open) return model::reject(Closed{lot.id});
   if (offer.amount <= lot.price) return model::reject(TooLow{lot.price});
   lot.price = offer.amount;
   lot.winner = txn.caller();
