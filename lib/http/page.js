@@ -9,6 +9,7 @@ const seen = {
   heard: 0,      // when the newest message came, by this machine's clock
   skew: 0,       // the member's clock minus this machine's
   cursor: null,  // the moment at which the charts are read; null means now
+  refusal: null, // why the member does not tell this token its status
 };
 
 const now = () => Date.now() + seen.skew;
@@ -101,11 +102,18 @@ const flags = {
   unavailable: ['V: I require assistance', field(white) +
     area(red, 'M0 0h2.4l5.1 5.1L12.6 0H15v2.4L9.9 7.5l5.1 5.1V15h-2.4L7.5 9.9 2.4 15H0v-2.4l5.1-5.1L0 2.4z')],
   empty: ['K: I wish to communicate with you', field(blue) + area(yellow, 'M0 0h7.5v15H0z')],
+  limited: ['L: stop your vessel', field(yellow) + area('#14202c', 'M7.5 0H15v7.5H0V15h7.5z')],
   stale: ['X: watch for my signals', field(white) + area(blue, 'M6 0h3v6h6v3H9v6H6V9H0V6h6z')],
 };
 
 function verdict() {
-  const { status } = seen;
+  const { status, refusal } = seen;
+  if (refusal) {
+    const [lead, sentence] = refusal.status === 401
+      ? ['No access.', 'Reload the page to enter another token.']
+      : ['Limited view.', 'Your token may not see the state of the cluster.'];
+    return { state: 'limited', lead, sentence, next: `${refusal.message.replace(/^./, (first) => first.toUpperCase())}.` };
+  }
   if (!status) return { state: 'stale', lead: 'Connecting.', next: 'Waiting for the first message of this member.' };
   if (!stale()) return status.verdict;
 
@@ -431,99 +439,6 @@ $('events').addEventListener('pointerover', ({ target }) => {
 });
 $('events').addEventListener('pointerleave', () => setCursor(null));
 
-// ---- tables
-
-const browse = { tables: [], name: null, prefix: '', rows: [], more: false, failed: false, asked: 0, loaded: 0 };
-const tools = $('tools').elements;
-
-const hex = (byte) => byte.toString(16).padStart(2, '0');
-const decode = (base64) => Uint8Array.from(atob(base64), (sign) => sign.charCodeAt());
-
-// Bytes that are not text become \xNN.
-function text(data) {
-  try {
-    const read = new TextDecoder('utf-8', { fatal: true }).decode(data);
-    return read.replace(/[\0-\x08\x0e-\x1f\x7f]/g, (sign) => `\\x${hex(sign.charCodeAt())}`);
-  } catch {
-    const sign = (byte) => byte >= 32 && byte < 127 ? String.fromCharCode(byte) : `\\x${hex(byte)}`;
-    return Array.from(data, sign).join('');
-  }
-}
-
-function json(data) {
-  try {
-    return JSON.stringify(JSON.parse(text(data)), null, 2);
-  } catch {
-    return text(data);
-  }
-}
-
-const forms = { text, json, hex: (data) => Array.from(data, hex).join(' ') };
-
-function renderTables() {
-  const { tables, name, rows, more, failed } = browse;
-  $('tools').hidden = tables.length === 0;
-  if (failed) return show('rows', html`<p>This member does not answer. Its tables return when it does.</p>`);
-  if (tables.length === 0) {
-    return show('rows', html`
-      <p class="soft">No tables yet. The first write to one creates it:</p>
-      <p><code>flotilla put greetings hello world</code></p>`);
-  }
-
-  show('list', html`
-    <table>
-      <thead><tr><th scope="col">Name</th><th scope="col">Rows</th></tr></thead>
-      <tbody>${tables.map((table) => html`
-        <tr>
-          <th scope="row"><button type="button" aria-pressed="${table.name === name}">${table.name}</button></th>
-          <td>${count(table.rows)}</td>
-        </tr>`)}</tbody>
-    </table>`);
-
-  const form = forms[tools.form.value];
-  // A row of a recorded table is JSON already. Parsing it here would round its large numbers.
-  const shownValue = (row) => row.json && form !== forms.hex ? text(decode(row.json.value)) : form(decode(row.value));
-  if (rows.length === 0) {
-    const why = tools.prefix.value ? `No key in ${name} begins with “${tools.prefix.value}”.` : `${name} is empty.`;
-    return show('rows', html`<p class="soft">${why}</p>`);
-  }
-  show('rows', html`
-    <table>
-      <thead><tr><th scope="col">Key</th><th scope="col">Value</th></tr></thead>
-      <tbody>${rows.map((row) => html`
-        <tr class="${row.json ? 'typed' : ''}">
-          <th scope="row"><code>${text(decode((row.json ?? row).key))}</code></th>
-          <td><details><summary><code>${shownValue(row)}</code></summary></details></td>
-        </tr>`)}</tbody>
-    </table>
-    <p class="soft">
-      ${more ? `The first ${rows.length} rows. Type more of a key to see others.`
-        : rows.length === 1 ? '1 row' : `${rows.length} rows`}
-    </p>`);
-}
-
-// An answer is dropped if a newer question was asked meanwhile.
-async function load(name = browse.name) {
-  const asked = ++browse.asked;
-  const prefix = tools.prefix.value;
-  browse.loaded = Date.now();
-  try {
-    const tables = await member.tables();
-    name ??= tables[0]?.name;
-    const answer = name ? await member.rows(name, prefix) : { rows: [], more: false };
-    if (asked !== browse.asked) return;
-    if (name !== browse.name || prefix !== browse.prefix) $('rows').replaceChildren();  // closes opened values
-    Object.assign(browse, answer, { tables, name, prefix, failed: false });
-  } catch {
-    browse.failed = true;
-  }
-  renderTables();
-}
-
-$('list').addEventListener('click', ({ target }) => target.matches('button') && load(target.textContent));
-$('tools').addEventListener('input', ({ target }) => target.name === 'prefix' ? load() : renderTables());
-$('tools').addEventListener('submit', (event) => event.preventDefault());
-
 // ---- the page as a whole
 
 function render() {
@@ -542,39 +457,45 @@ $('verdict').addEventListener('click', ({ target }) => {
 });
 
 document.addEventListener('keydown', (event) => {
-  if (event.key !== '/' || event.target.matches('input')) return;
+  if (event.key !== '/' || event.target.matches('input, select')) return;
   event.preventDefault();
   tools.prefix.focus();
 });
 
 // ---- where messages come from
 
-const ask = async (path) => (await fetch(path)).json();
-const member = {
-  listen(hear) {
-    const stream = new EventSource('/status/events');  // reconnects by itself
-    stream.addEventListener('history', ({ data }) => hear('history', JSON.parse(data)));
-    stream.addEventListener('status', ({ data }) => hear('status', JSON.parse(data)));
-  },
-  tables: () => ask('/status/tables'),
-  rows: (table, prefix) => ask(`/status/tables/${encodeURIComponent(table)}?typed&prefix=${encodeURIComponent(prefix)}`),
-};
-member.listen((kind, message) => {
+function refuse(refusal) {
+  Object.assign(seen, { refusal, status: null });
+  document.querySelector('main').hidden = refusal.status === 401;
+  render();
+}
+
+follow('/status/events', {}, (kind, data) => {
+  if (kind === 'lost') return;
+  const message = JSON.parse(data);
   if (kind === 'history') {
     // A member that has restarted does not know what was before.
     const first = message[0]?.time_ms ?? Infinity;
     seen.samples = [...seen.samples.filter(({ time_ms }) => time_ms < first), ...message];
     load();
+    loadQueries();
     return;
   }
+  if (kind !== 'status') return;
   seen.status = message;
   seen.heard = Date.now();
   seen.skew = message.time_ms - seen.heard;
   seen.samples.push(message.sample);
   while (now() - seen.samples[0].time_ms > shown_ms) seen.samples.shift();
   render();
-  // What somebody reads stays as it is.
-  if (Date.now() - browse.loaded > 5e3 && !document.hidden && !$('rows').querySelector('[open]')) load();
+  refreshTables();
+}).catch((error) => {
+  if (!(error instanceof Refusal)) throw error;
+  refuse(error);
+  if (error.status === 401) return;
+  load();
+  loadQueries();
+  setInterval(refreshTables, 1000);
 });
 
 render();

@@ -9,5 +9,6 @@ test('monitoring', find_program('monitoring.py'), args: [flotilla_program, meson
 test('watchers', executable('test_watchers', 'watchers_test.cpp', dependencies: [catalog_dep, boost_dep, json_dep, test_dep],
   include_directories: include_directories('..')), env: program, depends: flotilla_program, suite: 'release', timeout: 60)
 # In a browser. Nothing else runs beside it, because the page must notice silence within seconds.
-test('page', find_program('../page/run.sh'), env: program + {'DECLARED_TABLES': declared_tables.full_path()},
-  depends: [flotilla_program, declared_tables], suite: 'release', timeout: 120, is_parallel: false, priority: -1)
+test('page', find_program('../page/run.sh'),
+  env: program + {'DECLARED_TABLES': declared_tables.full_path(), 'AUCTION': ladder['auction'].full_path()},
+  depends: [flotilla_program, declared_tables, ladder['auction']], suite: 'release', timeout: 300, is_parallel: false, priority: -1)

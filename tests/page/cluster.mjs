@@ -65,10 +65,10 @@ export class Cluster {
   constructor(served = program) {
     this.served = served;
   }
-  async start(count) {
+  async start(count, words = []) {
     const addresses = [];
     while (addresses.length < count) addresses.push(await freeAddress());
-    for (const address of addresses) this.add(address, ['--cluster', addresses.join(',')]).start();
+    for (const address of addresses) this.add(address, ['--cluster', addresses.join(','), ...words]).start();
   }
   add(address, words) {
     const member = new Member(join(this.directory, `${this.members.length + 1}`), address, words, this.served);

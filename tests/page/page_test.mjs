@@ -1,38 +1,15 @@
 // The status page of a real cluster in a real browser, while members fail, join and run out of space.
-// SHOTS=DIRECTORY keeps a picture of every state.
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
-import { createRequire } from 'node:module';
+import { rmSync } from 'node:fs';
 import { after, before, test } from 'node:test';
-import { chromium } from 'playwright-core';
+import { closeBrowser, faults, looksGood, open, text } from './browser.mjs';
 import { Cluster, eventually } from './cluster.mjs';
 
-const axe = readFileSync(createRequire(import.meta.url).resolve('axe-core/axe.min.js'), 'utf8');
-const sizes = { desktop: [1440, 1000], phone: [390, 844], narrow: [320, 640] };
 const looks = [['desktop', 'light'], ['narrow', 'dark'], ['desktop', 'dark'], ['phone', 'light']];
 
 const cluster = new Cluster();
-const faults = [];  // what must not happen in any page
-let browser;
 
-async function open(member, [size, colorScheme]) {
-  const [width, height] = sizes[size];
-  const context = await browser.newContext({ viewport: { width, height }, colorScheme });
-  const page = await context.newPage();
-  Object.assign(page, { member, look: `${size}-${colorScheme}` });
-  page.on('pageerror', (error) => faults.push(`${page.look}: ${error.message}`));
-  page.on('dialog', (dialog) => { faults.push(`a script in the data ran: ${dialog.message()}`); dialog.dismiss(); });
-  page.on('console', (line) => { if (/Content Security Policy/.test(line.text())) faults.push(line.text()); });
-  page.on('request', (request) => {
-    const url = request.url();
-    if (!url.startsWith(member.url) && !url.startsWith('data:')) faults.push(`a request to another host: ${url}`);
-  });
-  await page.goto(member.url, { waitUntil: 'domcontentloaded' });
-  return page;
-}
-
-const text = async (page, selector) => (await page.locator(selector).innerText()).replace(/\s+/g, ' ').trim();
 // Both say how long a member has been silent, but not at the same moment.
 const timeless = (words) => words.replace(/\d+ s ago/g, 'N s ago').replaceAll('`', '').replace(/\s+/g, ' ').trim();
 
@@ -54,15 +31,6 @@ async function agrees(page, condition) {
   });
 }
 
-async function looksGood(page, state) {
-  if (process.env.SHOTS) await page.screenshot({ path: `${process.env.SHOTS}/${state}-${page.look}.png`, fullPage: true });
-  const sideways = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
-  assert.ok(sideways <= 0, `${page.look} scrolls sideways by ${sideways} pixels`);
-  const found = await page.evaluate(`${axe}; axe.run(document).then(({ violations }) =>
-    violations.map(({ id, nodes }) => id + ': ' + nodes.map((node) => node.html).join(' ')))`);
-  assert.deepEqual(found, [], page.look);
-}
-
 let leader, followers, pages;
 
 async function check(condition, state = condition) {
@@ -74,10 +42,6 @@ async function check(condition, state = condition) {
 
 before(async () => {
   await cluster.start(3);
-  browser = await chromium.launch({
-    executablePath: execFileSync('which', ['chromium'], { encoding: 'utf8' }).trim(),
-    chromiumSandbox: process.getuid() !== 0,
-  });
   leader = await eventually(async () => {
     assert.equal((await cluster.status()).condition, 'healthy');
     return cluster.leader();
@@ -87,7 +51,7 @@ before(async () => {
 });
 
 after(async () => {
-  await browser?.close();
+  await closeBrowser();
   await cluster.remove();
 });
 
@@ -107,6 +71,18 @@ test('markup in tables, keys and values stays text', async () => {
     assert.match(await text(page, '#rows td code'), /<\/code><script>alert\(2\)<\/script>/);
   });
   await looksGood(page, 'markup');
+  await page.close();
+});
+
+test('a value in JSON keeps its large numbers and the order of its fields', async () => {
+  const body = '{"b":18446744073709551615,"1":[1.50,"\\"]",{}]}';
+  assert.equal((await leader.fetch('/tables/documents/one', { method: 'PUT', body })).status, 204);
+  const page = await open(leader, looks[0]);
+  await page.getByRole('button', { name: 'documents' }).click();
+  await page.locator('input[value=json]').check();
+  await eventually(async () => {
+    assert.equal(await text(page, '#rows td code'), '{ "b": 18446744073709551615, "1": [1.50, "\\"]", {}] }');
+  });
   await page.close();
 });
 
@@ -136,6 +112,12 @@ test('the page shows pending steps, and then the rows of a recorded table with t
   assert.match(await text(page, '#rows td code'), /^97 ca 3f 00 00 00 02 cf ff/);
   await page.locator('input[name=prefix]').fill('[2,');
   await eventually(async () => assert.match(await text(page, '#rows'), /No key in things begins with/));
+  await page.locator('#query').selectOption('thing_at');
+  assert.equal(await page.locator('#arguments input').inputValue(), '{"floor": 0, "room": ""}');
+  await page.locator('#arguments input').fill('{"floor": 2, "room": "<b>hall</b>"}');
+  await page.keyboard.press('Enter');
+  await eventually(async () => assert.match(await text(page, '#result'), /"serial": 18446744073709551615,/));
+  await looksGood(page, 'structure');
   await page.close();
 });
 
@@ -177,13 +159,13 @@ test('a page whose member stands still says so, and recovers by itself', async (
   await looksGood(page, 'stale');
   member.process.kill('SIGCONT');
   await moment('healthy', 20);
-  const shownTime = () => page.evaluate(() => document.querySelector('#strip .series').getBBox().width);
-  const before = await shownTime();
+  const oldestSample = () => page.evaluate(() => document.querySelector('#strip .series').getBBox().x);  // it moves left
+  const before = await oldestSample();
   await member.end();  // now the connection breaks
   await moment('stale', 10);
   member.start();
   await moment('healthy', 20);
-  assert.ok(await shownTime() >= before, 'the charts have lost what was before the restart');
+  assert.ok(await oldestSample() <= before, 'the charts have lost what was before the restart');
 });
 
 test('without a majority, the page says what is needed', async () => {
