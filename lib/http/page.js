@@ -466,7 +466,7 @@ document.addEventListener('keydown', (event) => {
 
 function refuse(refusal) {
   Object.assign(seen, { refusal, status: null });
-  document.querySelector('main').hidden = refusal.status === 401;
+  document.querySelector('main').classList.toggle('denied', refusal.status === 401);
   render();
 }
 

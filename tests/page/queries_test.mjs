@@ -121,7 +121,7 @@ test('a token that may not administer sees its own tables and queries, until it 
 
   await auction.run('token', 'revoke', 'carol');
   await says(pages[0], '#verdict', /No access.*revoked/);
-  assert.ok(await pages[0].locator('main').isHidden());
+  assert.equal(await text(pages[0], 'main'), '');
   await looksGood(pages[0], 'revoked');
   for (const page of pages) await page.close();
 });
