@@ -119,9 +119,9 @@ TEST_CASE("a client that does not read misses results of a live query, but not t
   REQUIRE(value_in(client.event()) == "first");
   Connection reader(server, "GET", "/queries/find?watch&" + place_in_url);
   REQUIRE(value_in(reader.event()) == "first");
-  constexpr int changes = 24;  // far more than the buffers of a socket hold
+  constexpr int changes = 10;  // of 1 MB in JSON, which is far more than the buffers of a socket hold
   for (int i = 0; i < changes; ++i) {
-    server.put("t", "k", std::string(1U << 20, static_cast<char>('a' + i)));
+    server.put("t", "k", std::string(170'000, static_cast<char>(1 + i)));
     reader.event();
   }
   server.put("t", "k", "last");

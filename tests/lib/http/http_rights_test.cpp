@@ -275,28 +275,32 @@ TEST_CASE("a watcher gets no change that was made after the revocation, even if 
   CHECK(!has(table.rest(), "too late"));
 }
 
-TEST_CASE("a revocation cuts off a listing and a backup") {
+TEST_CASE("a revocation cuts off a listing, a backup and a half-sent event") {
   Server server;
   for (int i = 10; i < 40; ++i) server.put("t", std::to_string(i), Bytes(50'000, 'v'));
-  const std::string ann = server.token("ann", {.read = {"t"}, .administer = true});
+  server.put("large", "k", Bytes(2'000'000, 'v'));
+  const std::string ann = server.token("ann", {.read = {"t", "large"}, .administer = true});
   Gate gate;
   for (unsigned i = 0; i < Options().service_threads; ++i)
     detail::run_long_read(server.db(), gate.waiter(), [](const Result<void>&) {});
   REQUIRE(gate.holds(Options().service_threads));
   Connection listing(server, "GET", "/tables/t", ann);
   Connection backup(server, "GET", "/backup", ann);
+  Connection watcher(server, "GET", "/tables/large?watch", ann);
+  watcher.until("event: put");
   REQUIRE(status_of(listing.head()) == 200);
   REQUIRE(status_of(backup.head()) == 200);
-  Connection waiting(server, "GET", "/backup", ann + "Expect: 100-continue\r\n");  // for the first backup to end
-  REQUIRE(status_of(waiting.head()) == 100);
-  REQUIRE(status_of(server.ask("GET", "/tables/t/10")) == 200);
+  Connection waiting(server, "GET", "/backup", ann);  // for the first backup to end
+  waiting.finish_sending();
+  const std::string probe = waiting.until("H");  // the member sends this only while it waits
   server.revoke("ann");
-  CHECK(status_of(waiting.head()) == 401);
+  CHECK(status_of(probe + waiting.head()) == 401);
   gate.open();
   const std::string rows = listing.rest();
   CHECK(!has(rows, R"("key":"39")"));
   CHECK(!rows.ends_with(last_chunk));
   CHECK(backup.rest().empty());
+  CHECK(!has(watcher.rest(), "\n\n"));  // which would make a client take the half for a whole
 }
 
 TEST_CASE("a page of a listed origin may call the member, but only with a token that it sends itself") {

@@ -1,7 +1,10 @@
 // A program with queries and named tokens, and a client whose connection stays open.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
+#include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <future>
 #include <memory>
@@ -79,10 +82,14 @@ class Connection {
     send(method + " " + target + " HTTP/1.1\r\nHost: localhost\r\n" + headers +
          "Content-Length: " + std::to_string(body.size()) + "\r\n\r\n" + body);
   }
+  void finish_sending() const { ::shutdown(descriptor_, SHUT_WR); }
   /// Returns what arrives next, up to the end of `text`.
   std::string until(std::string_view text) {
-    while (!has(unread_, text)) REQUIRE_MESSAGE(receive(), "expected ", std::string(text), " in ", unread_);
-    const std::string read = unread_.substr(0, unread_.find(text) + text.size());
+    for (std::size_t searched = 0; unread_.find(text, searched) == std::string::npos;) {
+      searched = unread_.size() - std::min(unread_.size(), text.size());
+      REQUIRE_MESSAGE(receive(), "expected ", std::string(text), " after ", unread_.substr(0, 500));
+    }
+    std::string read = unread_.substr(0, unread_.find(text) + text.size());
     unread_.erase(0, read.size());
     return read;
   }
