@@ -113,7 +113,9 @@ Admission admit(const beast::request_header<>& request, bool is_open, const Addr
   std::string token = token_in(authorization);
   if (!options.token.empty() && is_equal_secret(token, options.token)) return {As::application};
   if (detail::is_named_token(token)) return {.as = As::holder, .named_token = std::move(token)};
-  if (!options.token.empty() || is_listed) return {.objection = lacks_token};
+  const Objection wrong_token{beast::status::unauthorized,
+                              "this member does not know the token. Check that it was copied completely"};
+  if (!options.token.empty() || is_listed) return {.objection = token.empty() ? lacks_token : wrong_token};
   if (is_this_machine(remote)) return {As::application};
   // A browser asks for a password only after a 401.
   const bool can_ask = field_of(request, beast::field::accept).starts_with("text/html");

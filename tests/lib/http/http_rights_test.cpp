@@ -343,6 +343,7 @@ TEST_CASE("only a client that sent no token of its own is asked for a password")
   Server server({.token = "old"});
   CHECK(header_of(server.ask("GET", "/"), "WWW-Authenticate").starts_with("Basic"));
   CHECK(header_of(server.ask("GET", "/", "", bearer("wrong")), "WWW-Authenticate").starts_with("Bearer"));
+  CHECK(has(server.ask("GET", "/", "", bearer("wrong")), "does not know the token"));
 }
 
 TEST_CASE("a malformed origin is refused") {
