@@ -151,6 +151,18 @@ class Callers(SchemaCase):
         self.assertIn('has no named token', self.refused('query', '--token', alice, 'caller'))
         Program(sys.argv[1], {'FLOTILLA_TOKEN_FILE': str(alice)}).run('secret', self.files / 'secret')
 
+    def test_with_a_token_the_authority_is_enough_for_tls(self):
+        certificate, key, token = (self.files / name for name in ('certificate', 'key', 'token'))
+        subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-nodes', '-subj', '/CN=member', '-addext',
+                        'subjectAltName=IP:127.0.0.1', '-keyout', key, '-out', certificate],
+                       check=True, capture_output=True)
+        authority = '--authority', certificate
+        credentials = '--certificate', certificate, '--key', key, *authority
+        member = self.serve(application(), 'secure', *credentials)
+        token.write_text(self.ask(member, 'token', 'create', 'alice', '--query', 'caller', *credentials))
+        self.assertEqual(self.ask(member, 'query', *authority, '--token', token, 'caller'), '"alice"\n')
+        self.assertIn('needs a certificate', self.refusal('query', '-c', member.address, *authority, 'caller'))
+
     def test_tokens_are_created_listed_and_revoked(self):
         rights = '--command sav --command sa* --command put --query user* --query all --read users --write [a,b]'
         made = self.program.attempt('token', 'create', 'alice', *rights.split(), '-c', self.served.address)
