@@ -159,7 +159,9 @@ def check_refused_by_1_0(cluster, old, new):
             why = refusal(member, 'token', 'create', 'early')
             require('needs version 1.1' in why, f'a token is refused with: {why}')
     why = refusal(old, 'query')
-    require('version' in why, f'queries are refused with: {why}')
+    require('queries work only with a member of version 1.1' in why, f'queries are refused with: {why}')
+    why = refusal(old, 'call', '--typed', 'noop')
+    require('version 1.1' in why, f'call --typed is refused with: {why}')
     new.program.run('call', '-c', old.address, 'put', 'clients', 'called', 'yes')
     cluster.check('queries and named tokens are refused while a voter runs version 1.0')
 

@@ -43,4 +43,11 @@ void add_name_and_arguments(CLI::App& verb, const std::string& kind, bool is_req
   });
 }
 
+Result<model::Functions> functions_at(Client& client, std::string_view what) {
+  auto functions = model::functions_of(client);
+  if (functions || functions.error() != Errc::version_unsupported) return functions;
+  return fail(Errc::version_unsupported,
+              fmt::format("{} only with a member of version 1.1 or newer: {}", what, functions.error().message()));
+}
+
 }  // namespace flotilla::cli

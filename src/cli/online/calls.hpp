@@ -2,14 +2,19 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "cli/common/verb.hpp"
+#include "flotilla/model/functions.hpp"
 
 namespace flotilla::cli {
 
 /// Adds NAME, and passes the words after it on as they are. `kind` is "command" or "query".
 void add_name_and_arguments(CLI::App& verb, const std::string& kind, bool is_required, std::string& name,
                             std::vector<std::string>& arguments);
+
+/// As model::functions_of(). If the member is too old, the error begins with `what`, such as "queries work".
+Result<model::Functions> functions_at(Client& client, std::string_view what);
 
 }  // namespace flotilla::cli

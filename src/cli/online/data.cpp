@@ -124,7 +124,7 @@ int call_without_types(const DataWords& words, Client& client) {
 int run_call(const DataWords& words) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
-  const auto functions = model::functions_of(*client);
+  const auto functions = functions_at(*client, "--typed and --token work");
   if (!functions && functions.error() == Errc::version_unsupported && !words.typed && words.connection.token.empty())
     return call_without_types(words, *client);
   if (!functions) return refuse(functions.error());

@@ -84,7 +84,7 @@ int follow_query(const QueryWords& words, Client& client, const model::Function&
 int run_query(const QueryWords& words) {
   auto client = connect(words.connection, words.local);
   if (!client) return refuse(client.error());
-  const auto functions = model::functions_of(*client);
+  const auto functions = functions_at(*client, "queries work");
   if (!functions) return refuse(functions.error());
   if (words.name.empty() && (words.watch || words.json || !words.arguments.empty()))
     return refuse(Error(Errc::invalid_argument, "the name of the query is missing. `flotilla query` lists them"));
