@@ -19,12 +19,12 @@
 #include "client/remote_query.hpp"
 #include "client/retries.hpp"
 #include "client/route.hpp"
+#include "client/token_text.hpp"
 #include "client/until_known.hpp"
 #include "files/file.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/model/recorded.hpp"
-#include "flotilla/model/tokens.hpp"
 #include "net/port/port.hpp"
 #include "services/change.hpp"
 #include "state/schema/migration.hpp"
@@ -451,7 +451,7 @@ Result<Client> Client::open(ClientOptions options) {
       !options.certificate_file.empty() && !options.key_file.empty() && !options.authority_file.empty();
   const bool has_any =
       !options.certificate_file.empty() || !options.key_file.empty() || !options.authority_file.empty();
-  if (!options.token.empty() && !detail::is_named_token(options.token)) {
+  if (!options.token.empty() && !client::name_of_token(options.token)) {
     return fail(
         Errc::invalid_argument,
         "the token is not one that `flotilla token create` or model::create_token() has made. Nothing was sent");

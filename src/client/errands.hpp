@@ -38,11 +38,25 @@ class Errand {
   bool forked() const { return forked_since(fork_generation_); }
 
  protected:
+  /// Ends the errand because a member has refused it for good. Returns false if it had ended before.
+  bool end_with(const Error& denial) {
+    if (ended_) return false;
+    std::call_once(denies_, [&] { denial_ = denial; });
+    is_denied_ = true;
+    ended_ = true;
+    link_->close();
+    return true;
+  }
+  std::optional<Error> denial() const { return is_denied_ ? denial_ : std::nullopt; }
+
   std::shared_ptr<client::Route> link_;
   std::atomic<bool> ended_ = false;
 
  private:
   const std::uint64_t fork_generation_ = fork_generation();
+  std::once_flag denies_;
+  std::optional<Error> denial_;  ///< set before is_denied_
+  std::atomic<bool> is_denied_ = false;
 };
 
 class RemoteFeed final : public Errand, public std::enable_shared_from_this<RemoteFeed> {
@@ -69,7 +83,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     Errand::tick();
   }
   Result<void> connected() const {
-    if (is_denied_) return fail(*denial_);
+    if (auto denied = denial()) return fail(std::move(*denied));
     if (ended_) return fail(Errc::shutting_down, "the subscription has ended, or its client was closed");
     if (link_->has_leader() && restart_at_.load() == never) return {};
     return fail(Errc::no_leader,
@@ -109,11 +123,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
              why);
   }
   void deny(const Error& why) {
-    if (ended_.exchange(true)) return;
-    denial_ = why;
-    is_denied_ = true;
-    link_->close();
-    log_line(log_sink_, LogLevel::warning, "a subscription has ended: {}", why.message());
+    if (end_with(why)) log_line(log_sink_, LogLevel::warning, "a subscription has ended: {}", why.message());
   }
   void receive(const net::ReceivedFrame& frame) {
     Decoder in(frame.body.view());
@@ -145,8 +155,6 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   std::mutex running_;  ///< held while the handler runs
   std::atomic<std::thread::id> caller_;
   std::atomic<Clock::time_point> restart_at_ = never;
-  std::optional<Error> denial_;  ///< set once, before is_denied_
-  std::atomic<bool> is_denied_ = false;
   LogSink log_sink_;
 };
 

@@ -49,9 +49,8 @@ class RemoteQuery final : public Errand, public LiveQuery::State, public std::en
   }
   Result<void> connected() const override {
     if (forked()) return fail(Error(Errc::forked));
-    if (ended_)
-      return fail(Errc::shutting_down,
-                  "the live query has ended, because its token was refused or its client was closed");
+    if (auto denied = denial()) return fail(std::move(*denied));
+    if (ended_) return fail(Errc::shutting_down, "the live query has ended, because its client was closed");
     if (is_served_ && link_->has_leader()) return {};
     return fail(Errc::no_leader,
                 fmt::format("the live query gets no results now, and keeps trying ({})", link_->reasons()));
@@ -74,8 +73,7 @@ class RemoteQuery final : public Errand, public LiveQuery::State, public std::en
   void deny(const Error& why) {
     if (ended_) return;
     slot_.tell(fail(why), log_sink_);
-    ended_ = true;
-    link_->close();
+    end_with(why);
   }
   void receive(const net::ReceivedFrame& frame) {
     if (frame.type != client::answer_frame || leave_at_.load() != never) return;

@@ -31,5 +31,5 @@ std::optional<std::string_view> name_of_token(std::string_view text) {
 }  // namespace flotilla::client
 
 bool flotilla::detail::is_named_token(std::string_view text) {
-  return client::name_of_token(text).has_value();
+  return text.starts_with(client::token_prefix);  // one that was cut off must not count as no token at all
 }
