@@ -4,6 +4,7 @@
 #include <cmath>
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -172,10 +173,16 @@ class ArgumentEncoder {
 
   bool add_pairs(const TypeTree& type, const TypesAround* around, const Json& pairs) {
     out_.map(pairs.size());
+    std::set<Bytes> keys;  // the type does not tell a multimap from a map, which would drop a repeated key
+    const auto add_key = [&](const Json& pair) {
+      const std::size_t before = written().size();
+      if (!add_element(type.parts[0], around, pair, 0)) return false;
+      return keys.insert(written().substr(before)).second || misfit("repeats the key of an earlier pair");
+    };
     for (std::size_t at = 0; at < pairs.size(); ++at) {
       const Json& pair = pairs[at];
       const bool fits = pair.is_array() && pair.size() == 2
-                            ? add_element(type.parts[0], around, pair, 0) && add_element(type.parts[1], around, pair, 1)
+                            ? add_key(pair) && add_element(type.parts[1], around, pair, 1)
                             : misfit("must be [key, value]");
       if (!fits) return misfit_within(fmt::format("[{}]", at));
     }

@@ -18,6 +18,7 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "base/printable.hpp"
 #include "db/callers.hpp"
 #include "db/client_session.hpp"
 #include "db/opening.hpp"
@@ -25,6 +26,7 @@
 #include "db/replay_thread.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/stream_limits.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
@@ -231,6 +233,10 @@ void DbImpl::command_for(const CallOptions& call, std::string_view name, std::sp
                          member::Done done, std::uint64_t until) {
   const auto caller = member_->read().and_then(
       [&](const ReadTxn& txn) { return Callers::admit(call.caller, txn, declarations_, name, args); });
+  // A right would not help to call a command that does not exist.
+  if (!caller && !model::is_unknown_token(caller.error()) && !member_->has_command(name))
+    return done(
+        fail(Errc::unknown_command, fmt::format("no command {} is registered; nothing was sent", in_quotes(name))));
   if (!caller) return done(fail(caller.error()));
   CallOptions own = call;
   own.request_id = Callers::own_request_id(call.caller, call.request_id);

@@ -141,9 +141,13 @@ Result<std::vector<std::string>> Member::complete_step(std::string_view name, st
   return data_dir_.store().complete_step(name, args).value_or(std::vector<std::string>(args.begin(), args.end()));
 }
 
+bool Member::has_command(std::string_view name) const {
+  return std::binary_search(command_names_.begin(), command_names_.end(), name);
+}
+
 std::optional<Error> Member::refuse(std::string_view name, std::span<const std::string_view> args,
                                     const state::RequestName& request, const state::CallerName& caller) const {
-  if (!std::binary_search(command_names_.begin(), command_names_.end(), name)) {
+  if (!has_command(name)) {
     return Error(
         Errc::unknown_command,
         fmt::format("no command '{}' is registered; nothing was sent. Add it to the Commands of every member", name));

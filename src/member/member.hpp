@@ -69,6 +69,7 @@ class Member {
   void command(std::string_view name, std::span<const std::string_view> args, Done done, const CallOptions& call,
                std::uint64_t until = 0, const state::CallerName& caller = {});
   /// Waits until this member has applied `at_least`, or, if that is 0, everything that was committed before the call.
+  bool has_command(std::string_view name) const;
   void barrier(IndexCompletion done, const CallOptions& call, Index at_least = {});
   void change(Change change, std::function<void(Result<void>)> done, const CallOptions& call,
               files::Cancelled cancelled = {});

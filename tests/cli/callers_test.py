@@ -31,6 +31,12 @@ class Callers(SchemaCase):
     def refused(self, verb, *words):
         return self.refusal(verb, '-c', self.served.address, *words)
 
+    def misused(self, verb, *words):
+        run = subprocess.run([self.program.path, verb, '-c', self.served.address, *map(str, words)],
+                             env=self.program.environment, capture_output=True, text=True)
+        self.assertEqual(run.returncode, 64, run.stderr)
+        return run.stderr
+
     def token(self, name, *rights):
         file = self.files / f'{name}.token'
         file.write_text(self.verb('token', 'create', name, *rights))
@@ -100,7 +106,12 @@ class Callers(SchemaCase):
         for options in [], ['--watch']:
             self.assertIn('nothing', self.refused('query', *options, 'nothing'))
         self.assertIn('0 given, 1 needed', self.refused('query', 'users_in'))
-        self.assertIn('Put options before', self.refused('query', 'users_in', 'Oslo', '--watch'))
+        token = self.token('nobody')
+        for words in ['query', 'users_in', 'Oslo', '--watch'], ['call', 'save', 7, f'--token={token}']:
+            self.assertIn('put options before', self.misused(*words))
+        self.assertEqual(self.verb('query', '--', 'users_in', '--watch'), '[]\n')
+        for verb in 'status', 'compare', 'transfer':
+            self.assertIn('the right `administer`', self.misused(verb, '--token', token))
         self.assertIn('.floor must be an integer from 0 to 255',
                       self.refused('query', 'thing_at', '{"floor": 256, "room": ""}'))
 

@@ -110,6 +110,8 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::command, command("__schema", {"x"}), admin},
       {Ask::get, local + body("t", "k"), readers},
       {Ask::get, local + body("u", "k"), {"wild"}},
+      {Ask::get, local + body("redis:users", "k"), {}},
+      {Ask::command, command("redis_set_user", {}), {}},
       {Ask::get, local + body("flotilla:tokens", "admin"), admin},
       {Ask::read, client::encode("t", Rows()), readers},
       {Ask::read, client::encode("users.by_email", Rows()), {"reader", "wild"}},
@@ -135,7 +137,8 @@ std::vector<Request> all_requests(const Address& address) {
 }
 
 TEST_CASE("each request of a client is refused for each token that lacks its right") {
-  test::Cluster cluster(1, patient, with_tokens().add(shop::program_1()));
+  test::Cluster cluster(1, patient,
+                        with_tokens().add(shop::program_1()).add("redis_set_user", *program().find("noop")));
   DB& db = cluster[0];
   REQUIRE_OK(db.migrate());
   const Address address = cluster.options(0).listen;
@@ -196,6 +199,7 @@ TEST_CASE("each request of a client is refused for each token that lacks its rig
   CHECK(detail::SchemaRows::of(caller, {}, Consistency::local).value().empty());
   const model::Functions functions = model::functions_of(caller).value();
   CHECK((functions.commands.size() == 1 && functions.commands[0].name == "sign" && functions.queries.empty()));
+  CHECK(fails_with(caller.command("misspelt", {}).get(), Errc::unknown_command));
   CHECK(lacks(caller.query(who_asks), R"(caller may not run the query "who_asks". That needs the right `query`)"));
 }
 
@@ -265,7 +269,7 @@ TEST_CASE("standard commands change only the token's tables, and no command chan
   put(cluster[0], "seen", "k", "v");
   put(cluster[0], "hidden", "k", "secret");
   Client client = client_of(cluster, "bob", {.commands = {"anywhere"}, .read = {"seen"}, .write = {"own*"}});
-  const auto batch = [&](std::vector<std::string> steps) { return client.command("batch", steps).get(); };
+  const auto batch = [&](const std::vector<std::string>& steps) { return client.command("batch", steps).get(); };
   REQUIRE_OK(batch({"equals", "seen", "k", "v", "put", "own1", "k", "v"}));
   CHECK(lacks(batch({"put", "own2", "k", "v", "put", "seen", "k", "w"}), R"(bob may not write to "seen")"));
   CHECK(lacks(batch({"equals", "hidden", "k", "secret", "put", "own2", "k", "v"}), "hidden"));

@@ -26,6 +26,14 @@ bool ConnectionWords::load_token() {
   return false;
 }
 
+bool ConnectionWords::may_administer() const {
+  if (token.empty()) return true;
+  const auto status =
+      connect(*this).and_then([](Client client) { return client.status({.timeout = std::chrono::seconds(2)}); });
+  if (status || !model::is_denied(status.error())) return true;
+  return refuse(status.error()), false;
+}
+
 CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description) {
   // No validator, because some versions of the parser ignore a variable that fails one.
   const auto set = [&id](const std::string& text) {

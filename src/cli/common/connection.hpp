@@ -26,6 +26,8 @@ struct ConnectionWords {
 
   /// Sets `token` from its file, or else from the variable FLOTILLA_TOKEN. If it returns false, it has printed why.
   [[nodiscard]] bool load_token();
+  /// Returns false if a member says that the token may not, and has then printed why.
+  [[nodiscard]] bool may_administer() const;
   /// The same credentials and cluster for another member.
   ConnectionWords at(const std::string& address) const {
     return {{address}, secret, certificate, key, authority, cluster_id, token_file, token};

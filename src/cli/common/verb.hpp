@@ -8,6 +8,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 
 #include <CLI/CLI.hpp>
@@ -19,6 +20,9 @@
 namespace flotilla::cli {
 
 enum Exit : int { done = 0, refused = 1, wrong_usage = 64, output_failed = 74 };
+
+/// Marks the words of a verb that asks all members for their status. To it, members that refuse a token would look like an outage.
+struct Surveying {};
 
 /// All verbs, and the one that the command line has chosen.
 struct Program {
@@ -37,6 +41,7 @@ struct Program {
     const auto start = [words, act]() -> int {
       if constexpr (requires { words->connection; }) {
         if (!words->connection.load_token()) return Exit::wrong_usage;
+        if (std::is_base_of_v<Surveying, Words> && !words->connection.may_administer()) return Exit::wrong_usage;
       }
       return act(*words);
     };

@@ -31,7 +31,7 @@ For about 80 seconds, each command takes about 250 bytes in the database.
 
 Exit status: 0 good enough; 1 too slow, or an error; 64 wrong usage.)";
 
-struct BenchWords {
+struct BenchWords : Surveying {
   ConnectionWords connection;
   std::string directory;
   unsigned seconds = 3;

@@ -1,5 +1,7 @@
 #include "cli/online/calls.hpp"
 
+#include <filesystem>
+
 #include <fmt/format.h>
 
 namespace flotilla::cli {
@@ -15,6 +17,23 @@ std::vector<std::string> without_options(std::vector<std::string> words, std::st
         first, fmt::format("there is no such option. If it is an argument of the {}, put -- before NAME", kind));
   }
   return words;
+}
+
+/// Options after the first argument are data. But with a token that is taken for data, the call would have other rights.
+/// Programs for 1.0 may pass any other word to a command.
+void refuse_late_options(const CLI::App& verb, const std::vector<std::string>& words, std::string_view kind) {
+  if (words.empty() || words.front() == "--") return;
+  for (std::size_t at = 0; at < words.size(); ++at) {
+    const std::string name = words[at].substr(0, words[at].find('='));
+    if (!name.starts_with('-') || verb.get_option_no_throw(name) == nullptr) continue;
+    const std::string value = name != words[at]       ? words[at].substr(name.size() + 1)
+                              : at + 1 < words.size() ? words[at + 1]
+                                                      : "";
+    std::error_code ignored;
+    if (kind != "query" && (name != "--token" || !std::filesystem::exists(value, ignored))) continue;
+    throw CLI::ValidationError(
+        name, fmt::format("put options before NAME. If this is an argument of the {}, put -- before NAME", kind));
+  }
 }
 
 }  // namespace
@@ -33,6 +52,7 @@ void add_name_and_arguments(CLI::App& verb, const std::string& kind, bool is_req
   });
   verb.validate_positionals()->prefix_command();
   verb.parse_complete_callback([&verb, &name, &arguments, option, kind, is_required] {
+    refuse_late_options(verb, verb.remaining(), kind);
     arguments = without_options(verb.remaining(), kind);
     if (option->count() > 0) return;
     // Newer versions of the parser also leave NAME among the arguments, if it follows "--".

@@ -28,7 +28,7 @@ soon. The comparison fails if a member comes no closer to the entry for --timeou
 
 Exit status: 0 equal; 1 different, or not all members could be compared; 64 wrong usage.)";
 
-struct CompareWords {
+struct CompareWords : Surveying {
   ConnectionWords connection;
   unsigned timeout_seconds = 20;
 };

@@ -32,7 +32,7 @@ may still complete during the next minute. To prevent that, keep the new member 
 
 Exit status: 0 done; 1 refused or not confirmed, and nothing was changed, or not finished; 64 wrong usage.)";
 
-struct MemberWords {
+struct MemberWords : Surveying {
   ConnectionWords connection;
   std::string member;
   std::string address;

@@ -29,7 +29,7 @@ one another pace. If a step fails, the output names the row, and nothing is lost
 
 Exit status: 0 done, or nothing to do; 1 refused or failed, and the output says why; 64 wrong usage.)";
 
-struct MigrateWords {
+struct MigrateWords : Surveying {
   ConnectionWords connection;
   bool dry_run = false;
   std::uint32_t rows_per_second = detail::MigrateOptions().rows_per_second;

@@ -94,12 +94,7 @@ int run_query(const QueryWords& words) {
   const bool is_listed = listed != functions->queries.end();
   const model::Function query = is_listed ? *listed : model::Function{words.name};
   auto arguments = model::arguments_from_words(query, words.arguments);
-  if (!arguments) {
-    const int status = refuse(arguments.error());
-    if (std::ranges::any_of(words.arguments, [](const std::string& word) { return word.starts_with("--"); }))
-      print(stderr, "Put options before the name of the query.\n");
-    return status;
-  }
+  if (!arguments) return refuse(arguments.error());
   const model::QueryOptions options{.consistency = words.local ? Consistency::local : Consistency::linearizable};
   if (words.watch && is_listed) return follow_query(words, *client, query, std::move(*arguments), options);
   return print_answer(words, query, client->query(query.name, *arguments, options));

@@ -35,7 +35,7 @@ flotilla/metrics.hpp. What is not known is null.
 
 Exit status: 0 healthy; 1 degraded; 2 unavailable; 3 --wait has given up; 64 wrong usage.)";
 
-struct StatusWords {
+struct StatusWords : Surveying {
   ConnectionWords connection;
   bool watch = false;
   bool wait = false;

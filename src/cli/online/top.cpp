@@ -32,7 +32,7 @@ Ctrl-C ends it.
 
 Exit status: 64 wrong usage.)";
 
-struct TopWords {
+struct TopWords : Surveying {
   ConnectionWords connection;
 };
 

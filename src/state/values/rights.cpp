@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
+#include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "flotilla/cause.hpp"
 #include "flotilla/command.hpp"
@@ -21,7 +22,10 @@ constexpr std::string_view create_word = "create";
 constexpr std::string_view revoke_word = "revoke";
 
 bool is_granted(const std::vector<std::string>& patterns, std::string_view name) {
-  return std::ranges::any_of(patterns, [name](std::string_view pattern) {
+  // The commands and tables of the Redis server hold its users, so they must be asked for.
+  const bool is_of_redis = name == "redis" || name.starts_with("redis_") || name.starts_with("redis:");
+  return std::ranges::any_of(patterns, [name, is_of_redis](std::string_view pattern) {
+    if (is_of_redis && !pattern.starts_with("redis")) return false;
     return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1)) : name == pattern;
   });
 }
@@ -93,6 +97,8 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
     return is_ours ? unless(rights.administer, verb, "administer")
                    : unless(is_granted(patterns, wanted.name), verb, right);
   };
+  const bool is_call = wanted.kind == Kind::command || wanted.kind == Kind::query;
+  if (is_call && wanted.name == tokens_command) wanted = {Kind::administer, "list, create or revoke tokens"};
   switch (wanted.kind) {
     case Kind::nothing: return {};
     case Kind::command: return granted(rights.commands, "call the command", "command");

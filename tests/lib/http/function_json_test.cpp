@@ -119,7 +119,10 @@ TEST_CASE("a result is accepted as an argument: maps") {
   CHECK(round_trip(std::map<int, bool>{{-7, true}, {10, false}}) == R"({"-7":true,"10":false})");
   CHECK(round_trip(std::map<Color, int>{{Color::green, 2}}) == R"({"1":2})");
   CHECK(round_trip(std::map<std::string, int>{{"\xff", 1}}) == R"([[{"base64":"/w=="},1]])");
-  CHECK(round_trip(std::multimap<int, int>{{1, 3}, {1, 2}}) == "[[1,3],[1,2]]");
+  const model::Function takes_map{"f", true, {"map(i32,i32)"}, "map(i32,i32)"};
+  CHECK(model::result_as_json(takes_map, encode_value(std::multimap<int, int>{{1, 3}, {1, 2}})) == "[[1,3],[1,2]]");
+  const auto repeating = model::arguments_from_json(takes_map, "[[[1,3],[1,2]]]");
+  CHECK((!repeating && repeating.error().message().find("repeats the key") != std::string::npos));
   CHECK(round_trip(std::map<std::pair<int, bool>, int>{{{1, true}, 2}}) == "[[[1,true],2]]");
 }
 
