@@ -84,6 +84,13 @@ rm src/.clang-tidy
 echo 'int Planted();' >src/planted.hpp
 passes src/base/planted.cpp '#include "planted.hpp"\n#define CALL Planted()\nint planted = CALL;'
 fails 'planted.hpp.*identifier-naming' src/planted.hpp 'int Planted();'
+# Together with that source, the header gets fewer checks of its own. Each kind of finding must still show.
+printf '#include <cstddef>\n\n#include "planted.hpp"\n' >src/base/planted.cpp
+for planted in 'modernize-use-nullptr|int* const planted = 0;' 'identifier-naming|int Planted();' 'std|std::size_t planted();'; do
+  echo "${planted#*|}" >src/planted.hpp
+  ! tests/lint.sh src/base/planted.cpp src/planted.hpp >"$work/output" 2>&1 || exit 1
+  grep -q "planted.hpp.*error.*${planted%%|*}" "$work/output"
+done
 
 # An old file moves, is rewritten, and moves again without git's knowledge. A new file takes its first name.
 git mv tests/catalogue.sh tests/moved.sh

@@ -40,10 +40,14 @@ class Run:
     entry: Path | None = None
 
 
+def is_header(file: str) -> bool:
+    return file.endswith((".h", ".hpp"))
+
+
 def plan(file: str, database: CompilationDatabase) -> Run:
     options = ["--quiet", "--warnings-as-errors=*"]
     flags = [f"-I{ROOT / folder}" for folder in ("include", "lib", "src", "tests")]
-    if file.endswith((".h", ".hpp")):  # a header declares names for others to use
+    if is_header(file):  # a header declares names for others to use
         options.append("--checks=-misc-unused-using-decls,-misc-unused-alias-decls")
     elif file.startswith("tests/formats/0.1.0/"):
         flags += ["-UFLOTILLA_API", "-DFLOTILLA_API=0"]
@@ -141,14 +145,20 @@ def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
     database = CompilationDatabase.fromDirectory(str(build))
     runs = [plan(file, database) for file in files]
     scan(runs, build, jobs)
+    # Most of a run is spent in the system's headers, and a source also shows the findings of the headers that it
+    # includes. Such a header needs a run of its own only to show a missing include, or a wrong name that the source
+    # uses in a macro.
+    included = set().union(*(run.inputs for run in runs if not is_header(run.file)))
+    for run in runs:
+        if is_header(run.file) and real(str(ROOT / run.file)) in included:
+            run.options[-1] = "--checks=-*,readability-identifier-naming"
     version = subprocess.check_output([TIDY, "--version"], text=True)
     tool = [re.sub(r"Host CPU.*", "", version), digest(str(TIDY)), digest(__file__)]
     new_headers = tuple("/" + header for header in headers)
     for run in runs:
         with contextlib.suppress(OSError):
             run.entry = CACHE / fingerprint(run, tool, new_headers) if run.inputs else None
-    # The longest runs start first. Each header has a run of its own, even if a source includes it: only that shows a
-    # missing include, or a wrong name that the source uses in a macro.
+    # The longest runs start first.
     due = sorted((run for run in runs if not passed_before(run)), key=lambda run: -len(run.inputs))
     forget_unused()
     header_filter = "/(" + ("|".join(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", name) for name in headers) or "/") + ")$"
