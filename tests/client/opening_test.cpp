@@ -27,6 +27,7 @@ TEST_SUITE_BEGIN("client.opening");
 
 TEST_CASE("an opening member answers probes, looks closed to members, and loses nothing if it is cancelled") {
   test::Cluster cluster(1);
+  REQUIRE(test::take_first_checkpoint(cluster[0]));
   for (int i = 0; i < 10; ++i) REQUIRE(cluster[0].command("append", {"a", "x"}).get());
   Options options = cluster.options(0);
   options.data_dir = cluster.path() / "killed";

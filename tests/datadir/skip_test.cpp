@@ -61,6 +61,7 @@ class Scene {
   Path crash() {
     const Path directory = fresh();
     DB db = open(directory).value();
+    REQUIRE(take_first_checkpoint(db));
     REQUIRE(db.command("put", {"before", "kept"}).get());
     const Index before = db.status().last_index;
     std::promise<void> entered;
@@ -280,9 +281,9 @@ TEST_CASE("the id of another cluster's entry makes no command fail, before or af
 
 TEST_CASE("a member that has applied an entry refuses to skip it, whether it was killed or closed") {
   Scene scene;
-  // A new directory, because a start that replays entries soon takes a checkpoint, which could include this entry.
   const Path closed = scene.fresh();
   DB db = scene.open(closed).value();
+  REQUIRE(take_first_checkpoint(db));
   REQUIRE(db.command("fatal", {"a"}).get());
   const Index index = db.read()->index();
   REQUIRE(db.command("put", {"k", "v"}).get());

@@ -226,6 +226,7 @@ TEST_CASE("all members and replays see the same caller, and a client cannot choo
   }
 
   test::Cluster alone(1, patient, with_tokens());
+  REQUIRE(test::take_first_checkpoint(alone[0]));
   REQUIRE_OK(client_of(alone, "bob", {.commands = {"sign"}}).call(sign, "k"));
   REQUIRE_OK(model::revoke_token(alone[0], "bob"));
   test::copy_killed(alone.options(0).data_dir, alone.path() / "killed");

@@ -151,6 +151,7 @@ TEST_CASE("doctor names the entries that the next start of a killed member appli
   options.checkpoint_interval = std::chrono::hours(1);
   auto db = DB::open(options, test_commands());
   REQUIRE(db);
+  REQUIRE(take_first_checkpoint(*db));
   for (int i = 0; i < 10; ++i) REQUIRE(db->command("put", {"k", std::to_string(i)}).get());
   copy_killed(dir / "running", dir / "killed");
   const Examination found = examined(dir / "killed");
