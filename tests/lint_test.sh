@@ -92,6 +92,20 @@ for planted in 'modernize-use-nullptr|int* const planted = 0;' 'identifier-namin
   grep -q "planted.hpp.*error.*${planted%%|*}" "$work/output"
 done
 
+# Two sources are checked together. That hides neither a finding nor a missing include, and a name that both define is no finding.
+together() {
+  echo "$1" >src/base/planted_too.cpp
+  printf '#include <cstddef>\nint planted = %s;\n' "${#1}" >src/base/planted.cpp
+  tests/lint.sh src/base/planted{,_too}.cpp >"$work/output" 2>&1
+}
+together 'int other = 0;'
+grep -q 'ran on 2 of 2 files, 0 alone' "$work/output"
+together 'int planted = 1;'
+for planted in 'int* other = 0;' 'std::size_t other = 0;'; do
+  ! together "$planted" || exit 1
+  grep -q 'FAILED on src/base/planted_too.cpp' "$work/output"
+done
+
 # An old file moves, is rewritten, and moves again without git's knowledge. A new file takes its first name.
 git mv tests/catalogue.sh tests/moved.sh
 commit move

@@ -5,6 +5,9 @@ Each run that passed leaves an empty file in the cache. Its name is a hash of cl
 arguments, the compile commands, and all files that the run reads. clang-scan-deps finds these anew each time, so a
 header that begins to hide another one counts too. No hash depends on the directory of the clone.
 
+Most of a run is spent in the system's headers. So files with the same flags are first checked together, as in a unity
+build, and one by one only if that finds something.
+
 usage: lint_tidy.py BUILD_DIRECTORY JOBS NEW_HEADER... -- FILE...
 """
 import contextlib
@@ -114,23 +117,72 @@ def passed_before(run: Run) -> bool:
     return False
 
 
-def check(run: Run, build: Path, header_filter: str, begin: int) -> bool:
+def tidy(run: Run, header_filter: str, words: list[str | Path], build: Path) -> tuple[str | None, set[str]]:
+    """Returns the findings, if there are any, and the headers that were read."""
     with tempfile.NamedTemporaryFile("r") as included:
         listing = ["-Xclang", "-sys-header-deps", "-Xclang", "-header-include-file", "-Xclang", included.name]
-        command = [TIDY, "-p", build, f"--header-filter={header_filter}", *run.options,
-                   *(f"--extra-arg={flag}" for flag in run.flags + listing), ROOT / run.file]
-        result = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
+        command = [TIDY, f"--header-filter={header_filter}", *run.options,
+                   *(f"--extra-arg={flag}" for flag in run.flags + listing), *words]
+        result = subprocess.run(command, cwd=build, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
+                                errors="replace")
         read = {real(os.path.join(build, name)) for name in included.read().splitlines()}
-    if result.returncode != 0:
-        sys.stdout.write(f"{result.stdout}\nlint: clang-tidy FAILED on {run.file}\n")
-        sys.stdout.flush()
-        return False
-    # The hash describes this run only if the scan missed no file, and nobody has changed one since.
+    return result.stdout if result.returncode != 0 else None, read
+
+
+def remember(runs: list[Run], read: set[str], begin: int) -> None:
+    # The hashes describe these runs only if the scan missed no file, and nobody has changed one since.
+    inputs = set().union(*(run.inputs for run in runs))
     with contextlib.suppress(OSError):
-        if run.entry and read <= run.inputs and all(os.stat(path).st_ctime_ns < begin for path in run.inputs):
+        if read <= inputs and all(os.stat(path).st_ctime_ns < begin for path in inputs):
             CACHE.mkdir(parents=True, exist_ok=True)
-            run.entry.touch()
-    return True
+            for entry in filter(None, (run.entry for run in runs)):
+                entry.touch()
+
+
+def check(run: Run, build: Path, header_filter: str, begin: int) -> bool:
+    findings, read = tidy(run, header_filter, ["-p", build, ROOT / run.file], build)
+    if findings is None:
+        remember([run], read, begin)
+    else:
+        sys.stdout.write(f"{findings}\nlint: clang-tidy FAILED on {run.file}\n")
+        sys.stdout.flush()
+    return findings is None
+
+
+def shared_flags(run: Run) -> list[str]:
+    """Its compile command without the compiler, the file and the outputs."""
+    command, paired = run.commands[0], ("-o", "-x", "-MF", "-MQ")
+    return [word for before, word in zip(command, command[1:-1])
+            if before not in paired and word not in (*paired, "-c", "-MD", "--")]
+
+
+def groups_of(runs: list[Run]) -> list[list[Run]]:
+    groups: dict[tuple[str, ...], list[Run]] = {}
+    for run in runs:
+        is_usual = configurations(str((ROOT / run.file).parent)) == configurations(str(ROOT))
+        joins = is_usual and run.inputs and len(run.commands) == 1 and run.file.endswith("pp")
+        groups.setdefault((*run.options, *run.flags, *shared_flags(run)) if joins else (run.file,), []).append(run)
+    return list(groups.values())
+
+
+def compiles_alone(run: Run, build: Path) -> bool:
+    command = [run.commands[0][0], *shared_flags(run), *run.flags, "-fsyntax-only", "-x", "c++", ROOT / run.file]
+    return subprocess.run(command, cwd=build, capture_output=True).returncode == 0
+
+
+def pass_together(runs: list[Run], build: Path, header_filter: str, begin: int) -> bool:
+    with tempfile.NamedTemporaryFile("w", suffix=".cpp", dir=build) as joined:
+        for path in (ROOT / run.file for run in runs):  # some checks look only at the main file
+            joined.write(f'#include "{path}"\n' if is_header(path.name) else path.read_text())
+        joined.flush()
+        folders = [f"-iquote{(ROOT / run.file).parent}" for run in runs]
+        findings, read = tidy(runs[0], header_filter, [joined.name, "--", *shared_flags(runs[0]), *folders], build)
+    # Users compile these without their neighbors, which may hide a missing include.
+    alone = (run for run in runs if re.match(r"(include|lib/flotilla)/|(src|lib)/.*\.cpp$", run.file))
+    passed = findings is None and all(compiles_alone(run, build) for run in alone)
+    if passed:
+        remember(runs, read, begin)
+    return passed
 
 
 def forget_unused() -> None:
@@ -145,9 +197,7 @@ def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
     database = CompilationDatabase.fromDirectory(str(build))
     runs = [plan(file, database) for file in files]
     scan(runs, build, jobs)
-    # Most of a run is spent in the system's headers, and a source also shows the findings of the headers that it
-    # includes. Such a header needs a run of its own only to show a missing include, or a wrong name that the source
-    # uses in a macro.
+    # A source also shows the findings of the headers that it includes, but no wrong name that it uses in a macro.
     included = set().union(*(run.inputs for run in runs if not is_header(run.file)))
     for run in runs:
         if is_header(run.file) and real(str(ROOT / run.file)) in included:
@@ -163,8 +213,11 @@ def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
     forget_unused()
     header_filter = "/(" + ("|".join(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", name) for name in headers) or "/") + ")$"
     with ThreadPoolExecutor(jobs) as pool:
-        results = list(pool.map(lambda run: check(run, build, header_filter, begin), due))
-    print(f"lint: clang-tidy ran on {len(due)} of {len(runs)} files; the others have passed before")
+        groups = groups_of(due)
+        passed = pool.map(lambda group: len(group) > 1 and pass_together(group, build, header_filter, begin), groups)
+        rest = [run for group, has_passed in zip(groups, passed) if not has_passed for run in group]
+        results = list(pool.map(lambda run: check(run, build, header_filter, begin), rest))
+    print(f"lint: clang-tidy ran on {len(due)} of {len(runs)} files, {len(rest)} alone; the others have passed before")
     return all(results)
 
 
