@@ -38,8 +38,9 @@ declare -A below=(
   [src/member/driver]='' [src/member/feed]='' [src/member/apply]=driver [src/member/report]=driver [src/member/cluster]=driver
   [src/member/storage]='driver apply report' [src/member/leader]='driver apply cluster storage'
   [src/member/requests]='driver apply leader' [src/member/faults]='driver apply report cluster storage leader requests'
-  [src/state/values]='' [src/state/lmdb]='' [src/state/rows]='values lmdb' [src/state/copies]='values lmdb rows'
-  [src/state/txn]='values lmdb rows copies' [src/state/apply]='values lmdb rows copies txn'
+  [src/state/values]='' [src/state/lmdb]='' [src/state/pairs]='lmdb' [src/state/buffer]='lmdb pairs'
+  [src/state/rows]='values lmdb pairs' [src/state/copies]='values lmdb rows'
+  [src/state/txn]='values lmdb pairs buffer rows copies' [src/state/apply]='values lmdb pairs rows copies txn'
   [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values lmdb rows txn'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
@@ -51,7 +52,7 @@ declare -A below=(
 # Third-party and system headers that only the named places may include (a path prefix each). The benchmark's clients of
 # others are others' clients.
 declare -A home=(
-  ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp'
+  ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp examples/bench/domain/on_lmdb.cpp'
   ['boost/(asio|beast)']='src/net/tcp/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
   ['nlohmann']='lib/http/'

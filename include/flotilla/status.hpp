@@ -243,6 +243,11 @@ struct Status {
   };
   /// The steps that are not done, in the order in which they run.
   std::vector<Step> steps;
+
+  /// The part of the write buffer that waits to be stored in LMDB; see Options::write_buffer_bytes.
+  std::uint64_t buffered_bytes = 0;
+  /// Whether this member has no write buffer, and has lately spent much time on rewriting pages for small changes.
+  bool write_buffer_would_help = false;
 };
 
 /// The name of the enumerator, such as "leader".

@@ -43,6 +43,7 @@
 // because the object exists only in the process that kept it.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -136,6 +137,16 @@ struct CallOf;  // typed.hpp
 
 using KeyValue = std::pair<std::string_view, std::string_view>;
 
+namespace detail {
+/// The pairs that the cursor of a Range has read ahead, so that most steps of a loop need no call.
+struct PairsAhead {
+  const KeyValue* present = nullptr;  ///< nullptr: only the cursor knows
+  const KeyValue* last = nullptr;
+  const std::atomic<std::uint64_t>* forks = nullptr;
+  std::uint64_t forks_seen = 0;  ///< differs from `*forks` in a forked child
+};
+}  // namespace detail
+
 /// Moves through one table in both directions. Every move returns whether the cursor is then on a pair. If it is not,
 /// key() and value() are empty, and the next move must be first(), last(), seek() or find().
 ///
@@ -193,8 +204,11 @@ class Range {
     using pointer = const KeyValue*;
     using reference = KeyValue;
 
-    KeyValue operator*() const;
-    Iterator& operator++();
+    KeyValue operator*() const { return range_->has_read_ahead() ? *range_->ahead_->present : range_->pair(); }
+    Iterator& operator++() {
+      if (!range_->step()) range_ = nullptr;
+      return *this;
+    }
     void operator++(int) { ++*this; }
     friend bool operator==(const Iterator& iterator, std::default_sentinel_t) { return iterator.range_ == nullptr; }
 
@@ -229,10 +243,21 @@ class Range {
   friend struct detail::Ranges;
   Range(Cursor cursor, std::string low, std::optional<std::string> high, bool backward, bool only_low_key);
   bool start();
-  bool step();
+  bool has_read_ahead() const noexcept {
+    return cursor_.state_ && ahead_->present != nullptr &&
+           ahead_->forks->load(std::memory_order_relaxed) == ahead_->forks_seen;
+  }
+  bool step() {
+    if (!has_read_ahead() || ahead_->present == ahead_->last) return read_on();
+    ++ahead_->present;
+    return true;
+  }
+  bool read_on();
+  KeyValue pair() const;
   bool inside() const;
 
   Cursor cursor_;
+  detail::PairsAhead* ahead_;  ///< belongs to the cursor
   std::string low_;
   std::optional<std::string> high_;
   bool backward_;

@@ -72,7 +72,7 @@ struct Health {
   std::vector<Problem> problems;  ///< the worst first
   /// The steps of the stored schema that are not done, as the leader reports them. A failed one is also among the problems.
   std::vector<Status::Step> steps = {};
-  std::vector<Problem> notes = {};  ///< what does not affect `condition`: steps that run or are pending
+  std::vector<Problem> notes = {};  ///< what does not affect `condition`: steps that run or are pending, and advice
 };
 
 /// Judges what the members have said. Ask all members of the cluster at about the same time.

@@ -245,6 +245,12 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   Health health = std::move(facts.health);
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
+  for (const MemberHealth& member : health.members) {
+    if (!member.status || !member.status->write_buffer_would_help) continue;
+    health.notes.push_back({fmt::format("{} rewrites many pages for small changes.", member.info.address),
+                            "A write buffer would make it faster. Restart it with --write-buffer 64MiB "
+                            "(Options::write_buffer_bytes); see docs/tuning.md."});
+  }
   health.condition = !facts.available   ? Condition::unavailable
                      : problems.empty() ? Condition::healthy
                                         : Condition::degraded;

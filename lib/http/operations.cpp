@@ -60,6 +60,8 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
             !status.unfit_to_lead.empty());
   out.gauge("flotilla_only_on_loopback", "Whether this member listens only on loopback, unlike the others.",
             !status.only_on_loopback.empty());
+  out.gauge("flotilla_buffered_bytes", "The part of the write buffer that waits to be stored in LMDB.",
+            status.buffered_bytes);
   out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
   out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
             status.diverged.has_value());

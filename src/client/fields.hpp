@@ -146,6 +146,8 @@ void visit_fields(T& status, Visit&& visit) {
   visit("priority", status.priority);
   visit("only_on_loopback", status.only_on_loopback);
   visit("steps", status.steps);
+  visit("buffered_bytes", status.buffered_bytes);
+  visit("write_buffer_would_help", status.write_buffer_would_help);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -49,15 +49,18 @@ Result<std::unique_ptr<state::Store>> open_store(const Surroundings& surrounding
                                                  const state::Directory& directory, const Commands& commands) {
   // Damage changes the results of commands too, and those must not be accepted.
   const std::uint64_t verify_bytes_max = options.accept_changed_replay ? ~std::uint64_t{0} : options.verify_bytes_max;
-  auto store = state::Store::open({.directory = directory.path(),
-                                   .map_size = options.map_size,
-                                   .readers_max = options.readers_max,
-                                   .feed_bytes_max = options.feed_bytes_max,
-                                   .verify_bytes_max = verify_bytes_max,
-                                   .log_sink = options.log_sink,
-                                   .files = &surroundings.files,
-                                   .durability = options.durability},
-                                  commands);
+  auto store = state::Store::open(
+      {.directory = directory.path(),
+       .map_size = options.map_size,
+       .readers_max = options.readers_max,
+       .feed_bytes_max = options.feed_bytes_max,
+       .verify_bytes_max = verify_bytes_max,
+       .log_sink = options.log_sink,
+       .files = &surroundings.files,
+       .durability = options.durability,
+       .buffer = {options.write_buffer_bytes, options.state_bytes_max == 0 ? options.map_size : options.state_bytes_max,
+                  options.disk_reserve_bytes}},
+      commands);
   if (!store && store.error() == Errc::damaged && options.accept_changed_replay)  // the next start must verify it too
     static_cast<void>(files::write_file_durably(surroundings.files, state::damage_marker(directory.path()), ""));
   return store;

@@ -100,6 +100,14 @@ std::future<Result<Bytes>> DB::command(std::string_view name, std::span<const st
   return future;
 }
 
+Result<Bytes> DB::command_and_wait(std::string_view name, std::span<const std::string_view> args,
+                                   const CallOptions& call) {
+  if (!impl_ || impl_->forked() || impl_->would_block_itself()) return command(name, args, call).get();  // an error
+  member::BlockedCalls::Caller caller(impl_->blocked_calls());
+  impl_->command(name, args, member::Done(caller), call);
+  return caller.wait();
+}
+
 Result<Bytes> DB::command_until_known(std::string_view name, const std::vector<std::string>& args, CallOptions call,
                                       std::chrono::milliseconds patience) {
   if (!impl_) return fail(moved_from());

@@ -80,6 +80,7 @@ class DbImpl {
   Result<void> close();
   /// Makes commands and status() behave as in 0.1.0. See flotilla/api.hpp.
   void follow_0_1() { follows_0_1_ = true; }
+  const std::shared_ptr<member::BlockedCalls>& blocked_calls() const { return member_->blocked_calls(); }
 
  private:
   struct Threads {

@@ -111,6 +111,7 @@ constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view
     {"connections_per_address_max", set_field<&Options::connections_per_address_max>},
     {"service_threads", set_field<&Options::service_threads>},
     {"query_threads", set_field<&Options::query_threads>},
+    {"write_buffer_bytes", set_field<&Options::write_buffer_bytes>},
     {"skip_entries", set_field<&Options::skip_entries>},
     {"cluster_id", set_field<&Options::cluster_id>},
     {"priority", set_field<&Options::priority>},

@@ -33,7 +33,9 @@ Member::Member(Options options, datadir::DataDir data_dir)
       command_names_(data_dir_.store().command_names()),
       calls_(data_dir_.identity().sessions.front(), options_) {}
 
-Member::~Member() = default;
+Member::~Member() {
+  calls_.blocked()->send_with(nullptr);
+}
 
 Result<void> Member::start(const Platform& platform) {
   FLOTILLA_ASSERT_ON(platform.loop);
@@ -56,6 +58,7 @@ Result<void> Member::start(const Platform& platform) {
       [this](auto done) { barrier(std::move(done), {}); }, options_.durability != Durability::every_commit,
       options_.log_sink);
   assembly_ = std::make_unique<Assembly>(options_, platform, data_dir_, calls_, std::move(address));
+  calls_.blocked()->send_with([this] { assembly_->requests().send(); });
   assembly_->start();
   return {};
 }
@@ -121,17 +124,19 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
   const std::size_t bytes = state::encoded_command_bytes(name, args, request, caller);
   const Duration now = loop_->now();
   done.begun = now;
+  const bool is_blocked = done.is_blocked();
   const auto ticket = calls_.begin(bytes, done);
   if (!ticket) return done(fail(ticket.error()));
   try {
-    assembly_->requests().submit(Proposals::Call{
-        .sequence = ticket->id.sequence,
-        .payload = state::encode_command(ticket->id, ticket->acknowledged_below, name, args, request, caller),
-        .begun = now,
-        .deadline = deadline(call, now)});
+    assembly_->requests().submit(
+        Proposals::Call{
+            .sequence = ticket->id.sequence,
+            .payload = state::encode_command(ticket->id, ticket->acknowledged_below, name, args, request, caller),
+            .begun = now,
+            .deadline = deadline(call, now)},
+        is_blocked);
   } catch (...) {  // out of memory: forget the call, and pass the exception to the caller
-    static_cast<void>(calls_.take(ticket->id.sequence));
-    throw;
+    if (calls_.take(ticket->id.sequence)) throw;  // otherwise, another thread completes it
   }
 }
 

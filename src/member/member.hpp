@@ -102,6 +102,8 @@ class Member {
   const raft::Core& core() const { return assembly_->core(); }
   std::uint64_t session() const { return calls_.session(); }
   std::size_t pending_calls() const { return calls_.size(); }
+  /// Thread: any.
+  const std::shared_ptr<BlockedCalls>& blocked_calls() const { return calls_.blocked(); }
 
  private:
   Member(Options options, datadir::DataDir data_dir);

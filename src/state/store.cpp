@@ -89,6 +89,7 @@ Result<Copied> copy_newest(const Databases& databases, const std::filesystem::pa
   const auto database = databases.get();
   const Environment& env = database->environment();
   if (env.forked()) return fail(Error(Errc::forked));
+  if (auto flushed = database->flush(); !flushed) return fail(flushed.error());
   if (auto room = files::check_room(env.files(), path.parent_path(), env.live_bytes(), reserve_bytes); !room)
     return fail(room.error());
   const auto data = env.files().open(env.readable_path(), files::FileSystem::Mode::read_once);
@@ -134,6 +135,16 @@ Result<void> make_compacted(const Databases& databases, files::FileSystem& files
   return write_checkpoint(directory, checkpoint, false, files);
 }
 
+/// See Store::release_pages(). `stored` is what LMDB includes.
+Result<void> commit_nothing(const Environment& env, const Applied& stored) {
+  // LMDB ignores a transaction without writes, so this stores what is already there.
+  const AppliedRow row{stored.index, stored.term, stored.time, stored.configuration_index, stored.digest};
+  const auto done =
+      change_rows(env, "release pages", [&](const Rows& rows) { return rows.put(applied_key, encode(row)); });
+  if (done || lacks_space(cause_of_write_error(done.error(), env.directory(), env.files()))) return {};
+  return done;
+}
+
 }  // namespace
 
 Store::Store(std::unique_ptr<Parts> parts) : parts_(std::move(parts)) {}
@@ -159,6 +170,9 @@ Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options,
                       options.may_map_less},
                      options.sync);
   if (!loaded) return fail(loaded.error());
+  buffer::Limits limits = options.buffer;
+  limits.file_bytes_max = std::min<std::uint64_t>(limits.file_bytes_max, options.map_size);
+  loaded->database->set_buffer(limits);
   auto parts = std::make_unique<Parts>(options, std::move(commands));
   parts->databases.use(loaded->database);
   parts->last_checkpoint.use(loaded->database->shared_environment(), std::move(loaded->checkpoint));
@@ -242,24 +256,50 @@ bool inside_command() noexcept {
   return detail::running_command.state != nullptr;
 }
 
+// --- The write buffer
+
+void Store::seal_buffer() {
+  if (auto* const buffer = parts_->databases.current()->buffer()) buffer->seal();
+}
+
+Result<void> Store::flush() {
+  return parts_->databases.get()->flush();
+}
+
+buffer::Usage Store::buffer_usage() const {
+  const auto database = parts_->options.buffer.bytes == 0 ? nullptr : parts_->databases.get();
+  return database ? database->buffer()->usage() : buffer::Usage();
+}
+
 // --- Checkpoints
 
 Result<void> Store::release_pages() {
   if (auto usable = check_usable(); !usable) return usable;
+  if (auto flushed = flush(); !flushed) return flushed;
   parts_->databases.current()->release_idle_readers();
-  const Environment& env = parts_->databases.current()->environment();
-  // LMDB ignores a transaction without writes, so this stores what is already there.
-  const Applied& now = applied();
-  const AppliedRow row{now.index, now.term, now.time, now.configuration_index, now.digest};
-  const auto done =
-      change_rows(env, "release pages", [&](const Rows& rows) { return rows.put(applied_key, encode(row)); });
-  if (done || lacks_space(cause_of_write_error(done.error(), env.directory(), env.files()))) return {};
-  return done;
+  return commit_nothing(parts_->databases.current()->environment(), applied());
 }
 
 Result<std::shared_ptr<NewCheckpoint>> Store::begin_checkpoint() {
   if (auto usable = check_usable(); !usable) return fail(usable.error());
+  seal_buffer();
+  if (auto flushed = flush(); !flushed) return fail(flushed.error());
   return parts_->last_checkpoint.begin(parts_->databases.current()->shared_environment(), parts_->machine.applied());
+}
+
+Result<std::shared_ptr<NewCheckpoint>> Store::begin_flushed_checkpoint() {
+  const Database& database = *parts_->databases.current();
+  if (database.buffer() == nullptr) return begin_checkpoint();
+  if (auto usable = check_usable(); !usable) return fail(usable.error());
+  const auto still = database.buffer()->hold_flushes();
+  const Environment& env = database.environment();
+  const auto stored = lmdb::Txn::begin_read(env.handle()).and_then([&](const lmdb::Txn& txn) {
+    return read_applied(Rows(txn.get(), env.reserved()));
+  });
+  if (!stored) return fail(stored.error());
+  // Otherwise the next flush could not reuse the pages that the last one has replaced.
+  if (auto released = commit_nothing(env, *stored); !released) return fail(released.error());
+  return parts_->last_checkpoint.begin(database.shared_environment(), *stored);
 }
 
 Result<Index> Store::finish_checkpoint(NewCheckpoint& checkpoint, const std::function<bool()>& hurry,
@@ -301,9 +341,10 @@ Result<DueTimers> Store::due_timers(
     std::uint64_t time, std::string_view from,
     const std::function<bool(std::string_view id, std::string_view name)>& skips) const {
   const Environment& env = parts_->databases.current()->environment();
-  const auto txn = lmdb::Txn::begin_read(env.handle());
+  buffer::MergedPairs pairs;
+  const auto txn = parts_->databases.current()->read_applied(pairs);
   if (!txn) return fail(txn.error());
-  auto due = state::due_timers(Rows(txn->get(), env.reserved()), time, from, skips);
+  auto due = state::due_timers(Rows(pairs, env.reserved()), time, from, skips);
   if (!due && due.error() == Errc::damaged) env.record_damage(due.error());
   return due;
 }
@@ -564,6 +605,7 @@ Result<void> Store::write_files_again(bool log_has_rest) {
   const std::filesystem::path path = env.directory() / "data.mdb";
   if (auto made = files.make_directory(env.directory()); !made) return made;
   if (const auto known = env.damage()) env.record_damage(*known);  // its marker may be gone too
+  if (auto flushed = database->flush(); !flushed) return flushed;  // no later commit reaches the copy
   if (const auto opened = open_file_of(env); opened && inode_of(path) != opened->st_ino) {
     const std::string temporary = path.string() + ".tmp";
     auto done = copy_open_file(env, temporary);

@@ -26,6 +26,7 @@
 #include "state/apply/feed.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/apply/safeguards.hpp"
+#include "state/buffer/limits.hpp"
 #include "state/copies/snapshot.hpp"
 #include "state/lmdb/checkpoint.hpp"
 #include "state/lmdb/space.hpp"
@@ -61,6 +62,7 @@ struct StoreOptions {
   /// If the process lacks the address space for map_size, the store takes a part of what is left. See map_bytes().
   bool may_map_less = false;
   Durability durability = Durability::every_commit;  ///< of the log; faults say what it may have lost
+  buffer::Limits buffer = {};
 };
 
 /// Thread: apply(), install(), adopt(), remembered(), release_pages() and begin_checkpoint() on the apply thread only; all other
@@ -113,6 +115,14 @@ class Store {
   /// until this store has applied its first entry. Thread: any.
   std::uint64_t next_expiry() const;
 
+  // ---- the write buffer. Checkpoints and copies flush it by themselves.
+
+  /// Lets the next flush() free the memory of all that is buffered now. Thread: apply.
+  void seal_buffer();
+  /// Stores in LMDB what is applied now. Commands go on meanwhile. After an error, nothing has changed.
+  [[nodiscard]] Result<void> flush();
+  buffer::Usage buffer_usage() const;
+
   // ---- checkpoints
 
   /// LMDB reuses the pages that a transaction has freed only after a later one. This commits one that changes no data, so
@@ -120,6 +130,8 @@ class Store {
   [[nodiscard]] Result<void> release_pages();
   /// Begins a checkpoint of what is applied now. Commands go on while it is finished.
   [[nodiscard]] Result<std::shared_ptr<NewCheckpoint>> begin_checkpoint();
+  /// The same for what LMDB has now, which is at least what the last flush() has stored. Thread: apply.
+  [[nodiscard]] Result<std::shared_ptr<NewCheckpoint>> begin_flushed_checkpoint();
   /// Makes the checkpoint durable, then lets LMDB reuse the pages of the previous one. Takes as long as writing all
   /// changes since then. While `hurry` returns false, half of the disk's time is left to others. Returns the index of
   /// the checkpoint, or 0 if another database was installed while this ran. Requires: the log is durable up to the

@@ -75,6 +75,7 @@ class Member:
         command = ["nsenter", f"--net=/run/netns/host{self.host}", programs / "member", "--data", self.data,
                    "--listen", self.address, "--control", self.control, "--version", str(self.cluster.version),
                    *arguments, *self.cluster.arguments, *(["--proxy"] if self.host % 2 else [])]
+        command += ["--write-buffer", str(self.cluster.buffers.choice([0, 0, 4 << 10, 16 << 10, 100_000, 1 << 20]))]
         for one in self.cluster.members:
             if not self.has_joined:
                 command += ["--cluster", one.address]
@@ -162,6 +163,7 @@ class Cluster:
         self.programs, self.flotilla = build / "tests/chaos", build / "src/cli/flotilla"
         self.directory, self.seed, self.arguments = directory, seed, arguments
         self.random = random.Random(seed)
+        self.buffers = random.Random(seed)  # apart, because the number of starts depends on timing
         self.version = 1
         self.problems = []
         self.network = Network(range(1, count + 2))

@@ -225,6 +225,8 @@ int main(int count, char** words) {
       options.join.emplace_back(*at);
     } else if (word == "--version") {
       version = static_cast<unsigned>(std::stoul(*at));
+    } else if (word == "--write-buffer") {
+      options.write_buffer_bytes = std::stoull(*at);
     } else if (word == "--election") {
       options.election_timeout = std::chrono::milliseconds(std::stoll(*at));
       options.heartbeat_interval = options.election_timeout / 10;

@@ -249,6 +249,7 @@ void Campaign::live(const Path& path, const Point& point, const Crash& crash, Ex
   Verdict verdict = judge(member, failure, crash.image, crash.damage, expected, truth, data_dir);
   const bool goes_on = verdict.wrong.empty() && verdict.ending != Ending::refused;
   if (goes_on) verdict.wrong = go_on(member, truth, point.seed);
+  if (goes_on) member.flush();
   member.stop();
   if (goes_on && verdict.wrong.empty()) {
     verdict.wrong = check_contents(data_dir, truth, member.applied());

@@ -206,6 +206,7 @@ class Judge {
     if (applied > truth_.last()) {
       return complain(fmt::format("entry {} is applied, but only {} are committed", applied, truth_.last()));
     }
+    member_.flush();
     complain_if(check_contents(data_dir, truth_, applied));
   }
   void complain_if(const std::string& what) {

@@ -6,6 +6,7 @@
 #include "base/assert.hpp"
 #include "recorder.hpp"
 #include "state/copies/snapshot.hpp"
+#include "support/buffer_sizes.hpp"
 
 namespace crash {
 
@@ -56,9 +57,11 @@ CrashMember::~CrashMember() {
 Result<void> CrashMember::start() {
   stop();
   Recorder::mark(MarkKind::starting);
+  flotilla::Options options = start_options(options_);
+  options.write_buffer_bytes = flotilla::test::random_buffer_bytes(truth_.last() + options_.segment_bytes);
   auto opened = member::Member::open(
-      {.files = flotilla::files::posix_file_system(), .random = 7, .prepare_ahead = options_.prepare_ahead},
-      start_options(options_), commands());
+      {.files = flotilla::files::posix_file_system(), .random = 7, .prepare_ahead = options_.prepare_ahead}, options,
+      commands());
   if (!opened) return fail(opened.error());
   member_ = std::move(*opened);
   Recorder::mark(MarkKind::started, started().identity().incarnation, started().log().recovered().blocks);
@@ -273,7 +276,9 @@ Result<void> CrashMember::checkpoint() {
             *begun, [] { return true; }, kind)
         .map([](Index) {});
   }
-  auto begun = started().store().begin_checkpoint();
+  // A member applies more entries between its flush and the beginning of its checkpoint.
+  state::Store& store = started().store();
+  auto begun = store.applied_index().value % 3 == 0 ? store.begin_flushed_checkpoint() : store.begin_checkpoint();
   if (!begun) return fail(begun.error());
   checkpoint_ = std::move(*begun);
   return {};

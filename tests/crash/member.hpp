@@ -80,6 +80,10 @@ class CrashMember {
   /// Begins a checkpoint, or finishes the one that was begun.
   flotilla::Result<void> checkpoint();
   /// The index of the last checkpoint. A restart applies only entries after it.
+  /// Lets the data file show what is applied.
+  void flush() const {
+    if (member_ && !started().store().flush()) throw std::runtime_error("the write buffer was not stored");
+  }
   std::uint64_t checkpoint_index() const { return started().store().last_checkpoint().index.value; }
   /// Closes the member, which takes a last checkpoint.
   flotilla::Result<void> close();

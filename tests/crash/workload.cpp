@@ -11,6 +11,7 @@
 #include "raft/configuration.hpp"
 #include "recorder.hpp"
 #include "state/values/payload.hpp"
+#include "support/buffer_sizes.hpp"
 
 namespace crash {
 
@@ -67,6 +68,7 @@ Result<void> Driver::run(const Workload& workload) {
   for (unsigned i = 0; i < workload.length; ++i) {
     if (auto done = step(workload); !done) return done;
   }
+  member_.flush();
   member_.stop();
   return {};
 }
@@ -293,6 +295,7 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
   options.election_timeout = std::chrono::milliseconds(20);
   options.log_sink = [](flotilla::LogLevel, std::string_view) {};
   for (int opened = 0; opened < 3; ++opened) {
+    options.write_buffer_bytes = flotilla::test::random_buffer_bytes(3 * seed + opened);
     auto db = flotilla::DB::open(options, commands());
     if (!db) return fail(db.error());
     std::vector<std::thread> threads;

@@ -70,3 +70,4 @@ test('feed',
      suite: ['unit', 'threads'])
 test('skip', executable('test_skip', '../datadir/skip_test.cpp', dependencies: [db_dep, test_dep], include_directories: include_directories('.')),
      suite: ['unit', 'threads'], timeout: 120)
+test('speed', executable('test_speed', '../db/speed_test.cpp', dependencies: [db_dep, test_dep]), suite: ['unit', 'threads'], timeout: 120)

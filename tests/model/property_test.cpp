@@ -7,6 +7,7 @@
 
 #include "base/random.hpp"
 #include "model/support.hpp"
+#include "support/buffer_sizes.hpp"
 
 namespace flotilla::model_test::property {
 namespace {
@@ -54,7 +55,11 @@ Result<bool> run_act(WriteTxn& txn, Action action, const Key& key, const Item& i
 
 class Trial {
  public:
-  explicit Trial(std::uint64_t seed) : random_(seed), cluster_(program(), {.members = 1, .seed = seed}) {}
+  explicit Trial(std::uint64_t seed)
+      : random_(seed),
+        cluster_(program(), {.members = 1,
+                             .seed = seed,
+                             .options = {.write_buffer_bytes = flotilla::test::random_buffer_bytes(seed)}}) {}
 
   void run() {
     for (int round = 0; round < 600; ++round) {

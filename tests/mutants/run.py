@@ -95,6 +95,8 @@ def checks(seeds):
         Check("files", "tests/files/test_files"),
         Check("log", "tests/log/test_log"),
         Check("state", "tests/state/test_state"),
+        Check("buffer", "tests/state/test_buffer"),
+        Check("speed", "tests/member/test_speed", times=2),
         Check("lib", "tests/lib/test_lib"),
         Check("views", "tests/state/test_views"),
         Check("content", "tests/state/test_content"),

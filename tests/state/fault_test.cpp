@@ -133,6 +133,11 @@ int __wrap_mdb_get(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data) {
   if (const int code = get_plan.next(); code != 0) return code;
   return __real_mdb_get(txn, dbi, key, data);
 }
+int __real_mdb_cursor_open(MDB_txn* txn, MDB_dbi dbi, MDB_cursor** cursor);
+int __wrap_mdb_cursor_open(MDB_txn* txn, MDB_dbi dbi, MDB_cursor** cursor) {
+  if (const int code = get_plan.next(); code != 0) return code;
+  return __real_mdb_cursor_open(txn, dbi, cursor);
+}
 int __real_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn);
 int __wrap_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn) {
   if (flags == 0) ++begun;
@@ -481,7 +486,7 @@ TEST_CASE("a read transaction reports its first failed read") {
   REQUIRE(rig.command("put", {"u", "k", "1"}));
   const ReadTxn txn = rig.read();
   CHECK(txn.table("t").get("k") == "1");
-  get_plan = {0, EIO, 1};
+  get_plan = {0, EIO, 2};
   CHECK_FALSE(txn.table("u").get("k"));  // only the first search in a table calls LMDB
   get_plan = {};
   REQUIRE(txn.error());
@@ -555,10 +560,35 @@ TEST_CASE("a failed read does not affect the next read transaction") {
   REQUIRE(rig.command("put", {"t", "k", "1"}));
   {
     const ReadTxn txn = rig.read();
-    get_plan = {0, EIO, 1};
+    get_plan = {0, EIO, 2};
     CHECK_FALSE(txn.table("t").get("k"));
     get_plan = {};
   }
+  CHECK(rig.table("t")->get("k") == "1");
+}
+
+TEST_CASE("a flush that fails loses nothing, and can be repeated") {
+  for (Plan* const plan : {&put_plan, &commit_plan}) {
+    Rig rig(test_commands(), [](StoreOptions& options) { options.buffer.bytes = 1 << 20; });
+    for (const char* const key : {"a", "b", "c"}) REQUIRE(rig.command("put", {"t", key, "1"}));
+    *plan = {plan == &put_plan ? 2 : 0, ENOSPC, 1};
+    CHECK(rig.store().checkpoint().error() == Errc::disk_full);
+    *plan = {0, ENOSPC, 1};
+    CHECK(rig.command("put", {"new", "k", "1"}).error() == Errc::disk_full);
+    CHECK(rig.table("t")->size() == 3);
+    *plan = {0, plan == &put_plan ? 0 : MDB_PAGE_FULL, 1};
+    REQUIRE(rig.command("put", {"new", "k", "1"}));
+    rig.reopen();
+    CHECK(rig.table("t")->size() == 3);
+    CHECK_FALSE(rig.store().damage());
+  }
+}
+
+TEST_CASE("a command whose undo fails is undone with its batch") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "1"}));
+  put_plan = {1, MDB_MAP_FULL, 1};
+  CHECK(rig.command("write_and_refuse", {"t", "k", "2"}).error() == Errc::not_found);
   CHECK(rig.table("t")->get("k") == "1");
 }
 

@@ -9,11 +9,13 @@ test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
 test('views', executable('test_views', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
 test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp', override_options: as_one,
   dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
+test('buffer', executable('test_buffer', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp', override_options: as_one,
+  dependencies: [state_dep, test_dep]), suite: ['unit', 'threads'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')
 test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
   suite: 'unit')
 # Calls of LMDB that fail on command.
 test('state_fault', executable('test_state_fault', 'fault_test.cpp',
-    link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=mdb_txn_begin', '-Wl,--wrap=fsync', '-Wl,--wrap=open64', '-Wl,--wrap=fdatasync', '-Wl,--wrap=sync_file_range', '-Wl,--wrap=msync', '-Wl,--wrap=mmap64'],
+    link_args: ['-Wl,--wrap=mdb_put', '-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_get', '-Wl,--wrap=mdb_cursor_open', '-Wl,--wrap=mdb_txn_commit', '-Wl,--wrap=mdb_txn_begin', '-Wl,--wrap=fsync', '-Wl,--wrap=open64', '-Wl,--wrap=fdatasync', '-Wl,--wrap=sync_file_range', '-Wl,--wrap=msync', '-Wl,--wrap=mmap64'],
     dependencies: [state_dep, test_dep]),
   suite: 'unit')

@@ -13,12 +13,14 @@
 namespace flotilla::test {
 
 inline std::unique_ptr<state::Store> open_store(const std::filesystem::path& directory,
-                                                files::FileSystem& files = files::posix_file_system()) {
+                                                files::FileSystem& files = files::posix_file_system(),
+                                                std::size_t write_buffer_bytes = 0) {
   state::StoreOptions options;
   options.directory = directory;
   options.map_size = std::size_t{1} << 30;
   options.sync = false;
   options.files = &files;
+  options.buffer.bytes = write_buffer_bytes;
   return state::Store::open(options, test_commands()).value();
 }
 

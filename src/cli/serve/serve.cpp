@@ -387,6 +387,8 @@ void add_serve(Program& program) {
   const auto size = [&verb = verb](const char* name, std::uint64_t& value, const char* description) {
     verb.add_option(name, value, description)->option_text("SIZE")->transform(CLI::AsSizeValue(false));
   };
+  size("--write-buffer", words.limits.write_buffer_bytes,
+       "memory that collects scattered writes, such as 64MiB; 0 means none");
   size("--map-size", words.limits.map_size, "the largest size of the data, such as 500GiB; the same on all members");
   size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
   size("--client-memory-bytes-max", words.limits.client_memory_bytes_max,

@@ -169,6 +169,7 @@ Result<void> Applier::apply() {
   batch_.erase(batch_.begin(), rest);
   // Callers may issue their next call immediately. The loop is woken only after a group of them, so one turn serves many
   // of these calls.
+  progress_.ended.reserve(outcomes->size());  // no exception may leave a caller answered but asleep
   std::span<state::Outcome> untold(*outcomes);
   for (; untold.size() > told_together; untold = untold.subspan(told_together)) {
     const HoldWakes hold(loop_);
@@ -176,6 +177,7 @@ Result<void> Applier::apply() {
   }
   if (!finishing_) executor_.continue_with(loop_);  // a task may do this only once
   for (state::Outcome& outcome : untold) end_call(outcome, applied, progress_);
+  calls_.blocked()->wake();
   if (!progress_.ended.empty()) completion_.add(loop_.now() - applied);
   store_.feed().announce();
   tell();
@@ -216,7 +218,8 @@ void Applier::end_call(state::Outcome& outcome, Duration now, Report& progress) 
     progress.session_outcomes.push_back(std::move(outcome.result));
   } else if (auto done = calls_.take(outcome.call.sequence)) {
     command_.add(now - done->begun);
-    (*done)(std::move(outcome.result));
+    if (!done->is_blocked()) calls_.blocked()->wake();  // a completion may take long
+    (*done)(std::move(outcome.result), false);
     progress.ended.push_back(outcome.call.sequence);
   }
 }
@@ -282,6 +285,7 @@ Result<Applier::Report> Applier::install_now(state::Directory& directory, const 
   progress.session_outcomes.emplace_back(Bytes());
   const Duration now = loop_.now();
   for (state::Outcome& outcome : *remembered) end_call(outcome, now, progress);
+  calls_.blocked()->wake();
   return progress;
 }
 

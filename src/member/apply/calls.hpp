@@ -23,6 +23,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/metrics.hpp"
 #include "flotilla/options.hpp"
+#include "member/apply/blocked_calls.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::member {
@@ -61,11 +62,14 @@ class Failures {
   std::array<std::atomic<std::uint64_t>, 64> counts_{};  ///< by Errc
 };
 
-/// Receives the result of a call: a promise or a function.
+/// Receives the result of a call: a promise, a function or a thread that waits.
 class Done {
  public:
   explicit Done(std::promise<Result<Bytes>> promise) : promise_(std::move(promise)) {}
   explicit Done(Completion function) : function_(std::move(function)) {}
+  explicit Done(BlockedCalls::Caller& caller) : caller_(&caller) {}
+
+  bool is_blocked() const noexcept { return caller_ != nullptr; }
 
   /// When the call was made.
   Duration begun{};
@@ -74,9 +78,12 @@ class Done {
   const LogSink* log_sink = nullptr;
   Failures* failures = nullptr;
 
-  void operator()(Result<Bytes> result) {
+  /// `wakes`: see BlockedCalls::Caller::answer().
+  void operator()(Result<Bytes> result, bool wakes = true) {
     if (!result && failures != nullptr) failures->add(result.error());
-    if (!promise_) {
+    if (is_blocked()) {
+      caller_->answer(std::move(result), wakes);
+    } else if (!promise_) {
       complete(log_sink, [&] { function_(std::move(result)); });
     } else {
       promise_->set_value(std::move(result));
@@ -86,6 +93,7 @@ class Done {
  private:
   std::optional<std::promise<Result<Bytes>>> promise_;
   Completion function_;
+  BlockedCalls::Caller* caller_ = nullptr;
 };
 
 /// Largest distance between the oldest incomplete call and the newest one. All members remember the results of the
@@ -114,6 +122,7 @@ class Calls {
   std::uint64_t session() const { return session_; }
   std::size_t size() const;
   Failures& failures() { return failures_; }
+  const std::shared_ptr<BlockedCalls>& blocked() const { return blocked_; }
 
  private:
   struct Waiting {
@@ -132,6 +141,7 @@ class Calls {
   std::uint64_t next_sequence_ = 1;
   SequenceMap<Waiting> waiting_;
   Failures failures_;
+  const std::shared_ptr<BlockedCalls> blocked_ = std::make_shared<BlockedCalls>();
 };
 
 }  // namespace flotilla::member

@@ -1,1 +1,1 @@
-member_sources += files('agreement.cpp', 'applier.cpp', 'apply_queue.cpp', 'applying.cpp', 'calls.cpp')
+member_sources += files('agreement.cpp', 'applier.cpp', 'apply_queue.cpp', 'applying.cpp', 'blocked_calls.cpp', 'calls.cpp')

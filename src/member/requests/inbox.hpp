@@ -14,7 +14,7 @@
 
 namespace flotilla::member {
 
-/// Thread: any for add(); the rest on the loop, or after it has ended.
+/// Thread: any for add(), queue() and send(); the rest on the loop, or after it has ended.
 class Inbox {
  public:
   /// Called exactly once: with nullptr, or with the reason why this member can no longer carry out the request.
@@ -30,6 +30,17 @@ class Inbox {
   void add(Proposals::Call call) { add_to(&Contents::calls, std::move(call)); }
   void add(Reads::Barrier barrier) { add_to(&Contents::barriers, std::move(barrier)); }
   void add(Request request) { add_to(&Contents::others, std::move(request)); }
+  /// Like add(), but the loop may sleep on until send().
+  void queue(Proposals::Call call) {
+    const std::lock_guard lock(mutex_);
+    contents_.calls.push_back(std::move(call));
+  }
+  void send() {
+    std::unique_lock lock(mutex_);
+    if (contents_.calls.empty() || std::exchange(is_scheduled_, true)) return;
+    lock.unlock();
+    wake();
+  }
 
   /// Passes all requests that have arrived to `use`, and keeps their memory for the next call.
   template <class Use>
@@ -61,7 +72,9 @@ class Inbox {
       (contents_.*list).push_back(std::move(item));
       wakes = !std::exchange(is_scheduled_, true);
     }
-    if (!wakes) return;
+    if (wakes) wake();
+  }
+  void wake() {
     if (!loop_ended_.load(std::memory_order_acquire)) wake_();
     // The loop may have ended after the check above. Then no other thread looks at the contents any more.
     if (loop_ended_.load(std::memory_order_acquire)) end_all();

@@ -32,7 +32,11 @@ class Requests {
   Requests(const Context& context, Parts parts);
 
   /// Requires: Calls has admitted the call. It will also deliver the result. Thread: any, for every submit().
-  void submit(Proposals::Call call) { inbox_.add(std::move(call)); }
+  void submit(Proposals::Call call, bool is_blocked = false) {
+    is_blocked ? inbox_.queue(std::move(call)) : inbox_.add(std::move(call));
+  }
+  /// Passes on the calls of blocked threads; see BlockedCalls. Thread: any.
+  void send() { inbox_.send(); }
   void submit(Reads::Barrier barrier) { inbox_.add(std::move(barrier)); }
   void submit(Changes::Request change);
   void submit(Inbox::Request request) { inbox_.add(std::move(request)); }

@@ -36,7 +36,8 @@ Checkpoints::Checkpoints(Loop& loop, Executor& apply, Executor& writer, state::S
       last_at_(loop.now()) {
   // Makes a checkpoint due soon if the start has replayed entries. If each run ended before its first checkpoint, every
   // start would have to replay more.
-  if (store.applied_index() > index()) log_bytes_ = options_.checkpoint_log_bytes;
+  if (store.applied_index() > index())
+    log_bytes_ = std::max(options_.checkpoint_log_bytes, 2 * options_.write_buffer_bytes);
 }
 
 Checkpoints::~Checkpoints() {
@@ -53,7 +54,29 @@ bool Checkpoints::holds_back_apply() const {
   if (*ending_) return false;
   // The limit rises with the progress of the checkpoint, so callers have many short waits instead of a long one.
   const double times = 2 + store_.checkpoint_progress();
-  return static_cast<double>(store_.grown_bytes()) > times * static_cast<double>(growth_bytes_);
+  const double grown = static_cast<double>(store_.grown_bytes()) - static_cast<double>(flushed_bytes_);
+  return grown > times * static_cast<double>(growth_bytes_) || is_buffer_ahead();
+}
+
+/// One layer must last until the checkpoint of the previous one is durable, so that a restart replays at most two.
+bool Checkpoints::is_buffer_ahead() const {
+  const state::buffer::Usage usage = store_.buffer_usage();
+  const double first = first_load_;
+  if (first == no_flush) return usage.has_sealed && usage.load >= 1;
+  const double progress = (usage.flush_progress + std::min(1.0, 2 * store_.checkpoint_progress())) / 2;
+  return usage.load >= first + (1 - first) * (0.4 + 0.6 * progress);
+}
+
+/// A write buffer saves the work of replacing a page again and again for small changes.
+void Checkpoints::judge_writes(std::uint64_t replaced_bytes, std::uint64_t log_bytes) {
+  constexpr double busy_bytes_per_second = 32 << 20;
+  unjudged_.replaced_bytes += replaced_bytes;
+  unjudged_.log_bytes += log_bytes;
+  const std::chrono::duration<double> time = loop_.now() - unjudged_.since;
+  if (time < std::chrono::seconds(2)) return;
+  const Writes writes = std::exchange(unjudged_, {loop_.now()});
+  const bool is_busy = static_cast<double>(writes.replaced_bytes) >= busy_bytes_per_second * time.count();
+  if (is_busy && writes.replaced_bytes >= 8 * writes.log_bytes) advises_until_ = loop_.now() + std::chrono::minutes(5);
 }
 
 bool Checkpoints::due() const {
@@ -64,9 +87,12 @@ bool Checkpoints::due() const {
   if (store_.applied_index() <= index()) return hastened_;
   // The last checkpoint of a damaged store may still be sound, so age alone does not replace it.
   const bool is_old = (shortage_ || loop_.now() - last_at_ >= options_.checkpoint_interval) && !store_.damage();
-  // The log of a small database stays small, too.
-  return hastened_ || log_bytes_ >= growth_bytes_ || !waiting_.empty() || log_bytes_ >= options_.checkpoint_log_bytes ||
-         is_old || store_.grown_bytes() >= growth_bytes_;
+  // The log of a small database stays small, too. But each early flush would waste a part of the write buffer.
+  const state::buffer::Usage buffer = store_.buffer_usage();
+  const bool is_log_long = (log_bytes_ >= growth_bytes_ || log_bytes_ >= options_.checkpoint_log_bytes) &&
+                           (buffer.bytes == 0 || log_bytes_ >= 2 * options_.write_buffer_bytes);
+  return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.grown_bytes() >= growth_bytes_ ||
+         buffer.has_sealed;
 }
 
 void Checkpoints::tick() {
@@ -85,6 +111,8 @@ void Checkpoints::tick() {
 void Checkpoints::report(Status& status) const {
   FLOTILLA_ASSERT_ON(loop_);
   status.checkpoint_index = index();
+  status.buffered_bytes = store_.buffer_usage().bytes;
+  status.write_buffer_would_help = options_.write_buffer_bytes == 0 && loop_.now() < advises_until_;
   // Without another attempt, nothing would show that the shortage has ended.
   const bool tries_again = shortage_ && !store_.fenced() && !store_.damage() && store_.applied_index() > index();
   status.cannot_checkpoint = tries_again ? shortage_ : std::nullopt;
@@ -112,16 +140,38 @@ void Checkpoints::begin() {
   running_->served = waiting_.size();
   apply_.post([this, running = running_, ending = ending_, needs_pages] {
     if (*ending) return;
+    if (!needs_pages && store_.buffer_usage().bytes > 0) return flush(running);
     const Result<void> released = needs_pages ? store_.release_pages() : Result<void>();
-    auto begun = released.and_then([this] { return store_.begin_checkpoint(); });
-    if (begun) running->checkpoint = std::move(*begun);
-    loop_.post([this, running, ending, result = std::move(begun).map([](auto&&) {})] {
-      if (*ending) return;
-      if (!result) return finished(running, fail(result.error()), growth_bytes_);
-      if (!events_.sync_log) return finish(running);
-      events_.sync_log([this, running, ending] {
-        if (!*ending) finish(running);
-      });
+    begun(running, released.and_then([this] { return store_.begin_checkpoint(); }));
+  });
+}
+
+void Checkpoints::flush(const std::shared_ptr<Running>& running) {
+  store_.seal_buffer();
+  first_load_ = std::min(1.0, store_.buffer_usage().load);
+  writer_.post([this, running, ending = ending_, &store = store_, &apply = apply_] {
+    if (*ending) return;
+    const std::uint64_t before = store.grown_bytes();
+    auto flushed = store.flush();
+    apply.post(
+        [this, running, ending, flushed = std::move(flushed), grown = std::max(before, store.grown_bytes()) - before] {
+          if (*ending) return;
+          flushed_bytes_ = grown;
+          begun(running, flushed.and_then([this] { return store_.begin_flushed_checkpoint(); }));
+        });
+  });
+}
+
+void Checkpoints::begun(const std::shared_ptr<Running>& running,
+                        Result<std::shared_ptr<state::NewCheckpoint>> checkpoint) {
+  if (checkpoint) running->checkpoint = std::move(*checkpoint);
+  loop_.post([this, running, ending = ending_, result = std::move(checkpoint).map([](auto&&) {})] {
+    if (*ending) return;
+    if (!result) return finished(running, fail(result.error()), growth_bytes_);
+    judge_writes(running->checkpoint->replaced_bytes(), running->log_bytes);
+    if (!events_.sync_log) return finish(running);
+    events_.sync_log([this, running, ending] {
+      if (!*ending) finish(running);
     });
   });
 }
@@ -131,7 +181,9 @@ void Checkpoints::finish(const std::shared_ptr<Running>& running) {
                 growth = growth_bytes_.load()] {
     // The checkpoint leaves half of the disk's time to the syncs of the log. It stops doing so when the database has
     // since grown by half of what makes the next checkpoint due.
-    const auto hurry = [&] { return *ending || store.grown_bytes() >= 3 * growth / 2; };
+    const auto hurry = [&] {
+      return *ending || store.grown_bytes() >= 3 * growth / 2 || store.buffer_usage().load >= 0.25;
+    };
     const auto kind = cheaper_kind(running->checkpoint->replaced_bytes(), store.contents_bytes(), growth);
     const auto result = store.finish_checkpoint(*running->checkpoint, hurry, kind);
     running->checkpoint.reset();
@@ -145,6 +197,8 @@ void Checkpoints::finished(const std::shared_ptr<Running>& running, const Result
   FLOTILLA_ASSERT_ON(loop_);
   running_.reset();
   growth_bytes_ = growth;
+  first_load_ = no_flush;
+  flushed_bytes_ = 0;
   shortage_ = !result && result.error() == Errc::disk_full ? std::optional(result.error()) : std::nullopt;
   if (result) last_at_ = loop_.now();
   // The index is 0 if another database was installed during the checkpoint.

@@ -5,6 +5,8 @@
 // more than the whole database, the next checkpoint is a copy instead (state::CheckpointKind). Under load, a disk
 // may take longer for a checkpoint than apply takes to replace as many pages again. Apply then has to wait for it, or
 // the file would grow without a limit.
+//
+// With a write buffer, each checkpoint begins with a flush, and apply waits if it fills the next layer too early.
 #pragma once
 
 #include <atomic>
@@ -71,6 +73,11 @@ class Checkpoints {
   };
   bool due() const;
   void begin();
+  /// Thread of both: apply.
+  void flush(const std::shared_ptr<Running>& running);
+  void begun(const std::shared_ptr<Running>& running, Result<std::shared_ptr<state::NewCheckpoint>> checkpoint);
+  bool is_buffer_ahead() const;
+  void judge_writes(std::uint64_t replaced_bytes, std::uint64_t log_bytes);
   void finish(const std::shared_ptr<Running>& running);
   void answer(std::size_t count, const Result<void>& result);
   void finished(const std::shared_ptr<Running>& running, const Result<Index>& result, std::uint64_t growth);
@@ -86,6 +93,17 @@ class Checkpoints {
   std::uint64_t log_bytes_ = 0;              ///< applied since the last checkpoint
   std::atomic<std::uint64_t> growth_bytes_;  ///< growth_allowed() as of the last checkpoint
   bool hastened_ = false;
+  /// Of the running checkpoint's flush: the load of the write buffer when it began, and by how much it has grown the database.
+  std::atomic<double> first_load_ = no_flush;
+  std::atomic<std::uint64_t> flushed_bytes_ = 0;
+  static constexpr double no_flush = -1;
+  struct Writes {
+    Duration since;
+    std::uint64_t replaced_bytes = 0;
+    std::uint64_t log_bytes = 0;
+  };
+  Writes unjudged_{loop_.now()};
+  Duration advises_until_{};  ///< see Status::write_buffer_would_help
   Duration last_at_;
   Duration not_before_{};
   RareLine failures_;

@@ -54,6 +54,7 @@ Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& opt
                                               "Commands are accepted again once the disk has room");
     }
   }
+  const std::uint64_t buffered = room_per_byte * store.buffer_usage().bytes;  // first, because a flush may be ending
   const std::uint64_t file_bytes = store.file_bytes();
   if (options.state_bytes_max > 0 && file_bytes > options.state_bytes_max) {
     found.database = Error(
@@ -64,7 +65,7 @@ Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& opt
                     file_bytes, options.state_bytes_max, store.oldest_reader_age().count(), store.pinned_bytes()));
   }
   // While the file is small, its size is a good enough estimate of its contents, and costs nothing to read.
-  const std::uint64_t contents = file_bytes <= options.map_size / 2 ? file_bytes : store.contents_bytes();
+  const std::uint64_t contents = buffered + (file_bytes <= options.map_size / 2 ? file_bytes : store.contents_bytes());
   found.room = options.map_size - std::min(contents, options.map_size);
   if (found.room < room_min) found.database = no_room(contents, options.map_size);
   return found;

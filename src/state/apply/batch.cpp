@@ -62,12 +62,11 @@ bool is_named(const CommandPayload& payload) {
 
 }  // namespace
 
-Batch::Batch(lmdb::Txn txn, const Parts& parts, const Applied& before)
+Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
     : parts_(parts),
       before_(before.index),
       txn_(std::move(txn)),
-      state_(txn_.get(), parts.database.catalog(), parts.database.environment().reserved(),
-             parts.database.environment().map()),
+      state_(*txn_, parts.database.catalog(), parts.database.environment()),
       applied_(before) {
   if (parts.changes != nullptr) parts.changes->cut(0);
   state_.record_to(parts.changes);
@@ -108,7 +107,7 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     if (!progress || *progress != BatchStep::done) return progress;
     ran(entry);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
-    if (state_.large_value_bytes() >= written_bytes_wanted) break;
+    if (state_.large_value_bytes() >= written_bytes_wanted || txn_->is_full()) break;
     if (has_called_ && parts_.earlier_runs.failed.contains(entry.index.value)) break;
   }
   return BatchStep::done;
@@ -231,10 +230,11 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
              ending->result.error().message());
   }
-  if (!ending->result && !skipped && !refusal && (state_.wrote() || ending->out_of_memory)) {
+  if (!ending->result && !skipped && !refusal && (ending->out_of_memory || !state_.undo_command())) {
     failed_commands.emplace(entry.index.value, std::move(*ending));
     return BatchStep::again;
   }
+  txn_->keep();
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
@@ -424,9 +424,13 @@ Result<BatchStep> Batch::commit() {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
   const bool is_announced = state_.readers_need_catalog();
-  if (is_announced) parts_.database.announce(txn_.id());
+  if (is_announced) {
+    MDB_txn* txn = nullptr;
+    if (const int code = txn_->in_lmdb(txn); code != 0) return fail(lmdb::error_of(code, "store the schema"));
+    parts_.database.announce(mdb_txn_id(txn));
+  }
   unsigned& refusals = parts_.earlier_runs.refused_commits;
-  const auto committed = commit_writes(txn_, parts_.database.environment().reserved(), refusals);
+  const auto committed = txn_->commit(refusals);
   if (!committed || !*committed) {
     if (is_announced) parts_.database.withdraw();
     if (!committed) return fail(committed.error());
@@ -439,13 +443,10 @@ Result<BatchStep> Batch::commit() {
 }
 
 Result<void> Batch::abort() {
-  txn_.abort();
   parts_.requests = {};
-  const Environment& env = parts_.database.environment();
-  auto txn = lmdb::Txn::begin_write(env.handle());
-  if (!txn) return fail(txn.error());
-  int code = 0;
-  const bool whole = parts_.sessions.roll_back(Rows(txn->get(), env.reserved()), code);
+  int code = txn_->restart();
+  if (code != 0) return fail(lmdb::error_of(code, "begin a write transaction"));
+  const bool whole = parts_.sessions.roll_back(rows(), code);
   if (!whole) return fail(Errc::damaged, "a session row is malformed");
   if (code != 0) return fail(lmdb::error_of(code, "read the sessions"));
   return {};

@@ -1,6 +1,6 @@
-// One batch of log entries in one LMDB transaction.
+// One batch of log entries in one transaction.
 //
-// A batch may have to run several times. A command that failed after it wrote cannot be undone alone, so the whole
+// A failed command is undone alone, unless it has changed the catalog or very much data. Then the whole
 // transaction is aborted and the batch runs again without that command. If that run repeats other commands, it commits
 // right after the failed one, so a later failure cannot repeat them again.
 #pragma once
@@ -49,7 +49,7 @@ struct Ending {
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
 struct EarlierRuns {
-  /// Commands that failed after they wrote. They would fail again, so the next run does not call them.
+  /// Commands that failed and could not be undone. They would fail again, so the next run does not call them.
   std::map<std::uint64_t, Ending> failed;
   /// How often each command threw std::bad_alloc.
   std::map<std::uint64_t, int> out_of_memory;
@@ -85,7 +85,7 @@ class Batch {
     EventList* changes;  ///< gets what the batch changes; nullptr: nobody wants to know
   };
   /// `before`: what the database includes so far.
-  Batch(lmdb::Txn txn, const Parts& parts, const Applied& before);
+  Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before);
 
   /// Runs the entries and commits them if the result is `done`. Otherwise abort() must follow. Any error but disk_full,
   /// map_full and unknown_command is a local fault. The batch may end early: see applied().
@@ -100,6 +100,7 @@ class Batch {
   /// The digest after each entry, if changes are recorded.
   const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
   std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
+  bool is_buffered() const noexcept { return txn_->is_buffered(); }
 
  private:
   Result<BatchStep> run(std::span<const raft::Entry> entries);
@@ -120,11 +121,11 @@ class Batch {
   Result<void> write_rows();
   Result<BatchStep> commit();
   std::uint64_t time_of(const raft::Entry& entry) const;
-  Rows rows() const { return {txn_.get(), parts_.database.environment().reserved()}; }
+  Rows rows() const { return {*txn_, parts_.database.environment().reserved()}; }
 
   const Parts parts_;
   const Index before_;
-  lmdb::Txn txn_;
+  BatchTxn::Open txn_;
   detail::WriteTxnState state_;  // destroyed before txn_, because its cursors must close first
   Applied applied_;
   Effect effect_;  ///< of the entry that runs

@@ -104,7 +104,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
   database.release_idle_readers();
   auto progress = BatchStep::again;
   for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
-    auto txn = lmdb::Txn::begin_write(database.environment().handle());
+    auto txn = database.begin_batch();
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
@@ -146,7 +146,8 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   committed_bytes_ += bytes_per_commit + sessions_.changed_bytes() + batch.large_value_bytes();
   // The next batch is probably like this one. Zeros under large values would only write their pages twice.
   constexpr std::uint64_t mostly_large_bytes = 128u << 10;
-  if (batch.large_value_bytes() < mostly_large_bytes) env.extend();
+  // While batches are buffered, a flush may be extending the file.
+  if (!batch.is_buffered() && batch.large_value_bytes() < mostly_large_bytes) env.extend();
   const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
   sessions_.committed();
   FLOTILLA_ASSERT(batch.applied().index > applied_.index);

@@ -46,6 +46,15 @@ inline std::size_t page_bytes_of(MDB_txn* txn) noexcept {
   return stat.ms_psize;
 }
 
+/// Size of the file up to the last page of the newest committed transaction.
+inline std::size_t used_bytes(MDB_env* env) noexcept {
+  MDB_stat stat{};
+  MDB_envinfo info{};
+  mdb_env_stat(env, &stat);  // both fail only for null pointers
+  mdb_env_info(env, &info);
+  return (info.me_last_pgno + 1) * stat.ms_psize;
+}
+
 struct CloseEnv {
   void operator()(MDB_env* env) const noexcept { mdb_env_close(env); }
 };
@@ -64,6 +73,15 @@ struct CloseCursor {
 };
 using CursorOwner = std::unique_ptr<MDB_cursor, CloseCursor>;
 
+/// Opens the cursor unless it is open. Returns LMDB's code.
+inline int ensure_cursor(MDB_txn* txn, MDB_dbi dbi, CursorOwner& cursor) noexcept {
+  if (cursor) return 0;
+  MDB_cursor* raw = nullptr;
+  const int code = mdb_cursor_open(txn, dbi, &raw);
+  cursor.reset(raw);
+  return code;
+}
+
 /// A transaction. It is aborted unless it is committed.
 class Txn {
  public:
@@ -71,6 +89,9 @@ class Txn {
   static Result<Txn> begin_read(MDB_env* env);
   /// For a database that another process may have made larger than the map. Requires: `env` has no other transaction.
   static Result<Txn> begin_only_read(MDB_env* env);
+  Txn() noexcept : txn_(nullptr) {}
+  /// Returns LMDB's code. Requires: this has no transaction.
+  [[nodiscard]] int begin_write_in(MDB_env* env) noexcept { return mdb_txn_begin(env, nullptr, 0, &txn_); }
   Txn(Txn&& other) noexcept : txn_(std::exchange(other.txn_, nullptr)) {}
   Txn& operator=(Txn&& other) noexcept {
     std::swap(txn_, other.txn_);

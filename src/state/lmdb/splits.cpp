@@ -1,7 +1,6 @@
 #include "state/lmdb/splits.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdint>
 
 #include "flotilla/txn.hpp"
@@ -17,7 +16,9 @@ struct [[gnu::may_alias]] CursorPath::Layout {
   const Layout* values;
   const MDB_txn* txn;
   MDB_dbi dbi;
-  std::array<const void*, 3> records;
+  const char* record;
+  const void* functions;
+  const unsigned char* record_flags;
   std::uint16_t levels;
   std::uint16_t top;
   unsigned flags;
@@ -79,6 +80,17 @@ bool CursorPath::is_readable() const noexcept {
   const auto& table = *reinterpret_cast<const Layout*>(cursor_);
   return table.txn == mdb_cursor_txn(cursor_) && table.dbi == mdb_cursor_dbi(cursor_) &&
          table.levels <= tree_depth_max && (table.levels == 0 || table.levels == table.top + 1);
+}
+
+std::optional<TreeRecord> CursorPath::record() const noexcept {
+  constexpr unsigned stale = 0x02;
+  const auto& table = *reinterpret_cast<const Layout*>(cursor_);
+  if ((*table.record_flags & stale) != 0) return std::nullopt;
+  return TreeRecord::of({table.record, tree_record_bytes});
+}
+
+std::uint64_t CursorPath::leaf_pages() const noexcept {
+  return TreeRecord::of({reinterpret_cast<const Layout*>(cursor_)->record, tree_record_bytes}).leaf_pages;
 }
 
 std::size_t CursorPath::value_levels() const noexcept {

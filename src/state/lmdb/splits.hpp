@@ -11,6 +11,7 @@
 #include <string_view>
 
 #include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/page.hpp"
 
 namespace flotilla::state {
 
@@ -32,6 +33,10 @@ class CursorPath {
 
   /// Whether this build of LMDB has the expected cursors. The other functions require it.
   bool is_readable() const noexcept;
+  /// The record of the table; nullopt if LMDB could not read it.
+  std::optional<TreeRecord> record() const noexcept;
+  /// Requires: the cursor has searched.
+  std::uint64_t leaf_pages() const noexcept;
   /// The levels of the tree of values; 0 if the key has none.
   std::size_t value_levels() const noexcept;
   /// The highest page on the path that a write at this place might split wrongly. A removal cannot split a leaf, but it

@@ -5,6 +5,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string_view>
 
 namespace flotilla::state {
@@ -25,5 +26,14 @@ struct Found {
 
 /// Reads nothing outside of `tree.pages`. Requires: a read transaction keeps the pages of the tree from being reused.
 Found search(const MappedTree& tree, std::string_view key) noexcept;
+
+inline constexpr std::size_t searches_max = 16;
+struct Search {
+  MappedTree tree;
+  std::string_view key;
+  Found found;
+};
+/// Does the same for up to searches_max keys. The searches take turns, so each uses the time in which the others wait for memory.
+void search_together(std::span<Search> searches) noexcept;
 
 }  // namespace flotilla::state

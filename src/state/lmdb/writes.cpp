@@ -17,17 +17,30 @@ namespace flotilla::state {
 using lmdb::to_val;
 using lmdb::to_view;
 
-struct TableWriter::Write {
-  bool removes = false;
-  std::string_view key;
-  std::optional<std::string_view> value;  ///< nullopt: all values of the key
-  std::string_view suffix = {};
-};
+namespace {
+
+/// LMDB has a limit on changed pages in memory. Before a write, it moves some to the file if twice the size of the write might exceed
+/// that limit. This asks for such room with a large put, which LMDB refuses just after it has made the room, because the
+/// key names a table.
+int ask_for_room(MDB_txn* txn, std::size_t bytes) {
+  MDB_val name = to_val(reserved_table);
+  MDB_val room{bytes, nullptr};
+  const int code = mdb_put(txn, lmdb::main_table, &name, &room, MDB_RESERVE);
+  return code == MDB_INCOMPATIBLE ? 0 : code == 0 ? MDB_CORRUPTED : code;
+}
+
+}  // namespace
+
+int limit_changed_pages(MDB_txn* txn, std::size_t pages_max) {
+  constexpr std::size_t limit_of_lmdb = 131'071;
+  return ask_for_room(txn, (limit_of_lmdb - pages_max) / 2 * lmdb::page_bytes_of(txn));
+}
 
 /// A cursor at the place of one write.
 class TableWriter::Place {
  public:
-  Place(const TableWriter& table, const Write& write) : table_(table), write_(write), code_(search()) {}
+  Place(const TableWriter& table, const Write& write, lmdb::CursorOwner cursor = nullptr)
+      : table_(table), write_(write), cursor_(std::move(cursor)), code_(search()) {}
 
   /// 0 if the search has worked, even if it has found nothing.
   int code() const noexcept { return code_; }
@@ -56,13 +69,20 @@ class TableWriter::Place {
     return 0;
   }
 
+  /// Like write(). If the shape of the tree stays the same, the path of the cursor is still right, and `kept` gets the cursor.
+  int write(WriteObserver* observer, lmdb::CursorOwner& kept) {
+    const std::uint64_t before = path().leaf_pages();
+    const int code = write(observer);
+    if (code == 0 && !write_.removes && !table_.duplicates_ && path().leaf_pages() == before) kept = std::move(cursor_);
+    return code;
+  }
+
  private:
   CursorPath path() const noexcept { return {cursor_.get(), table_.page_bytes_, in_values_}; }
 
   int search() {
-    MDB_cursor* raw = nullptr;
-    if (const int code = mdb_cursor_open(table_.txn_, table_.dbi_, &raw); code != 0) return code;
-    cursor_.reset(raw);
+    if (const int code = lmdb::ensure_cursor(table_.txn_, table_.dbi_, cursor_); code != 0) return code;
+    MDB_cursor* const raw = cursor_.get();
     MDB_val key = to_val(write_.key);
     const bool wants_pair = table_.duplicates_ && write_.value;
     int code = mdb_cursor_get(raw, &key, wants_pair ? nullptr : &present_, MDB_SET);
@@ -88,16 +108,10 @@ class TableWriter::Place {
     return code == MDB_NOTFOUND ? mdb_cursor_get(cursor_.get(), &key, &present_, MDB_SET) : code;
   }
 
-  /// LMDB has a limit on changed pages in memory. Before a write, it moves some to the file if the write might exceed
-  /// that limit, but it forgets the pages of a tree of values. The write then fails with MDB_TXN_FULL. So this asks for
-  /// their room with a large put, which LMDB refuses just after it has made the room, because the key names a table.
+  /// LMDB forgets the pages of a tree of values when it makes room for a write, which then fails with MDB_TXN_FULL.
   int make_room_for_values() const {
     const std::size_t levels = path().value_levels();
-    if (levels < 2) return 0;
-    MDB_val name = to_val(reserved_table);
-    MDB_val room{2 * levels * table_.page_bytes_, nullptr};
-    const int code = mdb_put(table_.txn_, lmdb::main_table, &name, &room, MDB_RESERVE);
-    return code == MDB_INCOMPATIBLE ? 0 : code == 0 ? MDB_CORRUPTED : code;
+    return levels < 2 ? 0 : ask_for_room(table_.txn_, 2 * levels * table_.page_bytes_);
   }
 
   const TableWriter& table_;
@@ -148,7 +162,8 @@ class TableWriter::Detour {
   int reach(const Write& goal, WriteObserver* observer) {
     for (;;) {
       std::optional<LopsidedPage> obstacle;
-      const int made = table_.attempt(goal, observer, obstacle);
+      lmdb::CursorOwner cursor;
+      const int made = table_.attempt(goal, observer, obstacle, cursor);
       if (!obstacle) return made;
       if (steps_left_-- == 0) return MDB_CORRUPTED;
       if (const int code = step_towards(*obstacle, goal.key); code != 0) return code;
@@ -256,16 +271,22 @@ int TableWriter::remove(std::string_view key, std::string_view value) const {
 }
 
 /// Makes the write, unless it finds an obstacle.
-int TableWriter::attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle) const {
-  Place place(*this, wanted);
+int TableWriter::attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
+                         lmdb::CursorOwner& cursor) const {
+  Place place(*this, wanted, std::exchange(cursor, nullptr));
   if (place.code() != 0) return place.code();
   obstacle = place.obstacle();
-  return obstacle ? 0 : place.write(observer);
+  return obstacle ? 0 : place.write(observer, cursor);
 }
 
 int TableWriter::write(const Write& wanted) const {
+  lmdb::CursorOwner cursor;
+  return write(wanted, cursor);
+}
+
+int TableWriter::write(const Write& wanted, lmdb::CursorOwner& cursor) const {
   std::optional<LopsidedPage> obstacle;
-  const int made = attempt(wanted, observer_, obstacle);
+  const int made = attempt(wanted, observer_, obstacle, cursor);
   if (!obstacle) return made;
   try {
     return Detour(*this).run(wanted);
@@ -277,7 +298,7 @@ int TableWriter::write(const Write& wanted) const {
 // A commit puts the free pages that it has loaded but not used back at the front of the list, and only that record can
 // meet a lopsided page. A value that is stored and removed adds its pages to the record. With enough of them, the record
 // is so large that LMDB splits by size.
-Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) {
+int try_commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) {
   int code = 0;
   if (refusals > 0) {
     const std::size_t page_bytes = lmdb::page_bytes_of(txn.get());
@@ -286,7 +307,11 @@ Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) 
     code = table.put("ballast", std::string(pages * page_bytes, '\0'));
     if (code == 0) code = table.remove("ballast");
   }
-  if (code == 0) code = txn.commit();
+  return code == 0 ? txn.commit() : code;
+}
+
+Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) {
+  const int code = try_commit_writes(txn, reserved, refusals);
   if (code == MDB_PAGE_FULL) return false;
   if (code != 0) return fail(lmdb::error_of(code, "commit"));
   return true;

@@ -28,6 +28,18 @@ class WriteObserver {
   ~WriteObserver() = default;
 };
 
+struct PairWrite {
+  bool removes = false;
+  std::string_view key;
+  std::optional<std::string_view> value;  ///< nullopt: all values of the key, as in each removal from a plain table
+  std::string_view suffix = {};
+
+  static PairWrite of(TableKind kind, bool removes, const KeyValue& pair) noexcept {
+    if (removes && kind == TableKind::plain) return {true, pair.first, std::nullopt};
+    return {removes, pair.first, pair.second};
+  }
+};
+
 /// One table in one write transaction. All functions return LMDB's code, and require that no argument points into a
 /// page that the transaction has written.
 class TableWriter {
@@ -40,13 +52,17 @@ class TableWriter {
   int remove(std::string_view key) const;
   /// Removes one pair, or returns MDB_NOTFOUND. Requires: the table has duplicates.
   int remove(std::string_view key, std::string_view value) const;
+  int write(const PairWrite& wanted) const;
+  /// Searches from `cursor`, unless that is nullptr, and may leave it open for the next write. Requires: each write to the table
+  /// since it was opened has used it.
+  int write(const PairWrite& wanted, lmdb::CursorOwner& cursor) const;
 
  private:
-  struct Write;
+  using Write = PairWrite;
   class Place;
   class Detour;
-  int attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle) const;
-  int write(const Write& wanted) const;
+  int attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
+              lmdb::CursorOwner& cursor) const;
 
   MDB_txn* txn_;
   MDB_dbi dbi_;
@@ -59,5 +75,10 @@ class TableWriter {
 /// Make the same writes in a new transaction, and count the refusal in `refusals`: that changes what LMDB adds to the
 /// list. `reserved` is the reserved table.
 [[nodiscard]] Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals);
+/// The same, but returns LMDB's code, which is MDB_PAGE_FULL for a refusal.
+[[nodiscard]] int try_commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals);
+
+/// If the transaction has more changed pages in memory than this, LMDB writes them to the file. Returns LMDB's code.
+[[nodiscard]] int limit_changed_pages(MDB_txn* txn, std::size_t pages_max);
 
 }  // namespace flotilla::state

@@ -1,5 +1,6 @@
 #include "state/rows/checksums.hpp"
 
+#include <span>
 #include <string>
 
 #include "state/lmdb/read_ahead.hpp"
@@ -11,6 +12,14 @@ void ChecksumChanges::remove(MDB_dbi table, std::string_view key, std::string_vi
   added_to(table) -= checksum_of({key, value});
 }
 
+void ChecksumChanges::remove_earlier(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
+  const std::uint64_t with_pair = added_to(table);
+  remove(table, key, value);
+  for (Before& before : std::span(before_).first(before_count_)) {
+    if (before.table == table) before.added += added_[table] - with_pair;
+  }
+}
+
 void ChecksumChanges::clear(MDB_dbi table) noexcept {
   added_to(table) = 0;
   cleared_[table] = true;
@@ -19,7 +28,20 @@ void ChecksumChanges::clear(MDB_dbi table) noexcept {
 std::uint64_t& ChecksumChanges::added_to(MDB_dbi table) noexcept {
   if (!changed_[table]) added_[table] = 0;
   changed_[table] = true;
+  if (!has_before_[table]) before_[before_count_++] = {table, cleared_[table], added_[table]};
+  has_before_[table] = true;
   return added_[table];
+}
+
+void ChecksumChanges::begin_command() noexcept {
+  while (before_count_ > 0) has_before_[before_[--before_count_].table] = false;
+}
+
+void ChecksumChanges::undo() noexcept {
+  for (const Before& before : std::span(before_).first(before_count_)) {
+    cleared_[before.table] = before.cleared;
+    added_[before.table] = before.added;
+  }
 }
 
 int ChecksumChanges::write(const Rows& rows, const Catalog& catalog) const {

@@ -34,7 +34,12 @@ class ChecksumChanges {
   void add(MDB_dbi table, const HashedPair& pair) noexcept { added_to(table) += checksum_of(pair); }
   /// `value` is the stored one, which may still be on the disk.
   void remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
+  /// The same for an earlier command, so undo() does not take it back.
+  void remove_earlier(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
   void clear(MDB_dbi table) noexcept;
+  void begin_command() noexcept;
+  /// Takes back the changes since begin_command().
+  void undo() noexcept;
   /// Updates the rows of the changed tables. Returns LMDB's code.
   int write(const Rows& rows, const Catalog& catalog) const;
 
@@ -44,6 +49,15 @@ class ChecksumChanges {
   std::bitset<tables_max + 3> changed_;
   std::bitset<tables_max + 3> cleared_;
   std::array<std::uint64_t, tables_max + 3> added_;  ///< only valid for changed tables
+  /// What the running command has found, for each table that it has changed.
+  struct Before {
+    MDB_dbi table;
+    bool cleared;
+    std::uint64_t added;
+  };
+  std::array<Before, tables_max + 3> before_;
+  std::size_t before_count_ = 0;
+  std::bitset<tables_max + 3> has_before_;
 };
 
 // A hash of the application's tables. It depends on their contents only, not on how these are stored in pages.

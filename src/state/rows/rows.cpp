@@ -181,27 +181,23 @@ std::optional<MemberRow> decode_node(std::string_view bytes) {
 int Rows::put(std::string_view key, std::string_view value) const {
   std::array<char, sizeof(std::uint32_t)> checksum{};
   put_fixed(checksum.data(), row_checksum(key, value));
-  return TableWriter(txn_, dbi_, TableKind::plain).put(key, value, {checksum.data(), checksum_bytes(key)});
+  return pairs().write(dbi_, TableKind::plain, {false, key, value, {checksum.data(), checksum_bytes(key)}}, nullptr);
 }
 
 int Rows::get_stored(std::string_view key, StoredRow& row) const {
-  MDB_val key_val = lmdb::to_val(key);
-  MDB_val value_val{};
-  const int code = mdb_get(txn_, dbi_, &key_val, &value_val);
-  if (code == 0) row = {key, lmdb::to_view(value_val)};
+  std::string_view bytes;
+  const int code = pairs().get(dbi_, key, bytes);
+  if (code == 0) row = {key, bytes};
   return code;
 }
 
 int Rows::get_previous(std::string_view key, StoredRow& row) const {
-  MDB_cursor* raw = nullptr;
-  if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
-  const lmdb::CursorOwner cursor(raw);
-  MDB_val key_val = lmdb::to_val(key);
-  MDB_val value_val{};
-  int code = mdb_cursor_get(raw, &key_val, &value_val, MDB_SET_RANGE);
-  if (code == 0 || code == MDB_NOTFOUND)
-    code = mdb_cursor_get(raw, &key_val, &value_val, code == 0 ? MDB_PREV : MDB_LAST);
-  if (code == 0) row = {lmdb::to_view(key_val), lmdb::to_view(value_val)};
+  std::unique_ptr<PairCursor> cursor;
+  if (const int code = pairs().open_cursor(dbi_, cursor); code != 0) return code;
+  KeyValue pair{key, {}};
+  int code = cursor->move(MDB_SET_RANGE, pair);
+  if (code == 0 || code == MDB_NOTFOUND) code = cursor->move(code == 0 ? MDB_PREV : MDB_LAST, pair);
+  if (code == 0) row = {pair.first, pair.second};
   return code;
 }
 
@@ -224,7 +220,7 @@ int Rows::accept_damage() const {
 }
 
 int Rows::remove(std::string_view key) const {
-  const int code = TableWriter(txn_, dbi_, TableKind::plain).remove(key);
+  const int code = pairs().write(dbi_, TableKind::plain, {true, key, std::nullopt}, nullptr);
   return code == MDB_NOTFOUND ? 0 : code;
 }
 

@@ -14,6 +14,7 @@
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/pairs/lmdb_pairs.hpp"
 #include "state/values/applied.hpp"
 #include "state/values/payload.hpp"
 
@@ -103,7 +104,9 @@ struct StoredRow {
 /// The reserved table in one transaction. All functions return LMDB's code.
 class Rows {
  public:
-  Rows(MDB_txn* txn, MDB_dbi dbi) : txn_(txn), dbi_(dbi) {}
+  Rows(Pairs& pairs, MDB_dbi dbi) : pairs_(&pairs), dbi_(dbi) {}
+  /// The rows that LMDB itself has, without those of a write buffer.
+  Rows(MDB_txn* txn, MDB_dbi dbi) : stored_(txn), dbi_(dbi) {}
 
   /// Requires: neither view points into the database.
   int put(std::string_view key, std::string_view value) const;
@@ -129,21 +132,16 @@ class Rows {
   /// Like each(), but begins with the key `from`, checks nothing, and calls visit(StoredRow).
   template <class Visit>
   int each_stored(std::string_view prefix, std::string_view from, Visit visit) const {
-    MDB_cursor* raw = nullptr;
-    if (const int code = mdb_cursor_open(txn_, dbi_, &raw); code != 0) return code;
-    const lmdb::CursorOwner cursor(raw);
-    MDB_val key = lmdb::to_val(from);
-    MDB_val value{};
-    int code = mdb_cursor_get(raw, &key, &value, from.empty() ? MDB_FIRST : MDB_SET_RANGE);
-    while (code == 0 && lmdb::to_view(key).starts_with(prefix) &&
-           visit(StoredRow{lmdb::to_view(key), lmdb::to_view(value)})) {
-      code = mdb_cursor_get(raw, &key, &value, MDB_NEXT);
-    }
-    return code == MDB_NOTFOUND ? 0 : code;
+    return pairs().each(dbi_, from, [&](const KeyValue& pair) {
+      return pair.first.starts_with(prefix) && visit(StoredRow{pair.first, pair.second});
+    });
   }
 
  private:
-  MDB_txn* txn_;
+  Pairs& pairs() const noexcept { return pairs_ != nullptr ? *pairs_ : stored_; }
+
+  Pairs* pairs_ = nullptr;
+  mutable LmdbPairs stored_;
   MDB_dbi dbi_;
 };
 

@@ -97,7 +97,7 @@ Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declaration
   // The schema of the catalog may have another position for a running step.
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
   if (!state.catalog().schema) return Difference();
-  const auto schema = read_schema(Rows(state.txn(), state.database().environment().reserved()));
+  const auto schema = read_schema(Rows(state.pairs(), state.database().environment().reserved()));
   if (!schema) return fail(schema.error());
   if (auto fits = check_fit(program, schema->get()); !fits) return fail(fits.error());
   for (const auto& [name, known] : (*schema)->tables()) {

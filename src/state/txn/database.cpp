@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "state/lmdb/lmdb.hpp"
+#include "state/lmdb/space.hpp"
 
 namespace flotilla::detail {
 
@@ -49,21 +50,86 @@ class Place {
 }  // namespace
 
 Database::Database(std::shared_ptr<Environment> environment, unsigned readers_max)
-    : environment_(std::move(environment)), readers_max_(readers_max), freed_(environment_->handle()) {
+    : environment_(std::move(environment)),
+      readers_max_(readers_max),
+      freed_(environment_->handle()),
+      direct_(std::make_unique<DirectTxn>(environment_->handle(), environment_->reserved())) {
   for (Stripe& stripe : stripes_) stripe.idle.reserve(idle_readers_max / stripe_count);
 }
 
 Database::~Database() {
   // In a forked child, the transactions belong to the parent, and only their memory is freed.
-  if (environment_->forked()) return;
+  if (environment_->forked()) {
+    abandon<BatchTxn>(std::move(direct_));
+    abandon<BatchTxn>(std::move(buffered_));
+    abandon<buffer::WriteBuffer>(std::move(buffer_));
+    return;
+  }
   // No reader is open, because each keeps this database alive.
   for (const Stripe& stripe : stripes_) {
     for (const auto& reader : stripe.idle) mdb_txn_abort(reader->txn_);
   }
 }
 
+void Database::set_buffer(buffer::Limits limits) {
+  const Environment& env = *environment_;
+  buffer::release_leftover_room(env.handle());
+  if (limits.bytes == 0) return;
+  limits.file_bytes_max = std::min(limits.file_bytes_max, env.map_bytes());
+  const auto contents_bytes = [&env] { return env.live_bytes(); };
+  buffer_ =
+      std::make_unique<buffer::WriteBuffer>(buffer::Backing{env.handle(), env.reserved(), env.map(), env.page_bytes(),
+                                                            env.files(), env.directory(), contents_bytes},
+                                            limits);
+  buffered_ = std::make_unique<buffer::BufferedTxn>(*buffer_, *direct_);
+}
+
+Error Database::write_error(int code, std::string_view doing) const {
+  return cause_of_write_error(lmdb::error_of(code, doing), environment_->directory(), environment_->files());
+}
+
+Result<void> Database::flush() {
+  if (!buffer_) return {};
+  release_idle_readers();
+  if (const int code = buffer_->flush(); code != 0) return fail(write_error(code, "store the write buffer"));
+  release_idle_readers();
+  return {};
+}
+
+Result<BatchTxn::Open> Database::begin_batch() {
+  BatchTxn::Open txn(buffered_ ? static_cast<BatchTxn*>(buffered_.get()) : direct_.get());
+  const int code = buffered_ ? buffered_->begin() : direct_->begin();
+  if (code != 0) return fail(write_error(code, "begin a write transaction"));
+  return txn;
+}
+
+Result<lmdb::Txn> Database::read_applied(buffer::MergedPairs& pairs) const {
+  if (buffer_) buffer_->follow(pairs.view());
+  pairs.view().see_newest_commit();
+  auto txn = lmdb::Txn::begin_read(environment_->handle());
+  if (txn) pairs.stored().begin(txn->get(), environment_->map());
+  return txn;
+}
+
+Result<void> Database::see_newest(detail::ReadTxnState& reader, Stripe& stripe, std::unique_lock<std::mutex>& lock) {
+  buffer::View& view = reader.merged_.view();
+  do {
+    if (buffer_) buffer_->follow(view);
+    // An idle transaction that is still the newest one is used as it is. It has already looked up its tables.
+    const bool is_newest = std::exchange(reader.kept_open_, false) && reader.txn_id() == environment_->newest_txn_id();
+    while (!is_newest) {
+      if (auto started = start(reader); !started) return started;
+      reader.merged_.stored().begin(reader.txn_, environment_->map());
+      if (stripe.announced == 0 || reader.txn_id() < stripe.announced) break;
+      mdb_txn_reset(reader.txn_);
+      stripe.published.wait(lock, [&stripe] { return stripe.announced == 0; });
+    }
+    view.see_newest_commit();
+  } while (buffer_ && !buffer_->is_current(view));
+  return {};
+}
+
 Result<void> Database::start(detail::ReadTxnState& reader) {
-  reader.forget_trees();
   if (reader.txn_ != nullptr) {
     mdb_txn_reset(reader.txn_);
     const int code = mdb_txn_renew(reader.txn_);
@@ -106,15 +172,7 @@ Result<detail::ReadTxnStateOwner> Database::begin_read(std::shared_ptr<Database>
       reader = std::move(stripe.idle.back());
       stripe.idle.pop_back();
     }
-    // An idle transaction that is still the newest one is used as it is. It has already looked up its tables.
-    const bool is_newest =
-        std::exchange(reader->kept_open_, false) && mdb_txn_id(reader->txn_) == database->environment_->newest_txn_id();
-    while (!is_newest) {
-      if (auto started = database->start(*reader); !started) return fail(started.error());
-      if (stripe.announced == 0 || mdb_txn_id(reader->txn_) < stripe.announced) break;
-      mdb_txn_reset(reader->txn_);
-      stripe.published.wait(lock, [&stripe] { return stripe.announced == 0; });
-    }
+    if (auto started = database->see_newest(*reader, stripe, lock); !started) return fail(started.error());
     reader->begun_ = just_now();
     stripe.link(reader.get());
     if (reader->catalog_ != stripe.catalog) {
@@ -159,6 +217,7 @@ void Database::release_idle_readers() {
     const std::unique_lock lock(stripe.mutex, std::try_to_lock);
     if (!lock) continue;
     for (const auto& reader : stripe.idle) {
+      if (buffer_ && !buffer_->is_current(reader->merged_.view())) reader->merged_.view() = {};
       if (!reader->kept_open_ || mdb_txn_id(reader->txn_) == newest) continue;
       reader->kept_open_ = false;
       mdb_txn_reset(reader->txn_);

@@ -16,14 +16,17 @@
 #include "base/stripe.hpp"
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
+#include "state/buffer/buffered_txn.hpp"
+#include "state/buffer/write_buffer.hpp"
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/freed_pages.hpp"
+#include "state/pairs/direct_txn.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/txn_state.hpp"
 
 namespace flotilla::state {
 
-/// Thread: announce(), publish() and withdraw() on the apply thread; all other functions on any thread. Locks are held
+/// Thread: begin_batch(), read_applied(), announce(), publish() and withdraw() on the apply thread; all other functions on any thread. Locks are held
 /// for some tens of nanoseconds, never during a write or a sync. Threads of different stripes share no lock.
 class Database {
  public:
@@ -35,6 +38,17 @@ class Database {
 
   Environment& environment() const noexcept { return *environment_; }
   const std::shared_ptr<Environment>& shared_environment() const noexcept { return environment_; }
+
+  /// To be called once, before the first transaction.
+  void set_buffer(buffer::Limits limits);
+  /// nullptr if there is none.
+  buffer::WriteBuffer* buffer() const noexcept { return buffer_.get(); }
+  /// Makes LMDB have all committed batches. After an error, the write buffer still has them.
+  [[nodiscard]] Result<void> flush();
+  /// Requires: the previous batch has ended.
+  [[nodiscard]] Result<BatchTxn::Open> begin_batch();
+  /// Makes `pairs` show what is applied, for as long as the result lives. This does not count as a reader of the application.
+  [[nodiscard]] Result<lmdb::Txn> read_applied(buffer::MergedPairs& pairs) const;
 
   /// Begins a read transaction on the newest committed one. It keeps `database` open. Errors: too_many_readers, forked,
   /// or an error of LMDB.
@@ -75,12 +89,18 @@ class Database {
     void unlink(detail::ReadTxnState* reader) noexcept;
   };
   Result<void> start(detail::ReadTxnState& reader);
+  /// `lock` is that of the stripe.
+  Result<void> see_newest(detail::ReadTxnState& reader, Stripe& stripe, std::unique_lock<std::mutex>& lock);
+  Error write_error(int code, std::string_view doing) const;
 
   const std::shared_ptr<Environment> environment_;
   const unsigned readers_max_;
+  std::unique_ptr<buffer::WriteBuffer> buffer_;
   alignas(stripe_alignment) std::atomic<unsigned> open_ = 0;  ///< apart from the fields above, which readers only read
   std::array<Stripe, stripe_count> stripes_;
   mutable FreedPages freed_;
+  std::unique_ptr<DirectTxn> direct_;
+  std::unique_ptr<buffer::BufferedTxn> buffered_;
 };
 
 }  // namespace flotilla::state

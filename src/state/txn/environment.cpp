@@ -25,7 +25,7 @@ namespace {
 
 /// Slots of the reader table beyond those of the application. The member itself needs some, tools need some, and idle
 /// read transactions keep theirs.
-constexpr unsigned reserved_readers = 10 + idle_readers_max;
+constexpr unsigned reserved_readers = 11 + idle_readers_max;
 constexpr mode_t file_mode = 0600;
 /// A commit takes several times as long as one attempt of pin_with_meta().
 constexpr int pin_attempts = 10'000;
@@ -300,9 +300,7 @@ std::uint64_t Environment::held_bytes() const {
 }
 
 std::uint64_t Environment::used_bytes() const noexcept {
-  MDB_envinfo info{};
-  if (forked() || mdb_env_info(env_.get(), &info) != 0) return 0;
-  return (std::uint64_t{info.me_last_pgno} + 1) * page_bytes_;
+  return forked() ? 0 : lmdb::used_bytes(env_.get());
 }
 
 std::uint64_t Environment::live_bytes() const {

@@ -17,7 +17,7 @@ constexpr std::size_t shared_copied_bytes_max = 256u << 20;
 
 }  // namespace
 
-KeptViews::KeptViews(MDB_txn* txn, std::string_view map) : map_(map), large_bytes_(lmdb::page_bytes_of(txn) / 2) {}
+KeptViews::KeptViews(std::size_t page_bytes, std::string_view map) : map_(map), large_bytes_(page_bytes / 2) {}
 
 std::string_view KeptViews::keep(MDB_dbi dbi, std::string_view key, std::string_view bytes) {
   if (!changed_tables_[dbi]) return bytes;

@@ -21,7 +21,7 @@ namespace flotilla::state {
 class KeptViews {
  public:
   /// `map`: the memory to which LMDB has mapped the file.
-  KeptViews(MDB_txn* txn, std::string_view map);
+  KeptViews(std::size_t page_bytes, std::string_view map);
 
   /// Returns bytes that LMDB has just returned for this key, or a copy of them. Throws std::bad_alloc if there is
   /// no memory, or if a command that shares its batch has very many copies.

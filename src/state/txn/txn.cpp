@@ -51,7 +51,7 @@ std::vector<detail::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, 
                                        std::string_view after) {
   if (txn.query() != nullptr) txn.query()->read_unreported();
   std::vector<detail::Timer> timers;
-  const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.txn(), reserved), count_max, after, timers);
+  const int code = txn.fault() ? 0 : state::list_timers(state::Rows(txn.pairs(), reserved), count_max, after, timers);
   if (code != 0) txn.fault(code, "list the timers");
   return timers;
 }
@@ -117,6 +117,7 @@ std::string_view Cursor::value() const {
 
 Range::Range(Cursor cursor, std::string low, std::optional<std::string> high, bool backward, bool only_low_key)
     : cursor_(std::move(cursor)),
+      ahead_(&cursor_.state().ahead()),
       low_(std::move(low)),
       high_(std::move(high)),
       backward_(backward),
@@ -132,17 +133,29 @@ Range::KeepingIterator Range::begin() && {
 
 bool Range::start() {
   cursor_.state().limit(low_, high_, only_low_key_);
+  ahead_->present = nullptr;
   if (only_low_key_) return cursor_.find(low_);
   if (!backward_) return cursor_.seek(low_) && inside();
   const bool found = high_ && cursor_.seek(*high_) ? cursor_.previous() : cursor_.last();
   return found && inside();
 }
 
-// A step can cross only the bound that lies ahead.
-bool Range::step() {
-  if (backward_) return cursor_.previous() && cursor_.key() >= low_;
-  if (!cursor_.next()) return false;
-  return only_low_key_ ? cursor_.key() == low_ : !high_ || cursor_.key() < *high_;
+bool Range::read_on() {
+  // A step can cross only the bound that lies ahead.
+  const auto is_inside = [this](std::string_view key) {
+    return backward_ ? key >= low_ : only_low_key_ ? key == low_ : !high_ || key < *high_;
+  };
+  detail::CursorState& cursor = cursor_.state();
+  ahead_->present = nullptr;
+  if (!cursor.may_run()) return (backward_ ? cursor.previous() : cursor.next()) && is_inside(cursor.key());
+  const std::span<const KeyValue> run = cursor.run_on(backward_);
+  if (run.empty()) return false;
+  const auto end = is_inside(run.back().first) ? run.end() : std::ranges::find_if_not(run, is_inside, &KeyValue::first);
+  if (end == run.begin()) return false;
+  ahead_->present = run.data();
+  ahead_->last = &end[-1];
+  if (end != run.end()) cursor.leave();
+  return true;
 }
 
 bool Range::inside() const {
@@ -150,13 +163,8 @@ bool Range::inside() const {
   return key >= low_ && (!high_ || key < *high_);
 }
 
-KeyValue Range::Iterator::operator*() const {
-  return {range_->cursor_.key(), range_->cursor_.value()};
-}
-
-Range::Iterator& Range::Iterator::operator++() {
-  if (!range_->step()) range_ = nullptr;
-  return *this;
+KeyValue Range::pair() const {
+  return {cursor_.key(), cursor_.value()};
 }
 
 // --- Ranges
@@ -222,7 +230,7 @@ TableKind Table::kind() const noexcept {
 std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
-  if (!in_command_ && kind_ == TableKind::plain) return static_cast<detail::ReadTxnState&>(state).find(handle_, key);
+  if (!in_command_) return state.get(handle_, key);
   const auto value = state.get(state.dbi(handle_), key);
   if (!value) return std::nullopt;
   return state.keep(handle_, key, *value);
@@ -321,7 +329,7 @@ bool WriteTable::remove(std::string_view key, std::string_view value) {
 }
 WriteResult WriteTable::clear() {
   if (ended()) detail::throw_ended(table_ended);
-  return counted().clear(handle_);
+  return counted().clear(handle_, kind_);
 }
 
 // --- ReadTxn
@@ -349,8 +357,7 @@ Table detail::TableAccess::open(ReadTxnState& state, std::string_view name) {
   if (state.query() != nullptr) state.query()->opened(at == catalog.end() ? 0 : at->second.dbi, name);
   if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
   // The catalog is never newer than the transaction. With a newer handle, this could read another table.
-  FLOTILLA_ASSERT(at->second.created_by <= mdb_txn_id(state.txn()));
-  state.will_search(at->second.dbi, at->first);
+  FLOTILLA_ASSERT(at->second.created_by <= state.txn_id());
   return {&state, false, state.use(), at->second.dbi, at->second.kind};
 }
 

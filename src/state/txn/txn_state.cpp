@@ -3,18 +3,15 @@
 #include <pthread.h>
 
 #include <mutex>
+#include <tuple>
 #include <utility>
 
 #include "base/assert.hpp"
 #include "flotilla/applied_time.hpp"
-#include "state/lmdb/page.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
 
 namespace flotilla::detail {
-
-using state::lmdb::to_val;
-using state::lmdb::to_view;
 
 // --- TxnState
 
@@ -28,6 +25,7 @@ void TxnState::detach_cursors() noexcept {
     cursors_ = cursor->next_cursor_;
     cursor->cursor_.reset();
     cursor->valid_ = false;
+    cursor->ahead_.present = nullptr;
     cursor->txn_ = nullptr;
   }
 }
@@ -41,40 +39,34 @@ void TxnState::fault(int code, std::string_view doing) {
   if (fault_) return;
   fault_ = state::lmdb::error_of(code, doing);
   fault_code_ = code;
+  for (CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_)
+    cursor->ahead_.last = cursor->ahead_.present;
 }
 
 std::optional<std::string_view> TxnState::get(MDB_dbi dbi, std::string_view key) {
   if (dbi == 0 || fault_ || !key_fits(key)) return std::nullopt;
-  MDB_val key_val = to_val(key);
-  MDB_val value{};
-  const int code = mdb_get(txn_, dbi, &key_val, &value);
-  if (code == 0) return to_view(value);
+  std::string_view value;
+  const int code = pairs_->get(dbi, key, value);
+  if (code == 0) return value;
   if (code != MDB_NOTFOUND) fault(code, "get");
   return std::nullopt;
 }
 
 bool TxnState::contains_pair(MDB_dbi dbi, std::string_view key, std::string_view value) {
   if (dbi == 0 || fault_ || !key_fits(key) || !duplicate_fits(value)) return false;
-  MDB_cursor* raw = nullptr;
-  int code = mdb_cursor_open(txn_, dbi, &raw);
-  const state::lmdb::CursorOwner cursor(raw);
-  if (code == 0) {
-    MDB_val key_val = to_val(key);
-    MDB_val value_val = to_val(value);
-    code = mdb_cursor_get(raw, &key_val, &value_val, MDB_GET_BOTH);
-  }
+  const int code = pairs_->find_pair(dbi, {key, value});
   if (code != 0 && code != MDB_NOTFOUND) fault(code, "get a pair");
   return code == 0;
 }
 
 std::uint64_t TxnState::size(MDB_dbi dbi) {
   if (dbi == 0 || fault_) return 0;
-  MDB_stat stat{};
-  if (const int code = mdb_stat(txn_, dbi, &stat); code != 0) {
+  std::uint64_t count = 0;
+  if (const int code = pairs_->count(dbi, count); code != 0) {
     fault(code, "stat a table");
     return 0;
   }
-  return stat.ms_entries;
+  return count;
 }
 
 // --- ReadTxnState
@@ -110,6 +102,7 @@ void ReadTxnState::Retire::operator()(ReadTxnState* state) const noexcept {
   state->txn_ = nullptr;
   state->kept_open_ = false;
   state->catalog_ = nullptr;
+  state->merged_.view() = {};
   const std::lock_guard lock(retired().mutex);
   state->older_ = std::exchange(retired().first, state);
 }
@@ -121,6 +114,7 @@ void ReadTxnState::begin(std::shared_ptr<state::Database> database, MDB_dbi rese
   is_shared_ = false;
   fork_generation_ = fork_generation();
   reserved_ = reserved;
+  pairs_ = &merged_.fastest();
   database_ = std::move(database);
 }
 
@@ -143,37 +137,12 @@ LogTime applied_time(const ReadTxn& txn) {
   return LogTime(std::chrono::microseconds(ReadTxnState::of(txn).applied_time()));
 }
 
-void ReadTxnState::will_search(MDB_dbi dbi, std::string_view name) noexcept {
-  Searched& table = searched_[dbi % searched_.size()];
-  if (std::exchange(table.dbi, dbi) != dbi) table.tree.reset();
-  table.name = name;
-}
-
-void ReadTxnState::forget_trees() noexcept {
-  for (Searched& table : searched_) table.tree.reset();
-}
-
-state::MappedTree ReadTxnState::tree_of(std::string_view name) {
-  const auto record = get(state::lmdb::main_table, name);
-  if (!record || record->size() != state::tree_record_bytes) return {};
-  const auto tree = state::TreeRecord::of(*record);
-  const state::Environment& env = database_->environment();
-  return {env.map().substr(0, env.used_bytes()), env.page_bytes(), tree.root, tree.depth};
-}
-
-std::optional<std::string_view> ReadTxnState::find(MDB_dbi dbi, std::string_view key) {
-  Searched& table = searched_[dbi % searched_.size()];
-  if (dbi == 0 || table.dbi != dbi || fault_) return get(dbi, key);
-  if (!table.tree) table.tree = tree_of(table.name);
-  const state::Found found = state::search(*table.tree, key);
-  return found.is_certain ? found.value : get(dbi, key);
-}
-
 // --- CursorState
 
 CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(txn), handle_(handle), kind_(kind) {
   FLOTILLA_ASSERT(txn_ != nullptr);
   if (txn_->writable()) command_ = running_command.number;
+  ahead_ = {.forks = &forks, .forks_seen = txn_->fork_generation_};
   next_cursor_ = txn_->cursors_;
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = this;
   txn_->cursors_ = this;
@@ -204,31 +173,34 @@ bool CursorState::open() {
   if (cursor_ != nullptr) return true;
   const MDB_dbi dbi = txn_->dbi(handle_);
   if (dbi == 0) return false;  // looked up again at the next move, because the command may create the table
-  MDB_cursor* raw = nullptr;
-  if (const int code = mdb_cursor_open(txn_->txn(), dbi, &raw); code != 0) {
+  if (const int code = txn_->pairs().open_cursor(dbi, cursor_); code != 0) {
     txn_->fault(code, "open a cursor");
     return false;
   }
-  cursor_.reset(raw);
   return true;
 }
 
 bool CursorState::move(MDB_cursor_op op, std::string_view key, std::string_view value) {
   if (!open()) return false;
-  MDB_val key_val = to_val(key);
-  MDB_val value_val = to_val(value);
-  int code = mdb_cursor_get(cursor_.get(), &key_val, &value_val, op);
-  // This operation does not set the key, so key_ would point to the caller's bytes.
-  if (code == 0 && op == MDB_GET_BOTH_RANGE) {
-    code = mdb_cursor_get(cursor_.get(), &key_val, &value_val, MDB_GET_CURRENT);
-  }
+  KeyValue pair{key, value};
+  const int code = cursor_->move(op, pair);
   if (code != 0) {
     if (code != MDB_NOTFOUND) txn_->fault(code, "move a cursor");
     return false;
   }
-  key_ = to_view(key_val);
-  value_ = to_view(value_val);
+  std::tie(key_, value_) = pair;
   return true;
+}
+
+std::span<const KeyValue> CursorState::run_on(bool backward) {
+  if (!on_pair()) return {};
+  std::span<const KeyValue> run;
+  const int code = open() ? cursor_->run_on(backward ? MDB_PREV : MDB_NEXT, run) : MDB_NOTFOUND;
+  if (code != 0 && code != MDB_NOTFOUND) txn_->fault(code, "move a cursor");
+  valid_ = code == 0;
+  if (!valid_) return {};
+  std::tie(key_, value_) = run.back();
+  return run;
 }
 
 bool CursorState::arrive(bool found) {

@@ -3,7 +3,6 @@
 // Thread: that of the transaction.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <chrono>
 #include <cstddef>
@@ -17,9 +16,10 @@
 #include "base/fork.hpp"
 #include "base/random.hpp"
 #include "flotilla/txn.hpp"
+#include "state/buffer/merged_pairs.hpp"
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/lmdb.hpp"
-#include "state/lmdb/tree_search.hpp"
+#include "state/pairs/pairs.hpp"
 #include "state/txn/query_scope.hpp"
 #include "state/txn/running_command.hpp"
 
@@ -33,12 +33,13 @@ namespace flotilla::detail {
 /// WriteTxnState a number that stands for a table that does not exist yet.
 class TxnState {
  public:
-  TxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog) : txn_(txn), catalog_(std::move(catalog)) {}
+  TxnState(state::Pairs* pairs, std::shared_ptr<const state::Catalog> catalog)
+      : pairs_(pairs), catalog_(std::move(catalog)) {}
   TxnState(const TxnState&) = delete;
   TxnState& operator=(const TxnState&) = delete;
   virtual ~TxnState();
 
-  MDB_txn* txn() const noexcept { return txn_; }
+  state::Pairs& pairs() const noexcept { return *pairs_; }
   /// Throws in a forked child. LMDB may reuse pages that the child reads, because the child has no reader slot.
   void check_process() const {
     if (forked_since(fork_generation_)) throw_forked();
@@ -73,7 +74,7 @@ class TxnState {
   /// Closes LMDB's cursors. At its next move, each CursorState opens a new one and finds its place again.
   void close_cursors() noexcept;
 
-  MDB_txn* txn_;
+  state::Pairs* pairs_;
   std::shared_ptr<const state::Catalog> catalog_;
   std::uint64_t fork_generation_ = fork_generation();
   std::optional<Error> fault_;
@@ -128,21 +129,11 @@ class ReadTxnState final : public TxnState {
   /// The log time of that entry.
   std::uint64_t applied_time();
 
-  /// Lets find() search this table. `name` must stay valid until the transaction ends.
-  void will_search(MDB_dbi dbi, std::string_view name) noexcept;
-  /// Like get(), but faster. Requires: the table has no duplicates.
-  std::optional<std::string_view> find(MDB_dbi dbi, std::string_view key);
+  /// The transaction of LMDB. A write buffer may have later changes.
+  std::size_t txn_id() const noexcept { return mdb_txn_id(txn_); }
 
  private:
   friend class state::Database;
-  struct Searched {
-    MDB_dbi dbi = 0;
-    std::string_view name;
-    std::optional<state::MappedTree> tree;  ///< nullopt until the first search in this LMDB transaction
-  };
-  state::MappedTree tree_of(std::string_view name);
-  /// To be called when txn_ begins to see another commit.
-  void forget_trees() noexcept;
   ReadTxnState() : TxnState(nullptr, nullptr) {}
   void begin(std::shared_ptr<state::Database> database, MDB_dbi reserved) noexcept;
 
@@ -154,8 +145,9 @@ class ReadTxnState final : public TxnState {
   std::shared_ptr<state::Database> database_;  ///< nullptr while this is in the pool
   MDB_dbi reserved_ = 0;
   std::optional<DigestAt> applied_;
-  std::uint64_t applied_time_ = 0;    ///< valid with applied_
-  std::array<Searched, 8> searched_;  ///< by the handle's remainder; LMDB searches a table that has lost its place
+  std::uint64_t applied_time_ = 0;  ///< valid with applied_
+  MDB_txn* txn_ = nullptr;
+  state::buffer::MergedPairs merged_;
   // These belong to the database. They are guarded by the lock of the stripe, which lists all that are in use.
   std::size_t stripe_ = 0;
   bool kept_open_ = false;                       ///< it is in the pool, and its LMDB transaction was not reset
@@ -191,6 +183,14 @@ class CursorState {
   bool next();
   bool previous();
   bool next_key();
+  /// Does next() or previous(), and may go further. Returns the pairs on the way, or none.
+  std::span<const KeyValue> run_on(bool backward);
+  /// Makes the cursor be on no pair.
+  void leave() noexcept { valid_ = false; }
+  /// Is cleared when the transaction ends.
+  PairsAhead& ahead() noexcept { return ahead_; }
+  /// Whether run_on() may be used: no write can change the pairs ahead, and no query must know which were read.
+  bool may_run() const noexcept { return command_ == 0 && txn_ != nullptr && txn_->query() == nullptr; }
   bool valid() const noexcept { return valid_; }
   std::string_view key() const { return on_pair() ? key_ : std::string_view(); }
   std::string_view value() const { return on_pair() ? value_ : std::string_view(); }
@@ -236,7 +236,8 @@ class CursorState {
   std::uint64_t command_ = 0;               ///< see RunningCommand::number; 0 in a read transaction
   unsigned handle_;
   TableKind kind_;
-  state::lmdb::CursorOwner cursor_;
+  std::unique_ptr<state::PairCursor> cursor_;
+  PairsAhead ahead_;
   bool valid_ = false;
   std::string_view key_;
   std::string_view value_;

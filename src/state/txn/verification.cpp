@@ -41,7 +41,7 @@ Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files
   }
   if (txn.error()) return fail(*txn.error());
   bool is_intact = true;
-  const int code = Rows(state.txn(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
+  const int code = Rows(state.pairs(), env.reserved()).each_stored({}, {}, [&](const StoredRow& row) {
     is_intact = row.is_intact();
     return is_intact && !cancelled();
   });

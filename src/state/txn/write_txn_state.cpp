@@ -43,10 +43,9 @@ Error other_kind(std::string_view name, TableKind kind) {
 
 }  // namespace
 
-WriteTxnState::WriteTxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog, MDB_dbi reserved,
-                             std::string_view map)
-    : TxnState(txn, std::move(catalog)), reserved_(reserved), kept_(txn, map) {
-  FLOTILLA_ASSERT(txn_ != nullptr);
+WriteTxnState::WriteTxnState(state::BatchTxn& txn, std::shared_ptr<const state::Catalog> catalog,
+                             const state::Environment& env)
+    : TxnState(&txn, std::move(catalog)), txn_(txn), reserved_(env.reserved()), kept_(env.page_bytes(), env.map()) {
   FLOTILLA_ASSERT(catalog_ != nullptr);
 }
 
@@ -64,6 +63,7 @@ MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
 
 /// The copies are not the command's own memory, and differ between members. So they never decide its result.
 std::string_view WriteTxnState::keep(unsigned handle, std::string_view key, std::string_view bytes) {
+  if (txn_.is_buffered()) return bytes;
   try {
     return kept_.keep(dbi(handle), key, bytes);
   } catch (const std::bad_alloc&) {
@@ -82,6 +82,9 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   confinement_.reset();
   spares_tokens_ = false;
   wrote_ = false;
+  has_staged_ = false;
+  txn_.begin_command(*this);
+  checksums_.begin_command();
   written_ = {};
   written_bytes_ = 0;
   timers_ = 0;
@@ -120,6 +123,12 @@ void WriteTxnState::end_command() noexcept {
   kept_.end_command();
 }
 
+bool WriteTxnState::undo_command() {
+  if (!wrote_) return true;
+  checksums_.undo();
+  return !has_staged_ && txn_.undo();
+}
+
 void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
                             const state::HashedPair& hashed) {
   kept_.changed(dbi, key, operation == Operation::put ? value.size() : 0);
@@ -128,6 +137,7 @@ void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view k
 }
 
 int WriteTxnState::write_checksums() const {
+  if (const int code = txn_.settle(); code != 0) return code;
   return checksums_.write(state::Rows(txn_, reserved_), *catalog_);
 }
 
@@ -239,6 +249,7 @@ Result<void> WriteTxnState::create(unsigned handle) {
 
 // The catalog is copied, because read transactions share it, and because this batch may abort.
 state::Catalog& WriteTxnState::staged() {
+  has_staged_ = true;
   if (staged_ == nullptr) catalog_ = staged_ = std::make_shared<state::Catalog>(*catalog_);
   return *staged_;
 }
@@ -345,7 +356,9 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   wrote_ = true;
   const unsigned flags = MDB_CREATE | (missing.kind == TableKind::sorted_duplicates ? MDB_DUPSORT : 0u);
   MDB_dbi dbi = 0;
-  if (const int code = mdb_dbi_open(txn_, missing.name.c_str(), flags, &dbi); code != 0) {
+  MDB_txn* txn = nullptr;
+  if (const int code = txn_.in_lmdb(txn); code != 0) return failed(code, "make a table");
+  if (const int code = mdb_dbi_open(txn, missing.name.c_str(), flags, &dbi); code != 0) {
     return failed(code, "make a table");
   }
   if (const int code =
@@ -354,7 +367,7 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
     return failed(code, "record a table");
   }
   readers_need_catalog_ = true;
-  staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn_)});
+  staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn)});
   missing.dbi = dbi;
   table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
   return dbi;
@@ -362,6 +375,10 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
 
 void WriteTxnState::replaces(MDB_dbi dbi, std::string_view key, std::string_view value) {
   checksums_.remove(dbi, key, value);
+}
+
+void WriteTxnState::replaced_earlier(MDB_dbi dbi, std::string_view key, std::string_view value) {
+  checksums_.remove_earlier(dbi, key, value);
 }
 
 void WriteTxnState::detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) {
@@ -375,7 +392,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   if (!dbi) return fail(dbi.error());
   before_write();
   wrote_ = true;
-  if (const int code = writer(*dbi, kind).put(key, value); code != 0) return failed(code, "put");
+  if (const int code = txn_.write(*dbi, kind, {false, key, value}, this); code != 0) return failed(code, "put");
   if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
   const state::HashedPair hashed(key, value);
   checksums_.add(*dbi, hashed);
@@ -400,7 +417,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
   before_write();
-  const int code = writer(known, kind).remove(key);
+  const int code = txn_.write(known, kind, {true, key, std::nullopt}, this);
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
   if (code != 0) return failed(code, "remove");
@@ -421,7 +438,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
     return remove(handle, kind, key);
   }
   before_write();
-  const int code = writer(known, kind).remove(key, value);
+  const int code = txn_.write(known, kind, {true, key, value}, this);
   if (code == MDB_NOTFOUND) return false;
   wrote_ = true;
   if (code != 0) return failed(code, "remove a pair");
@@ -429,7 +446,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   return true;
 }
 
-Result<void> WriteTxnState::clear(unsigned handle) {
+Result<void> WriteTxnState::clear(unsigned handle, TableKind kind) {
   constexpr std::string_view any_key = "k";
   if (auto checked = check(handle, any_key); !checked) return checked;
   const MDB_dbi known = dbi(handle);
@@ -441,7 +458,7 @@ Result<void> WriteTxnState::clear(unsigned handle) {
   }
   before_write();
   wrote_ = true;
-  if (const int code = mdb_drop(txn_, known, 0); code != 0) return failed(code, "clear a table");
+  if (const int code = txn_.clear(known, kind); code != 0) return failed(code, "clear a table");
   checksums_.clear(known);
   changed(Operation::clear, known, {}, {}, {});
   return {};

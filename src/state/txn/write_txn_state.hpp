@@ -1,4 +1,4 @@
-// The LMDB write transaction of a batch, as one command after another sees it.
+// The write transaction of a batch, as one command after another sees it.
 //
 // Thread: apply.
 #pragma once
@@ -24,6 +24,7 @@
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/writes.hpp"
 #include "state/rows/checksums.hpp"
+#include "state/txn/environment.hpp"
 #include "state/txn/kept_views.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/digest.hpp"
@@ -34,11 +35,10 @@
 
 namespace flotilla::detail {
 
-class WriteTxnState final : public TxnState, private state::WriteObserver {
+class WriteTxnState final : public TxnState, private state::CommandObserver {
  public:
-  /// Does not own `txn`, which must live as long as this. `reserved` is the handle of the reserved table, and `map` the
-  /// memory to which LMDB has mapped the file.
-  WriteTxnState(MDB_txn* txn, std::shared_ptr<const state::Catalog> catalog, MDB_dbi reserved, std::string_view map);
+  /// `txn` must live as long as this.
+  WriteTxnState(state::BatchTxn& txn, std::shared_ptr<const state::Catalog> catalog, const state::Environment& env);
   ~WriteTxnState() override;
 
   bool writable() const noexcept override { return true; }
@@ -69,8 +69,8 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   void end_command() noexcept;
   /// The memory for copies of what the running command has read.
   std::size_t copied_bytes() const noexcept { return kept_.copied_bytes(); }
-  /// Whether the command has changed anything, so that undoing it means aborting the batch.
-  bool wrote() const noexcept { return wrote_; }
+  /// Takes back the writes of the command that has ended. If this returns false, the batch must be aborted instead.
+  [[nodiscard]] bool undo_command();
   /// The first error that the command caused itself, such as a key that is too long. The command fails with it,
   /// whatever it returns. All members find the same error.
   const std::optional<Error>& misuse() const noexcept { return misuse_; }
@@ -97,7 +97,7 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   Result<bool> insert(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key);
   Result<bool> remove(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
-  Result<void> clear(unsigned handle);
+  Result<void> clear(unsigned handle, TableKind kind);
   void notify(std::string_view topic, std::string_view message);
   /// Returns the id of the timer. `due` is in log time.
   Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args);
@@ -142,8 +142,8 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   /// To be called after each write that has changed something.
   void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
                const state::HashedPair& hashed);
-  state::TableWriter writer(MDB_dbi dbi, TableKind kind) noexcept { return {txn_, dbi, kind, this}; }
   void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) override;
+  void replaced_earlier(MDB_dbi dbi, std::string_view key, std::string_view value) override;
   void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) override;
   tl::unexpected<Error> misused(Errc code, std::string message);
   tl::unexpected<Error> failed(int code, std::string_view doing);
@@ -153,6 +153,7 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
     kept_.before_write();
   }
 
+  state::BatchTxn& txn_;
   const MDB_dbi reserved_;
   state::EventList* recorder_ = nullptr;
   state::KeptViews kept_;
@@ -171,6 +172,7 @@ class WriteTxnState final : public TxnState, private state::WriteObserver {
   std::optional<model::Rights> confinement_;  ///< see CallerName::is_confined
   bool spares_tokens_ = false;  ///< it must not write to their table, or a token could give itself more rights
   bool wrote_ = false;
+  bool has_staged_ = false;  ///< it has changed the catalog
   state::WrittenHash written_;
   std::size_t written_bytes_ = 0;  ///< see count_write()
   std::uint64_t timers_ = 0;       ///< number of timers that the command has started

@@ -123,7 +123,9 @@ namespace {
 /// A store whose apply and checkpoints run on separate executors, as in a member, with a tick every 20 ms.
 class Busy {
  public:
-  explicit Busy(std::uint64_t growth_bytes) {
+  explicit Busy(std::uint64_t growth_bytes, std::size_t write_buffer_bytes = 0)
+      : store_(test::open_store(dir_ / "state", files::posix_file_system(), write_buffer_bytes)) {
+    options_.write_buffer_bytes = write_buffer_bytes;
     options_.checkpoint_growth_bytes = growth_bytes;
     options_.batch_entries_max = 16;
     options_.batch_bytes_max = 1u << 20;
@@ -132,12 +134,14 @@ class Busy {
                                                  Checkpoints::Events{.sync_log = {}, .failed = failed});
     applier_ = std::make_unique<member::Applier>(
         loop_, apply_, *store_, calls_, options_,
-        member::Applier::Events{.applied = [](const auto&) {},
-                                .full = [](const std::optional<Error>& why) { CHECK_FALSE(why); },
-                                .failed = failed,
-                                .hold_back = [this] { return checkpoints_->holds_back_apply(); }});
+        member::Applier::Events{
+            .applied = [this](const auto& report) { checkpoints_->applied(counts_log ? report.bytes : 0); },
+            .full = [](const std::optional<Error>& why) { CHECK_FALSE(why); },
+            .failed = failed,
+            .hold_back = [this] { return checkpoints_->holds_back_apply(); }});
   }
 
+  bool counts_log = false;
   /// Submits `count` entries. Each replaces one of `keys` values with a value of `bytes` bytes.
   void submit(std::uint64_t count, std::size_t bytes, std::uint64_t keys) {
     const std::string value(bytes, 'x');
@@ -162,6 +166,12 @@ class Busy {
     checkpoints_->hasten();
     run_for(100ms);
   }
+  void pause_disk(Duration time) { scheduler_.pause(&writer_, scheduler_.now() + time); }
+  Status status() const {
+    Status status;
+    checkpoints_->report(status);
+    return status;
+  }
   bool done() const { return store_->applied_index() == Index{last_}; }
   const state::Store& store() const { return *store_; }
 
@@ -173,7 +183,7 @@ class Busy {
   testing::SimLoop writer_{scheduler_};
   Options options_ = never();
   member::Calls calls_{1, options_};
-  std::unique_ptr<state::Store> store_ = test::open_store(dir_ / "state");
+  std::unique_ptr<state::Store> store_;
   std::unique_ptr<Checkpoints> checkpoints_;
   std::unique_ptr<member::Applier> applier_;
   std::uint64_t last_ = 0;
@@ -195,6 +205,37 @@ TEST_CASE("apply pauses while a slow checkpoint lets the database file grow, and
     CHECK(busy.done());
     CHECK(busy.store().file_bytes() < 5 * growth);
   }
+}
+
+TEST_CASE("a full write buffer gets a checkpoint, and apply is never more than two layers ahead of the last one") {
+  Busy busy(512u << 20, 256u << 10);
+  for (const std::uint64_t burst : {300, 1000}) {
+    busy.pause_disk(10s);
+    busy.submit(burst, 1000, 10);
+    busy.run_for(1s);
+    busy.submit(1000, 1000, 10);
+    busy.run_for(5s);
+    CHECK(busy.store().applied_index() - busy.status().checkpoint_index < 2 * 256);
+    CHECK(busy.status().buffered_bytes > 256u << 10);
+    busy.run_for(10s);
+    CHECK(busy.done());
+  }
+}
+
+TEST_CASE("the status suggests a write buffer for many small scattered writes only") {
+  const auto suggests = [](std::size_t buffer_bytes, std::uint64_t entries_per_tick, std::size_t value_bytes) {
+    Busy busy(512u << 20, buffer_bytes);
+    busy.counts_log = true;
+    for (int tick = 0; tick < 130; ++tick) {
+      busy.submit(entries_per_tick, value_bytes, 1000);
+      busy.run_for(20ms);
+    }
+    return busy.status().write_buffer_would_help;
+  };
+  CHECK(suggests(0, 800, 10));
+  CHECK_FALSE(suggests(0, 10, 10));
+  CHECK_FALSE(suggests(0, 50, 20'000));
+  CHECK_FALSE(suggests(1u << 20, 800, 10));
 }
 
 TEST_CASE("the file of a small database stays small when its rows are overwritten many times") {

@@ -9,7 +9,7 @@ using namespace state_test;
 
 TEST_SUITE_BEGIN("state.batch");
 
-TEST_CASE("a batch runs again only if a command failed after it wrote") {
+TEST_CASE("a batch runs again only if a command failed after it created a table, or changed very much") {
   int runs = 0;
   Commands commands = test_commands();
   commands.add("seen", [&runs](WriteTxn&, const Args&) -> Result<Bytes> {
@@ -21,6 +21,16 @@ TEST_CASE("a batch runs again only if a command failed after it wrote") {
   CHECK(runs == 1);
   REQUIRE(rig.apply({command_entry(3, "seen", {}), command_entry(4, "write_and_refuse", {"t", "k", "v"})}));
   CHECK(runs == 3);
+  REQUIRE(rig.run([](WriteTxn& txn) -> Result<Bytes> {
+    txn.table("t").put("k", std::string(17u << 20, 'v'));
+    return Bytes();
+  }));
+  REQUIRE(rig.apply({command_entry(6, "seen", {}), command_entry(7, "write_and_refuse", {"t", "other", "v"})}));
+  CHECK(runs == 4);
+  REQUIRE(rig.apply({command_entry(8, "seen", {}), command_entry(9, "write_and_refuse", {"t", "k", "v"})}));
+  CHECK(runs == 6);
+  CHECK(rig.table("t")->size() == 1);
+  CHECK(rig.table("t")->get("k").value().size() == 17u << 20);
 }
 
 TEST_CASE("no command runs more than twice, however many others of its batch fail after a write") {
@@ -59,8 +69,8 @@ TEST_CASE("many failed commands of a large session do not inflate the file") {
     rig.fill(9, 40);
     std::vector<Entry> entries;
     for (std::uint64_t i = 0; i < 400; ++i) {
-      entries.push_back(command_entry(rig.next_index() + i, i % each == 0 ? "write_and_refuse" : "put", {"t", "k", "v"},
-                                      {9, 41 + i}));
+      entries.push_back(command_entry(rig.next_index() + i, i % each == 0 ? "write_and_refuse" : "put",
+                                      {i % each == 0 ? "new" : "t", "k", "v"}, {9, 41 + i}));
     }
     CHECK(rig.apply(entries).value().size() < entries.size());
     CHECK(rig.store().file_bytes() < 40u << 20);

@@ -1,0 +1,311 @@
+#include "state/buffer/buffered_txn.hpp"
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "base/codec.hpp"
+
+namespace flotilla::state::buffer {
+namespace {
+
+constexpr unsigned pause_max = 255;
+constexpr unsigned pause_after_waste = 4096;
+
+}  // namespace
+
+BufferedTxn::~BufferedTxn() {
+  if (reader_ != nullptr) mdb_txn_abort(reader_);
+}
+
+int BufferedTxn::begin() {
+  View& view = pairs_.view();
+  if (pause_ > 0) {
+    --pause_;
+  } else if (const int code = buffer_.prepare(view); code != 0) {
+    return code;
+  }
+  if (std::ranges::any_of(view.parts, [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); }))
+    pause_ = pause_after_waste;
+  if (pause_ > 0 || view.empty() || !begin_reading()) {
+    const int code = buffer_.drain();
+    return code != 0 ? code : direct_.begin();
+  }
+  view.see_newest_commit();
+  ++view.parts[View::active].commit;  // the batch sees its own writes
+  layer_ = view.parts[View::active].layer.get();
+  return 0;
+}
+
+bool BufferedTxn::begin_reading() noexcept {
+  const Backing& backing = buffer_.backing();
+  if ((reader_ == nullptr ? lmdb::begin_reader(backing.env, &reader_) : mdb_txn_renew(reader_)) != 0) return false;
+  if (std::exchange(reader_id_, mdb_txn_id(reader_)) != mdb_txn_id(reader_))
+    pairs_.stored().begin(reader_, backing.map);
+  return true;
+}
+
+void BufferedTxn::end() noexcept {
+  queue_.clear();
+  undo_after(0);
+  direct_.end();
+  if (reader_ != nullptr) mdb_txn_reset(reader_);
+  pairs_.view() = {};
+  layer_ = nullptr;
+  observer_ = nullptr;
+  command_begin_.reset();
+}
+
+int BufferedTxn::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
+  if (!is_buffered()) return direct_.get(dbi, key, value);
+  if (const int code = settle_table(dbi); code != 0) return code;
+  if (key.size() > key_bytes_max || pairs_.stored().kind(dbi) != TableKind::plain) return pairs_.get(dbi, key, value);
+  read_.sought = {dbi, {key, {}}};
+  const int code = pairs_.find(read_.sought, value);
+  read_.sought.place.first = {read_.key.data(), key.copy(read_.key.data(), key.size())};
+  read_.value = code == 0 ? std::optional(value) : std::nullopt;
+  if (code != 0 && code != MDB_NOTFOUND) read_.sought = {};
+  return code;
+}
+
+int BufferedTxn::count(MDB_dbi dbi, std::uint64_t& pairs) {
+  if (!is_buffered()) return direct_.count(dbi, pairs);
+  if (const int code = settle_table(dbi); code != 0) return code;
+  const int code = pairs_.count(dbi, pairs);
+  pairs += added_pairs_[dbi];
+  return code;
+}
+
+int BufferedTxn::open_cursor(MDB_dbi dbi, std::unique_ptr<PairCursor>& cursor) {
+  if (const int code = settle_table(dbi); code != 0) return code;
+  return is_buffered() ? pairs_.open_cursor(dbi, cursor) : direct_.open_cursor(dbi, cursor);
+}
+
+bool BufferedTxn::make_room(std::size_t writes, std::size_t bytes) noexcept {
+  writes += queue_.puts().size();
+  bytes += queue_.bytes();
+  try {
+    if (written_.size() + writes > written_.capacity()) written_.reserve(2 * written_.size() + writes);
+  } catch (const std::bad_alloc&) {
+    return false;
+  }
+  return layer_->has_room(writes, bytes);
+}
+
+void BufferedTxn::add_version(const Sought& sought, const PairWrite& write, std::optional<std::string_view> old) {
+  const std::string_view value = sought.place.second.empty() ? write.value.value_or("") : "";
+  const int added = write.removes ? -1 : old ? 0 : 1;
+  written_.push_back({layer_->write(sought, write.removes, value, write.suffix), sought.table, added});
+  added_pairs_[sought.table] += added;
+  if (added != 0 || value.size() + write.suffix.size() != old->size()) layer_->count_growing();
+  read_.sought.table = 0;
+}
+
+int BufferedTxn::write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer) {
+  const std::string_view value = write.value.value_or("");
+  const std::size_t bytes = write.key.size() + value.size() + write.suffix.size();
+  if (!make_room(1, bytes)) return no_room;
+  const bool was_read = read_.sought.table == dbi && compare_keys(read_.sought.place.first, write.key) == 0;
+  const Sought sought = was_read ? read_.sought : Sought(dbi, place_of(kind, {write.key, value}));
+  const bool is_put_of_command = observer != nullptr && kind == TableKind::plain && !write.removes;
+  if (is_put_of_command && !was_read && bytes <= PutQueue::pair_bytes_max) return queue_put(sought, value);
+  // undo() needs the writes of earlier commands before those of this one.
+  if (const int code = command_begin_ && queue_.earlier() > 0 ? settle() : settle_table(dbi); code != 0) return code;
+  std::optional<std::string_view> old = read_.value;
+  if (const int code = was_read ? 0 : find(sought, old); code != 0) return code;
+  if (!old && write.removes) return MDB_NOTFOUND;
+  if (old && observer != nullptr) observer->replaces(dbi, write.key, *old);
+  if (!old || write.removes || kind == TableKind::plain) add_version(sought, write, old);
+  return 0;
+}
+
+int BufferedTxn::queue_put(const Sought& sought, std::string_view value) {
+  for (const View::Part& part : pairs_.view().parts) {
+    if (part.layer) part.layer->prefetch_slot(sought);
+  }
+  queue_.add(sought, value);
+  return queue_.is_full() ? settle() : 0;
+}
+
+void BufferedTxn::look_ahead(std::span<const PutQueue::Put> puts, std::span<Search> stored) {
+  for (const PutQueue::Put& put : puts) {
+    for (const View::Part& part : pairs_.view().parts) {
+      if (part.layer) part.layer->prefetch_node(put.sought);
+    }
+  }
+  std::array<KeyOrder::Approach, searches_max> approaches{};
+  for (std::size_t i = 0; i < puts.size(); ++i) {
+    const Sought& sought = puts[i].sought;
+    if (const Node* const node = layer_->find(sought)) {
+      layer_->prefetch_version(*node);
+      continue;
+    }
+    approaches[i] = layer_->order(sought.table).approach_to(sought.place);
+    if (pairs_.view().find(sought) == nullptr)
+      stored[i] = {pairs_.stored().tree_of(sought.table), sought.place.first, {}};
+  }
+  search_together(stored);
+  KeyOrder::approach(layer_->arena(), approaches);
+}
+
+int BufferedTxn::settle() {
+  const std::span<const PutQueue::Put> puts = queue_.puts();
+  const std::size_t earlier = queue_.earlier();
+  queue_.clear();
+  if (puts.empty()) return 0;
+  std::array<Search, searches_max> stored;
+  if (puts.size() > 2) look_ahead(puts, stored);
+  for (std::size_t i = 0; i < puts.size(); ++i) {
+    const auto& [sought, value] = puts[i];
+    const std::string_view key = sought.place.first;
+    std::optional<std::string_view> old = stored[i].found.value;
+    if (!stored[i].found.is_certain || layer_->find(sought) != nullptr) {  // an earlier one may have had the same key
+      if (const int code = find(sought, old); code != 0) return code;
+    }
+    if (old)
+      i < earlier ? observer_->replaced_earlier(sought.table, key, *old) : observer_->replaces(sought.table, key, *old);
+    add_version(sought, {false, key, value}, old);
+    if (i < earlier && command_begin_) ++*command_begin_;
+  }
+  return 0;
+}
+
+int BufferedTxn::find(const Sought& sought, std::optional<std::string_view>& value) {
+  const int code = pairs_.find(sought, value.emplace());
+  if (code != 0) value.reset();
+  return code == MDB_NOTFOUND ? 0 : code;
+}
+
+int BufferedTxn::remove_pairs(MDB_dbi dbi, TableKind kind, std::string_view key, WriteObserver* observer) {
+  std::vector<Place> places;
+  std::size_t bytes = 0;
+  int code = 0;
+  try {
+    code = each(dbi, key, [&](const KeyValue& pair) {
+      if (!key.empty() && pair.first != key) return false;
+      const Place& place = places.emplace_back(place_of(kind, pair));
+      bytes += place.first.size() + place.second.size();
+      return layer_->has_room(places.size(), bytes);
+    });
+  } catch (const std::bad_alloc&) {
+    return no_room;
+  }
+  if (code != 0) return code;
+  if (places.empty()) return key.empty() ? 0 : MDB_NOTFOUND;
+  if (!make_room(places.size(), bytes)) return no_room;
+  for (const Place& place : places) {
+    if (code == 0) code = write_pair(dbi, kind, PairWrite::of(kind, true, place), observer);
+  }
+  return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
+}
+
+int BufferedTxn::write(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer) {
+  if (is_buffered()) {
+    const bool is_one = kind == TableKind::plain || write.value;
+    const int code = is_one ? write_pair(dbi, kind, write, observer) : remove_pairs(dbi, kind, write.key, observer);
+    if (code != no_room) return code;
+  }
+  const int code = move();
+  return code != 0 ? code : direct_.write(dbi, kind, write, observer);
+}
+
+int BufferedTxn::clear(MDB_dbi dbi, TableKind kind) {
+  if (std::uint64_t pairs = 0; is_buffered() && count(dbi, pairs) == 0 && pairs <= cleared_pairs_max) {
+    if (const int code = remove_pairs(dbi, kind, {}, nullptr); code != no_room) return code;
+  }
+  const int code = move();
+  return code != 0 ? code : direct_.clear(dbi, kind);
+}
+
+int BufferedTxn::in_lmdb(MDB_txn*& txn) {
+  const int code = move();
+  return code != 0 ? code : direct_.in_lmdb(txn);
+}
+
+/// The layers and the read transaction stay until end(), because the running command has views of them.
+int BufferedTxn::move() {
+  if (!is_buffered()) return 0;
+  pause_ = std::exchange(next_pause_, std::min(2 * next_pause_ + 1, pause_max));
+  int code = settle();
+  if (code == 0) code = buffer_.drain();
+  if (code == 0) code = direct_.begin();
+  if (code != 0) return code;
+  const Arena& arena = std::exchange(layer_, nullptr)->arena();
+  for (std::size_t i = 0; code == 0; ++i) {
+    if (command_begin_ == i) direct_.begin_command(*observer_);
+    if (i == written_.size()) break;
+    const Node& node = *written_[i].change.node;
+    const Version& version = *arena.at<Version>(written_[i].change.after);
+    if (node.table >= handles_max) continue;
+    code = direct_.repeat(node.table, node.kind(), PairWrite::of(node.kind(), version.is_removed, node.pair(version)),
+                          observer_);
+  }
+  return code == MDB_NOTFOUND ? MDB_CORRUPTED : code;
+}
+
+void BufferedTxn::begin_command(CommandObserver& observer) noexcept {
+  observer_ = &observer;
+  command_begin_ = written_.size();
+  queue_.begin_command();
+  if (!is_buffered()) direct_.begin_command(observer);
+}
+
+void BufferedTxn::keep() noexcept {
+  command_begin_.reset();
+  direct_.keep();
+}
+
+bool BufferedTxn::undo() {
+  if (!is_buffered()) return direct_.undo();
+  queue_.undo_command();
+  undo_after(command_begin_.value());
+  command_begin_.reset();
+  return true;
+}
+
+void BufferedTxn::undo_after(std::size_t kept) noexcept {
+  read_.sought = {};
+  for (; written_.size() > kept; written_.pop_back()) {
+    const auto& [change, dbi, added] = written_.back();
+    change.undo();
+    added_pairs_[dbi] -= added;
+  }
+}
+
+/// Turns added_pairs_ into writes of the new numbers.
+int BufferedTxn::write_counts() {
+  for (std::size_t i = 0, end = written_.size(); i < end; ++i) {
+    const MDB_dbi dbi = written_[i].dbi;
+    if (added_pairs_[dbi] == 0) continue;
+    std::uint64_t pairs = 0;
+    if (const int code = count(dbi, pairs); code != 0) return code;
+    std::array<char, sizeof pairs> value{};
+    put_fixed(value.data(), pairs);
+    const Sought sought = Sought::count_of(dbi);
+    if (!make_room(1, sought.place.first.size() + value.size())) return no_room;
+    written_.push_back({layer_->write(sought, false, {value.data(), value.size()}), dbi,
+                        -static_cast<int>(std::exchange(added_pairs_[dbi], 0))});
+  }
+  return 0;
+}
+
+Result<bool> BufferedTxn::commit(unsigned refusals) {
+  FLOTILLA_ASSERT(queue_.puts().empty());
+  int code = is_buffered() ? write_counts() : no_room;
+  if (code == 0 && buffer_.commit(pairs_.view())) {
+    written_.clear();
+    next_pause_ = 0;
+    return true;
+  }
+  if (code == 0 || code == no_room) code = move();
+  if (code != 0) return fail(lmdb::error_of(code, "commit"));
+  return direct_.commit(refusals);
+}
+
+int BufferedTxn::restart() {
+  queue_.clear();
+  undo_after(0);
+  return is_buffered() ? 0 : direct_.restart();
+}
+
+}  // namespace flotilla::state::buffer

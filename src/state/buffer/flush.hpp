@@ -1,0 +1,15 @@
+// Stores buffered writes in LMDB, in the order of their keys.
+#pragma once
+
+#include <atomic>
+
+#include "state/buffer/view.hpp"
+#include "state/lmdb/lmdb.hpp"
+
+namespace flotilla::state::buffer {
+
+/// Commits what the view has and LMDB lacks, or nothing. It is one transaction, so each state of LMDB belongs to an entry of the log.
+/// `reserved` is the reserved table. `progress` goes from 0 towards 1. Returns LMDB's code. Thread: one at a time.
+[[nodiscard]] int store_view(MDB_env* env, MDB_dbi reserved, const View& view, std::atomic<double>& progress);
+
+}  // namespace flotilla::state::buffer

@@ -1,0 +1,103 @@
+#include "state/pairs/lmdb_pairs.hpp"
+
+#include <new>
+#include <utility>
+
+#include "state/lmdb/splits.hpp"
+#include "state/pairs/page_cursor.hpp"
+
+namespace flotilla::state {
+namespace {
+
+class LmdbCursor final : public PairCursor {
+ public:
+  explicit LmdbCursor(lmdb::CursorOwner cursor) noexcept : cursor_(std::move(cursor)) {}
+
+  int move(MDB_cursor_op op, KeyValue& pair) override {
+    MDB_val key = lmdb::to_val(pair.first);
+    MDB_val value = lmdb::to_val(pair.second);
+    int code = mdb_cursor_get(cursor_.get(), &key, &value, op);
+    // This operation does not set the key, which would still point to the caller's bytes.
+    if (code == 0 && op == MDB_GET_BOTH_RANGE) code = mdb_cursor_get(cursor_.get(), &key, &value, MDB_GET_CURRENT);
+    if (code == 0) pair = {lmdb::to_view(key), lmdb::to_view(value)};
+    return code;
+  }
+  int run_on(MDB_cursor_op op, std::span<const KeyValue>& run) override {
+    run = {&only_, 1};
+    return move(op, only_);
+  }
+
+ private:
+  lmdb::CursorOwner cursor_;
+  KeyValue only_;
+};
+
+}  // namespace
+
+int LmdbPairs::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
+  MDB_val wanted = lmdb::to_val(key);
+  MDB_val found{};
+  const int code = mdb_get(txn_, dbi, &wanted, &found);
+  value = lmdb::to_view(found);
+  return code;
+}
+
+int LmdbPairs::count(MDB_dbi dbi, std::uint64_t& pairs) {
+  MDB_stat stat{};
+  const int code = mdb_stat(txn_, dbi, &stat);
+  pairs = stat.ms_entries;
+  return code;
+}
+
+int LmdbPairs::open_cursor(MDB_dbi dbi, std::unique_ptr<PairCursor>& cursor) {
+  lmdb::CursorOwner opened;
+  if (const int code = lmdb::ensure_cursor(txn_, dbi, opened); code != 0) return code;
+  cursor.reset(new (std::nothrow) LmdbCursor(std::move(opened)));
+  return cursor ? 0 : ENOMEM;
+}
+
+int LmdbPairs::write(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer) {
+  return TableWriter(txn_, dbi, kind, observer).write(write);
+}
+
+TableKind LmdbPairs::kind(MDB_dbi dbi) const noexcept {
+  unsigned flags = 0;
+  mdb_dbi_flags(txn_, dbi, &flags);  // fails only for a wrong handle, as each use of it will
+  return (flags & MDB_DUPSORT) != 0 ? TableKind::sorted_duplicates : TableKind::plain;
+}
+
+void MappedPairs::begin(MDB_txn* txn, std::string_view map) noexcept {
+  txn_ = txn;
+  map_ = map;
+  known_ = {};
+}
+
+const MappedTree& MappedPairs::tree_of(MDB_dbi dbi) noexcept {
+  MappedTree& tree = trees_[dbi % known_max];
+  if (std::exchange(known_[dbi % known_max], dbi) == dbi) return tree;
+  tree = {};
+  lmdb::CursorOwner cursor;
+  if (map_.empty() || lmdb::ensure_cursor(txn_, dbi, cursor) != 0) return tree;
+  const std::size_t page_bytes = lmdb::page_bytes_of(txn_);
+  const CursorPath path(cursor.get(), page_bytes, false);
+  const auto record = path.is_readable() ? path.record() : std::nullopt;
+  if (!record || record->flags != 0 || record->depth > PageCursor::depth_max) return tree;
+  return tree = {map_.substr(0, lmdb::used_bytes(mdb_txn_env(txn_))), page_bytes, record->root, record->depth};
+}
+
+int MappedPairs::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
+  const Found found = search(tree_of(dbi), key);
+  if (!found.is_certain) return LmdbPairs::get(dbi, key, value);
+  if (!found.value) return MDB_NOTFOUND;
+  value = *found.value;
+  return 0;
+}
+
+int MappedPairs::open_cursor(MDB_dbi dbi, std::unique_ptr<PairCursor>& cursor) {
+  const MappedTree& tree = tree_of(dbi);
+  if (tree.depth == 0) return LmdbPairs::open_cursor(dbi, cursor);
+  cursor.reset(new (std::nothrow) PageCursor(tree));
+  return cursor ? 0 : ENOMEM;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,1 @@
+state_sources += files('direct_txn.cpp', 'lmdb_pairs.cpp', 'page_cursor.cpp')

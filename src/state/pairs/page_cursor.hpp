@@ -1,0 +1,48 @@
+// A cursor that reads the pages of a plain table itself, for the reason that tree_search.hpp gives.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <span>
+#include <string_view>
+
+#include "state/lmdb/tree_search.hpp"
+#include "state/pairs/pairs.hpp"
+
+namespace flotilla::state {
+
+/// Reads nothing outside of the tree's map, and returns MDB_CORRUPTED if a page is not as expected.
+class PageCursor final : public PairCursor {
+ public:
+  static constexpr unsigned depth_max = 16;
+  /// Requires: the depth is 1 to depth_max, and a read transaction keeps the pages from being reused.
+  explicit PageCursor(const MappedTree& tree) noexcept : tree_(tree), leaf_(tree.depth - 1) {}
+
+  int move(MDB_cursor_op op, KeyValue& pair) override;
+  /// A run ends with its leaf, so it never waits for the disk for pairs that may not be wanted.
+  int run_on(MDB_cursor_op op, std::span<const KeyValue>& run) override;
+
+ private:
+  struct Level {
+    const char* page;
+    unsigned count;
+    unsigned position;
+
+    unsigned left(bool forward) const noexcept { return forward ? count - 1 - position : position; }
+  };
+  std::string_view page_of(const Level& level) const noexcept { return {level.page, tree_.page_bytes}; }
+  /// Loads the root, or the page to which the level above points.
+  bool enter(unsigned level) noexcept;
+  /// Goes to the first or the last pair below this level's page.
+  int descend(unsigned level, bool to_first) noexcept;
+  int seek(std::string_view key) noexcept;
+  int step(bool forward) noexcept;
+
+  const MappedTree tree_;
+  const unsigned leaf_;
+  const char* looked_past_ = nullptr;  ///< the leaf whose neighbors the processor was asked for
+  std::array<Level, depth_max> path_;
+  std::array<KeyValue, run_max> run_;
+};
+
+}  // namespace flotilla::state

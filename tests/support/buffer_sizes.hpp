@@ -1,0 +1,18 @@
+// The write buffer of a random test.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+#include "base/random.hpp"
+
+namespace flotilla::test {
+
+/// None, one that most batches fill, or one that only checkpoints flush.
+inline std::size_t random_buffer_bytes(std::uint64_t seed) {
+  constexpr std::array<std::size_t, 6> sizes{0, 0, 4 << 10, 16 << 10, 100'000, 1 << 20};
+  return sizes.at(Random(seed).below(sizes.size()));
+}
+
+}  // namespace flotilla::test
