@@ -6,6 +6,7 @@ executable('port', 'port.cpp', dependencies: [standard_dep, asio_dep])
 executable('index', 'index.cpp', include_directories: include_directories('..'), dependencies: [flotilla_dep, fmt_dep])
 executable('queries', 'queries.cpp', include_directories: include_directories('..'), dependencies: flotilla_dep)
 subdir('tpcc')
+subdir('domain')
 
 # Workers of compare.py, which run the same workloads on Flotilla and other databases.
 workload = static_library('workload', 'workload.cpp', dependencies: fmt_dep)

@@ -1,4 +1,4 @@
-// Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes.
+// Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes, the latter also with a write buffer.
 // docs/performance.md has the method.
 //
 //   compare [--rounds N] [--milliseconds N] [--warehouses N] [--items N] [--customers N] [--directory DIR]
@@ -27,7 +27,7 @@ namespace {
 using flotilla::bench::median;
 using Clock = std::chrono::steady_clock;
 
-constexpr std::array<std::string_view, 3> contender_names{"SQLite", "hand-made", "declared"};
+constexpr std::array<std::string_view, 4> contender_names{"SQLite", "hand-made", "declared", "declared, buffer"};
 using Contenders = std::array<std::unique_ptr<Contender>, contender_names.size()>;
 
 /// Has one value for each round.
@@ -72,7 +72,7 @@ void compare_results(const Contenders& contenders) {
     if (tallies.back() != tallies.front())
       throw std::runtime_error(fmt::format("{} has other results than SQLite", contender_names.at(tallies.size() - 1)));
   }
-  fmt::print("all three give the same results for {} transactions\n", tallies.front().done);
+  fmt::print("all give the same results for {} transactions\n", tallies.front().done);
 }
 
 void print_ratio(std::string_view name, const std::vector<double>& ours, const std::vector<double>& theirs) {
@@ -96,6 +96,7 @@ void compare_speed(const Contenders& contenders, int in_flight, int rounds, std:
                median(figures.at(at).processor_us), median(figures.at(at).disk_kib));
   }
   print_ratio("rate, declared / SQLite", figures[2].rate, figures[0].rate);
+  print_ratio("rate, buffer / SQLite", figures[3].rate, figures[0].rate);
   print_ratio("rate, declared / hand-made (>= 0.95)", figures[2].rate, figures[1].rate);
   print_ratio("processor, declared / hand-made", figures[2].processor_us, figures[1].processor_us);
   std::fflush(stdout);
@@ -110,7 +111,8 @@ void compare_all(Flags flags) {
   const flotilla::bench::RunDirectory directory(parent);
   const Contenders contenders{on_sqlite(directory.path() / "sqlite", scale),
                               on_hand_made_indexes(directory.path() / "hand-made", scale),
-                              on_declared_indexes(directory.path() / "declared", scale)};
+                              on_declared_indexes(directory.path() / "declared", scale, 0),
+                              on_declared_indexes(directory.path() / "buffer", scale, 64U << 20)};
   compare_results(contenders);
   for (const int in_flight : {1, 64}) compare_speed(contenders, in_flight, rounds, time);
   for (std::size_t at = 0; at < contenders.size(); ++at) {

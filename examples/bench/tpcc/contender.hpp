@@ -20,6 +20,7 @@ class Contender {
 
 std::unique_ptr<Contender> on_sqlite(const std::filesystem::path& file, const Scale& scale);
 std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& directory, const Scale& scale);
-std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale);
+std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
+                                               std::size_t write_buffer_bytes);
 
 }  // namespace tpcc

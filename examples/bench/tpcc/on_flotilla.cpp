@@ -12,8 +12,11 @@ namespace {
 
 class OnFlotilla final : public Contender {
  public:
-  OnFlotilla(const std::filesystem::path& directory, const Scale& scale, Program program)
-      : program_(std::move(program)), db_(flotilla::DB::open({.data_dir = directory}, program_.commands).value()) {
+  OnFlotilla(const std::filesystem::path& directory, const Scale& scale, Program program,
+             std::size_t write_buffer_bytes = 0)
+      : program_(std::move(program)),
+        db_(flotilla::DB::open({.data_dir = directory, .write_buffer_bytes = write_buffer_bytes}, program_.commands)
+                .value()) {
     flotilla::bench::must(db_.migrate());
     scale_ = load(db_, scale).value();
   }
@@ -40,8 +43,9 @@ std::unique_ptr<Contender> on_hand_made_indexes(const std::filesystem::path& dir
   return std::make_unique<OnFlotilla>(directory, scale, program_without_tables<hand_made::Schema>());
 }
 
-std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale) {
-  return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>());
+std::unique_ptr<Contender> on_declared_indexes(const std::filesystem::path& directory, const Scale& scale,
+                                               std::size_t write_buffer_bytes) {
+  return std::make_unique<OnFlotilla>(directory, scale, program_of<month_one::Schema>(), write_buffer_bytes);
 }
 
 }  // namespace tpcc
