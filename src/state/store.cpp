@@ -172,7 +172,7 @@ Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options,
   if (!loaded) return fail(loaded.error());
   buffer::Limits limits = options.buffer;
   limits.file_bytes_max = std::min<std::uint64_t>(limits.file_bytes_max, options.map_size);
-  loaded->database->set_buffer(limits);
+  loaded->database->set_buffer(limits, log_sink_or_default(options.log_sink));
   auto parts = std::make_unique<Parts>(options, std::move(commands));
   parts->databases.use(loaded->database);
   parts->last_checkpoint.use(loaded->database->shared_environment(), std::move(loaded->checkpoint));

@@ -62,6 +62,8 @@ std::string member_table(const Survey::Result& survey) {
 
     row.push_back(member.status ? size_of(member.status->free_disk_bytes) : "-");
     row.push_back(member.status ? size_of(member.status->state_bytes) : "-");
+    if (member.status && member.status->buffered_bytes > 0)
+      row.back() += " + " + size_of(member.status->buffered_bytes) + " buffered";
     table.add(std::move(row));
   }
   return table.text("  ");

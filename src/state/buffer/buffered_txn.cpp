@@ -1,10 +1,12 @@
 #include "state/buffer/buffered_txn.hpp"
 
 #include <algorithm>
+#include <bit>
 #include <new>
 #include <utility>
 
 #include "base/codec.hpp"
+#include "base/log_sink.hpp"
 
 namespace flotilla::state::buffer {
 namespace {
@@ -18,15 +20,33 @@ BufferedTxn::~BufferedTxn() {
   if (reader_ != nullptr) mdb_txn_abort(reader_);
 }
 
+void BufferedTxn::report(Obstacle obstacle) {
+  constexpr std::array reasons{"the disk or the map has too little room for its flush",
+                               "long read transactions keep its memory, or the process has too little",
+                               "searches pass many removed rows, as in a queue",
+                               "commands keep creating tables, or change more than it holds"};
+  const auto position = static_cast<std::size_t>(obstacle);
+  const std::uint64_t count = ++obstacles_.at(position);
+  if (!std::has_single_bit(count) || std::countr_zero(count) % 3 != 0) return;
+  log_line(
+      buffer_.backing().log_sink, LogLevel::warning,
+      "the write buffer is bypassed for a while, because {} (occasion {}). This only costs speed; see docs/tuning.md",
+      reasons.at(position), count);
+}
+
 int BufferedTxn::begin() {
   View& view = pairs_.view();
   if (pause_ > 0) {
-    --pause_;
+    if (pause_-- == pause_max && next_pause_ == pause_max) report(Obstacle::large_commands);
   } else if (const int code = buffer_.prepare(view); code != 0) {
     return code;
-  }
-  if (std::ranges::any_of(view.parts, [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); }))
+  } else if (view.empty()) {
+    report(Obstacle::readers);
+  } else if (std::ranges::any_of(view.parts,
+                                 [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); })) {
+    report(Obstacle::queue);
     pause_ = pause_after_waste;
+  }
   if (pause_ > 0 || view.empty() || !begin_reading()) {
     const int code = buffer_.drain();
     return code != 0 ? code : direct_.begin();
@@ -297,7 +317,13 @@ Result<bool> BufferedTxn::commit(unsigned refusals) {
     next_pause_ = 0;
     return true;
   }
-  if (code == 0 || code == no_room) code = move();
+  const bool lacks_space = code == 0;
+  if (lacks_space || code == no_room) code = move();
+  if (lacks_space) {
+    report(Obstacle::space);
+    pause_ = pause_max;
+    next_pause_ = 0;
+  }
   if (code != 0) return fail(lmdb::error_of(code, "commit"));
   return direct_.commit(refusals);
 }

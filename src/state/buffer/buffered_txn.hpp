@@ -55,6 +55,9 @@ class BufferedTxn final : public BatchTxn {
   };
   /// A code for the functions below: they have changed nothing, and the batch must move.
   static constexpr int no_room = -2000;
+  enum class Obstacle : std::uint8_t { space, readers, queue, large_commands };
+  /// Logs why the buffer is not in use, ever more rarely.
+  void report(Obstacle obstacle);
   bool begin_reading() noexcept;
   bool make_room(std::size_t writes, std::size_t bytes) noexcept;
   int write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer);
@@ -80,6 +83,7 @@ class BufferedTxn final : public BatchTxn {
   /// So many batches do not try the buffer. Each move in a row doubles that pause.
   unsigned pause_ = 0;
   unsigned next_pause_ = 0;
+  std::array<std::uint64_t, 4> obstacles_{};  ///< how often each has occurred
   // All of the running batch:
   Layer* layer_ = nullptr;  ///< nullptr while it runs in direct_
   std::vector<Written> written_;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "files/file.hpp"
+#include "flotilla/options.hpp"
 #include "state/buffer/flush_room.hpp"
 #include "state/buffer/limits.hpp"
 #include "state/buffer/view.hpp"
@@ -28,6 +29,7 @@ struct Backing {
   files::FileSystem& files;
   std::filesystem::path directory;
   std::function<std::uint64_t()> contents_bytes;
+  LogSink log_sink;
 };
 
 /// Functions that return an int return LMDB's code.

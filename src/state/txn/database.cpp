@@ -71,7 +71,7 @@ Database::~Database() {
   }
 }
 
-void Database::set_buffer(buffer::Limits limits) {
+void Database::set_buffer(buffer::Limits limits, const LogSink& log_sink) {
   const Environment& env = *environment_;
   buffer::release_leftover_room(env.handle());
   if (limits.bytes == 0) return;
@@ -79,7 +79,7 @@ void Database::set_buffer(buffer::Limits limits) {
   const auto contents_bytes = [&env] { return env.live_bytes(); };
   buffer_ =
       std::make_unique<buffer::WriteBuffer>(buffer::Backing{env.handle(), env.reserved(), env.map(), env.page_bytes(),
-                                                            env.files(), env.directory(), contents_bytes},
+                                                            env.files(), env.directory(), contents_bytes, log_sink},
                                             limits);
   buffered_ = std::make_unique<buffer::BufferedTxn>(*buffer_, *direct_);
 }

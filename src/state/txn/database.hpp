@@ -40,7 +40,7 @@ class Database {
   const std::shared_ptr<Environment>& shared_environment() const noexcept { return environment_; }
 
   /// To be called once, before the first transaction.
-  void set_buffer(buffer::Limits limits);
+  void set_buffer(buffer::Limits limits, const LogSink& log_sink);
   /// nullptr if there is none.
   buffer::WriteBuffer* buffer() const noexcept { return buffer_.get(); }
   /// Makes LMDB have all committed batches. After an error, the write buffer still has them.

@@ -153,6 +153,22 @@ TEST_CASE("nothing is buffered whose flush might not fit into the map, or onto t
   }
 }
 
+TEST_CASE("a buffer that lacks room says so, and is not tried for each batch") {
+  std::vector<std::string> lines;
+  Buffered rig(8 << 20, [&](StoreOptions& options) {
+    options.map_size = 2 << 20;
+    options.log_sink = [&](flotilla::LogLevel, std::string_view line) { lines.emplace_back(line); };
+  });
+  rig.put(0, 500, 1, std::string(1000, 'v'));
+  for (int i = 0; i < 300; ++i) {
+    REQUIRE(rig.command("put", {"t", "k", "v"}));
+    REQUIRE(rig.is_buffering() == (i >= 255));
+    REQUIRE(rig.store().checkpoint());
+  }
+  REQUIRE(lines.size() == 1);
+  CHECK(lines.front().find("too little room") != std::string::npos);
+}
+
 TEST_CASE("old readers keep at most four layers, and delay no command") {
   Buffered rig(1 << 20);
   std::vector<ReadTxn> readers;
