@@ -150,7 +150,7 @@ def three(row: Row) -> None:
 
 def tpcc(row: Row) -> None:
     print('\nTPC-C', flush=True)
-    subprocess.check_call([row.options.build / 'examples/bench/tpcc/compare', '--rounds', str(row.options.rounds),
+    subprocess.check_call([row.options.build / 'examples/bench/tpcc/contest', '--rounds', str(row.options.rounds),
                            '--milliseconds', '1500', '--directory', row.options.directory])
 
 

@@ -1,7 +1,7 @@
 // Runs the workload of examples/tpcc on SQLite, and on one member with hand-made or with declared indexes, the latter also with a write buffer.
 // docs/performance.md has the method.
 //
-//   compare [--rounds N] [--milliseconds N] [--warehouses N] [--items N] [--customers N] [--directory DIR]
+//   contest [--rounds N] [--milliseconds N] [--warehouses N] [--items N] [--customers N] [--directory DIR]
 #include <algorithm>
 #include <array>
 #include <chrono>
@@ -126,6 +126,6 @@ void compare_all(Flags flags) {
 }  // namespace tpcc
 
 int main(int count, char** words) try { tpcc::compare_all({count, words}); } catch (const std::exception& error) {
-  fmt::print(stderr, "compare: {}\n", error.what());
+  fmt::print(stderr, "contest: {}\n", error.what());
   return 1;
 }
