@@ -50,6 +50,7 @@ Plan page_sync_plan;
 Plan map_page_plan;
 std::function<void()> after_commit;  ///< runs after the next successful commit
 std::function<void()> during_page_sync;
+thread_local std::function<void()> before_begin;
 int begun = 0;
 std::atomic<int> reads_begun = 0;
 std::vector<std::string> synced;  ///< synced files and directories, in order
@@ -140,6 +141,7 @@ int __wrap_mdb_cursor_open(MDB_txn* txn, MDB_dbi dbi, MDB_cursor** cursor) {
 }
 int __real_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn);
 int __wrap_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn) {
+  if (const auto then = std::exchange(before_begin, {})) then();
   if (flags == 0) ++begun;
   const int code = __real_mdb_txn_begin(env, parent, flags, txn);
   if ((flags & MDB_RDONLY) != 0) ++reads_begun;
@@ -582,6 +584,29 @@ TEST_CASE("a flush that fails loses nothing, and can be repeated") {
     CHECK(rig.table("t")->size() == 3);
     CHECK_FALSE(rig.store().damage());
   }
+}
+
+TEST_CASE("a reader that begins while a batch moves to LMDB sees one commit") {
+  Rig rig(test_commands(), [](StoreOptions& options) { options.buffer.bytes = 64 << 10; });
+  for (const char* const key : {"a", "b"}) REQUIRE(rig.command("put", {"t", key, "1"}));
+  std::promise<void> has_layers, is_committed;
+  const auto read = [&, committed = is_committed.get_future()] {
+    before_begin = [&] {
+      has_layers.set_value();
+      committed.wait();
+    };
+    const ReadTxn txn = rig.read();
+    CHECK(txn.table("t").get("a").value().size() == txn.table("t").get("b").value().size());
+  };
+  std::thread reader;
+  CHECK(rig.run([&, waits = has_layers.get_future().share()](WriteTxn& txn) -> Result<Bytes> {
+    reader = std::thread(std::cref(read));
+    waits.wait();
+    for (const char* const key : {"a", "b"}) txn.table("t").put(key, std::string(100'000, 'v'));
+    return Bytes();
+  }));
+  is_committed.set_value();
+  reader.join();
 }
 
 TEST_CASE("a command whose undo fails is undone with its batch") {

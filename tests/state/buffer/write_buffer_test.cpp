@@ -121,13 +121,39 @@ TEST_CASE("a flush needs no more of the disk than was reserved, and returns the 
         Buffered rig(16 << 20);
         rig.put(0, 6000, 2, std::string(100, 'a'), key_bytes);
         REQUIRE(rig.store().checkpoint());
-        rig.put(1, 6000, step, std::string(value_bytes, 'b'), key_bytes);
+        rig.put(value_bytes == 100 ? 0 : 1, 6000, step, std::string(value_bytes, 'b'), key_bytes);
         REQUIRE(rig.is_buffering());
         const std::uint64_t reserved = rig.allocated_bytes();
         REQUIRE(rig.store().flush());
         CHECK(rig.store().file_bytes() <= reserved);
         CHECK_FALSE(rig.has_reserved());
       }
+    }
+  }
+}
+
+TEST_CASE("a flush that only replaces values has room for the copies of their pages") {
+  Buffered rig(16 << 20);
+  rig.put(0, 40'000, 1, std::string(100, 'a'));
+  REQUIRE(rig.store().checkpoint());
+  rig.put(0, 40'000, 30, std::string(100, 'b'));
+  const std::uint64_t reserved = rig.allocated_bytes();
+  REQUIRE(rig.store().flush());
+  CHECK(rig.store().file_bytes() <= reserved);
+}
+
+TEST_CASE("a failed command that has cleared a table leaves it whole") {
+  for (const std::size_t bytes : {0, 16 << 20}) {
+    for (const int rows : {10, 5000}) {
+      Buffered rig(bytes);
+      rig.put(1, rows, 1, "v");
+      CHECK_FALSE(rig.run([](WriteTxn& txn) -> Result<Bytes> {
+        txn.table("t").clear();
+        return flotilla::fail(Errc::not_found, "on purpose");
+      }));
+      rig.reopen();
+      CHECK(rig.table("t")->size() == static_cast<std::uint64_t>(rows));
+      CHECK_FALSE(rig.store().damage());
     }
   }
 }
