@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
+#include <cstdlib>
 #include <new>
 #include <string>
 #include <utility>
@@ -29,11 +30,34 @@ int ask_for_room(MDB_txn* txn, std::size_t bytes) {
   return code == MDB_INCOMPATIBLE ? 0 : code == 0 ? MDB_CORRUPTED : code;
 }
 
+/// Before 0.9.25, LMDB never frees its list of the pages that a transaction has moved to the file, which has a MiB or more. Without
+/// the list, it takes these pages for older ones, and copies them if they change again. So this frees the list at once.
+void forget_moved_pages(MDB_txn* txn) noexcept {
+  struct [[gnu::may_alias]] Layout {  // the beginning of MDB_txn
+    const void* parent;
+    const void* child;
+    std::size_t next_page;
+    std::size_t id;
+    const MDB_env* env;
+    const void* freed_pages;
+    const void* loose_pages;
+    int loose_count;
+    std::size_t* moved_pages;  ///< its capacity comes before it
+  };
+  int patch = 0;
+  mdb_version(nullptr, nullptr, &patch);
+  auto& inner = *reinterpret_cast<Layout*>(txn);
+  const bool leaks = patch < 25 && inner.id == mdb_txn_id(txn) && inner.env == mdb_txn_env(txn);
+  if (leaks && inner.moved_pages != nullptr) std::free(std::exchange(inner.moved_pages, nullptr) - 1);
+}
+
 }  // namespace
 
 int limit_changed_pages(MDB_txn* txn, std::size_t pages_max) {
   constexpr std::size_t limit_of_lmdb = 131'071;
-  return ask_for_room(txn, (limit_of_lmdb - pages_max) / 2 * lmdb::page_bytes_of(txn));
+  const int code = ask_for_room(txn, (limit_of_lmdb - pages_max) / 2 * lmdb::page_bytes_of(txn));
+  forget_moved_pages(txn);
+  return code;
 }
 
 /// A cursor at the place of one write.
