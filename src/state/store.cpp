@@ -141,8 +141,9 @@ Result<void> commit_nothing(const Environment& env, const Applied& stored) {
   const AppliedRow row{stored.index, stored.term, stored.time, stored.configuration_index, stored.digest};
   const auto done =
       change_rows(env, "release pages", [&](const Rows& rows) { return rows.put(applied_key, encode(row)); });
-  if (done || lacks_space(cause_of_write_error(done.error(), env.directory(), env.files()))) return {};
-  return done;
+  if (done) return {};
+  const Error cause = cause_of_write_error(done.error(), env.handle(), env.directory(), env.files());
+  return lacks_space(cause) ? Result<void>() : fail(cause);
 }
 
 }  // namespace

@@ -48,6 +48,7 @@ Plan open_directory_plan;
 Plan write_out_plan;
 Plan page_sync_plan;
 Plan map_page_plan;
+bool fails_at_meta_page = false;     ///< once commit_plan has struck, LMDB refuses all transactions
 std::function<void()> after_commit;  ///< runs after the next successful commit
 std::function<void()> during_page_sync;
 thread_local std::function<void()> before_begin;
@@ -142,6 +143,7 @@ int __wrap_mdb_cursor_open(MDB_txn* txn, MDB_dbi dbi, MDB_cursor** cursor) {
 int __real_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn);
 int __wrap_mdb_txn_begin(MDB_env* env, MDB_txn* parent, unsigned flags, MDB_txn** txn) {
   if (const auto then = std::exchange(before_begin, {})) then();
+  if (fails_at_meta_page && commit_plan.times == 0) return MDB_PANIC;
   if (flags == 0) ++begun;
   const int code = __real_mdb_txn_begin(env, parent, flags, txn);
   if ((flags & MDB_RDONLY) != 0) ++reads_begun;
@@ -266,6 +268,27 @@ TEST_CASE("if LMDB refuses a commit for its list of free pages, the writes are m
   CHECK(commit_plan.times == 0);
   rig.reopen();
   CHECK(rig.table("t")->get("n") == "1");
+}
+
+// Found by `./dev crash`, seed 8001.
+TEST_CASE("a full disk at a meta page is a fault, because LMDB does not go on when space returns") {
+  Rig rig;
+  REQUIRE(rig.command("put", {"t", "k", "1"}));
+  REQUIRE(rig.store().checkpoint());
+  commit_plan = {0, ENOSPC, 1};
+  fails_at_meta_page = true;
+  Result<void> written;
+  SUBCASE("a batch") {
+    written = rig.apply({command_entry(2, "put", {"t", "k", "2"})}).map([](const auto&) {});
+  }
+  SUBCASE("an empty commit") {
+    written = rig.store().release_pages();
+  }
+  fails_at_meta_page = false;
+  REQUIRE_FALSE(written);
+  CHECK(written.error() == Errc::io_error);
+  rig.reopen();
+  CHECK(rig.table("t")->get("k") == "1");
 }
 
 TEST_CASE("if the disk has no room for a whole batch, its first part is applied, and the rest later") {

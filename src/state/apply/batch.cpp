@@ -95,7 +95,7 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
     return BatchStep::again;
   }
   const Environment& env = parts_.database.environment();
-  return fail(cause_of_write_error(ran.error(), env.directory(), env.files()));
+  return fail(cause_of_write_error(ran.error(), env.handle(), env.directory(), env.files()));
 }
 
 Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {

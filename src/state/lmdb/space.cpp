@@ -5,6 +5,7 @@
 #include <cstdint>
 
 #include <fmt/format.h>
+#include <lmdb.h>
 
 #include "flotilla/txn.hpp"
 
@@ -16,9 +17,20 @@ constexpr std::uint64_t probe_bytes = 1u << 20;
 /// Room for several of the largest values.
 constexpr std::size_t plenty_of_memory = 4 * value_bytes_max;
 
+bool has_given_up(MDB_env* env) noexcept {
+  MDB_txn* txn = nullptr;
+  const int code = mdb_txn_begin(env, nullptr, MDB_RDONLY, &txn);
+  if (code == 0) mdb_txn_abort(txn);
+  return code == MDB_PANIC;
+}
+
 }  // namespace
 
-Error cause_of_write_error(const Error& error, const std::filesystem::path& directory, files::FileSystem& files) {
+Error cause_of_write_error(const Error& error, MDB_env* env, const std::filesystem::path& directory,
+                           files::FileSystem& files) {
+  if (error == Errc::disk_full || error == Errc::io_error) {
+    if (has_given_up(env)) return {Errc::io_error, error.message() + "; LMDB needs a restart after that"};
+  }
   if (error != Errc::io_error) return error;
   const std::filesystem::path probe = directory / "space.tmp";
   static_cast<void>(files.remove(probe));

@@ -11,6 +11,8 @@
 #include "files/file.hpp"
 #include "flotilla/error.hpp"
 
+struct MDB_env;
+
 namespace flotilla::state {
 
 /// Address space that LMDB gets in addition to StoreOptions::map_size. Some writes must succeed even if the contents
@@ -29,8 +31,9 @@ inline bool lacks_space(const Error& error) {
 
 /// Returns disk_full if `error` is an io_error and the disk that holds `directory` is full; otherwise returns `error`.
 /// LMDB reports a write that the system cut short as an input/output error, and a full disk or quota causes such
-/// writes.
-Error cause_of_write_error(const Error& error, const std::filesystem::path& directory, files::FileSystem& files);
+/// writes. But if the write of a meta page has failed, `env` refuses all transactions, and no space can mend that: io_error.
+Error cause_of_write_error(const Error& error, MDB_env* env, const std::filesystem::path& directory,
+                           files::FileSystem& files);
 
 /// The size of the largest map that this process could make now, to the nearest MiB; `wanted` if that fits.
 std::size_t free_address_space(std::size_t wanted);

@@ -85,7 +85,8 @@ void Database::set_buffer(buffer::Limits limits, const LogSink& log_sink) {
 }
 
 Error Database::write_error(int code, std::string_view doing) const {
-  return cause_of_write_error(lmdb::error_of(code, doing), environment_->directory(), environment_->files());
+  return cause_of_write_error(lmdb::error_of(code, doing), environment_->handle(), environment_->directory(),
+                              environment_->files());
 }
 
 Result<void> Database::flush() {
