@@ -1,53 +1,29 @@
 #include "state/buffer/buffered_txn.hpp"
 
 #include <algorithm>
-#include <bit>
 #include <new>
 #include <utility>
 
 #include "base/codec.hpp"
-#include "base/log_sink.hpp"
 
 namespace flotilla::state::buffer {
-namespace {
-
-constexpr unsigned pause_max = 255;
-constexpr unsigned pause_after_waste = 4096;
-
-}  // namespace
 
 BufferedTxn::~BufferedTxn() {
   if (reader_ != nullptr) mdb_txn_abort(reader_);
 }
 
-void BufferedTxn::report(Obstacle obstacle) {
-  constexpr std::array reasons{"the disk or the map has too little room for its flush",
-                               "long read transactions keep its memory, or the process has too little",
-                               "searches pass many removed rows, as in a queue",
-                               "commands keep creating tables, or change more than it holds"};
-  const auto position = static_cast<std::size_t>(obstacle);
-  const std::uint64_t count = ++obstacles_.at(position);
-  if (!std::has_single_bit(count) || std::countr_zero(count) % 3 != 0) return;
-  log_line(
-      buffer_.backing().log_sink, LogLevel::warning,
-      "the write buffer is bypassed for a while, because {} (occasion {}). This only costs speed; see docs/tuning.md",
-      reasons.at(position), count);
+bool BufferedTxn::meets_obstacle(const View& view) {
+  const auto is_wasteful = [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); };
+  if (!view.empty() && std::ranges::none_of(view.parts, is_wasteful)) return false;
+  bypass_.meet(view.empty() ? Bypass::Obstacle::readers : Bypass::Obstacle::queue);
+  return true;
 }
 
 int BufferedTxn::begin() {
   View& view = pairs_.view();
-  if (pause_ > 0) {
-    if (pause_-- == pause_max && next_pause_ == pause_max) report(Obstacle::large_commands);
-  } else if (const int code = buffer_.prepare(view); code != 0) {
-    return code;
-  } else if (view.empty()) {
-    report(Obstacle::readers);
-  } else if (std::ranges::any_of(view.parts,
-                                 [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); })) {
-    report(Obstacle::queue);
-    pause_ = pause_after_waste;
-  }
-  if (pause_ > 0 || view.empty() || !begin_reading()) {
+  const bool is_bypassed = bypass_.takes_batch();
+  if (const int code = is_bypassed ? 0 : buffer_.prepare(view); code != 0) return code;
+  if (is_bypassed || meets_obstacle(view) || !begin_reading()) {
     const int code = buffer_.drain();
     return code != 0 ? code : direct_.begin();
   }
@@ -78,10 +54,13 @@ void BufferedTxn::end() noexcept {
 
 int BufferedTxn::get(MDB_dbi dbi, std::string_view key, std::string_view& value) {
   if (!is_buffered()) return direct_.get(dbi, key, value);
-  if (const int code = settle_table(dbi); code != 0) return code;
   if (key.size() > key_bytes_max || pairs_.stored().kind(dbi) != TableKind::plain) return pairs_.get(dbi, key, value);
-  read_.sought = {dbi, {key, {}}};
-  const int code = pairs_.find(read_.sought, value);
+  const Sought sought(dbi, {key, {}});
+  if (const int code = queue_.may_have(sought) ? settle() : 0; code != 0) return code;
+  // A new ascending key is known to be in no layer, without a wait for their hash tables.
+  const int code =
+      pairs_.view().ends_before(sought) ? pairs_.stored().get(dbi, key, value) : pairs_.find(sought, value);
+  read_.sought = sought;
   read_.sought.place.first = {read_.key.data(), key.copy(read_.key.data(), key.size())};
   read_.value = code == 0 ? std::optional(value) : std::nullopt;
   if (code != 0 && code != MDB_NOTFOUND) read_.sought = {};
@@ -128,7 +107,8 @@ int BufferedTxn::write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write,
   const bool was_read = read_.sought.table == dbi && compare_keys(read_.sought.place.first, write.key) == 0;
   const Sought sought = was_read ? read_.sought : Sought(dbi, place_of(kind, {write.key, value}));
   const bool is_put_of_command = observer != nullptr && kind == TableKind::plain && !write.removes;
-  if (is_put_of_command && !was_read && bytes <= PutQueue::pair_bytes_max) return queue_put(sought, value);
+  if (is_put_of_command && !(was_read && read_.value) && bytes <= PutQueue::pair_bytes_max)
+    return queue_put(sought, value);
   // undo() needs the writes of earlier commands before those of this one.
   if (const int code = command_begin_ && queue_.earlier() > 0 ? settle() : settle_table(dbi); code != 0) return code;
   std::optional<std::string_view> old = read_.value;
@@ -144,6 +124,7 @@ int BufferedTxn::queue_put(const Sought& sought, std::string_view value) {
     if (part.layer) part.layer->prefetch_slot(sought);
   }
   queue_.add(sought, value);
+  read_.sought.table = 0;
   return queue_.is_full() ? settle() : 0;
 }
 
@@ -245,7 +226,7 @@ int BufferedTxn::in_lmdb(MDB_txn*& txn) {
 /// The layers and the read transaction stay until end(), because the running command has views of them.
 int BufferedTxn::move() {
   if (!is_buffered()) return 0;
-  pause_ = std::exchange(next_pause_, std::min(2 * next_pause_ + 1, pause_max));
+  bypass_.batch_moved();
   int code = settle();
   if (code == 0) code = buffer_.drain();
   if (code == 0) code = direct_.begin();
@@ -314,16 +295,12 @@ Result<bool> BufferedTxn::commit(unsigned refusals) {
   int code = is_buffered() ? write_counts() : no_room;
   if (code == 0 && buffer_.commit(pairs_.view())) {
     written_.clear();
-    next_pause_ = 0;
+    bypass_.batch_fitted();
     return true;
   }
   const bool lacks_space = code == 0;
   if (lacks_space || code == no_room) code = move();
-  if (lacks_space) {
-    report(Obstacle::space);
-    pause_ = pause_max;
-    next_pause_ = 0;
-  }
+  if (lacks_space) bypass_.meet(Bypass::Obstacle::space);
   if (code != 0) return fail(lmdb::error_of(code, "commit"));
   return direct_.commit(refusals);
 }

@@ -13,6 +13,7 @@
 #include <string_view>
 #include <vector>
 
+#include "state/buffer/bypass.hpp"
 #include "state/buffer/merged_pairs.hpp"
 #include "state/buffer/put_queue.hpp"
 #include "state/buffer/write_buffer.hpp"
@@ -55,9 +56,7 @@ class BufferedTxn final : public BatchTxn {
   };
   /// A code for the functions below: they have changed nothing, and the batch must move.
   static constexpr int no_room = -2000;
-  enum class Obstacle : std::uint8_t { space, readers, queue, large_commands };
-  /// Logs why the buffer is not in use, ever more rarely.
-  void report(Obstacle obstacle);
+  bool meets_obstacle(const View& view);
   bool begin_reading() noexcept;
   bool make_room(std::size_t writes, std::size_t bytes) noexcept;
   int write_pair(MDB_dbi dbi, TableKind kind, const PairWrite& write, WriteObserver* observer);
@@ -80,15 +79,12 @@ class BufferedTxn final : public BatchTxn {
   MDB_txn* reader_ = nullptr;  ///< is reset between two batches
   std::size_t reader_id_ = 0;  ///< of the transaction that pairs_ has read last
   MergedPairs pairs_;
-  /// So many batches do not try the buffer. Each move in a row doubles that pause.
-  unsigned pause_ = 0;
-  unsigned next_pause_ = 0;
-  std::array<std::uint64_t, 4> obstacles_{};  ///< how often each has occurred
+  Bypass bypass_{buffer_.backing().log_sink};
   // All of the running batch:
   Layer* layer_ = nullptr;  ///< nullptr while it runs in direct_
   std::vector<Written> written_;
   PutQueue queue_;  ///< they come after all writes to their tables in written_
-  /// The last get of a plain table, unless a version was added since. A write of the same key often follows it.
+  /// The last get of a plain table, unless a write has followed. A write of the same key often follows it.
   struct {
     Sought sought;
     std::optional<std::string_view> value;

@@ -143,7 +143,7 @@ bool KeyOrder::Cursor::next_leaf(bool forward) noexcept {
 void KeyOrder::insert(Arena& arena, Offset node) {
   static_assert(sizeof(Leaf) == Arena::line_bytes && sizeof(Branch) == 2 * Arena::line_bytes);
   const Place place = arena.at<Node>(node)->place();
-  if (empty() || is_before(arena, last_, &place)) last_ = node;
+  if (ends_before(arena, place)) last_ = node;
   if (empty()) return root_.store(Leaf::make(arena, {&node, 1}), std::memory_order_release);
   Cursor at;
   at.find(arena, root_.load(std::memory_order_relaxed), last_ == node ? nullptr : &place);

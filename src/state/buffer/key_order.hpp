@@ -24,6 +24,10 @@ class KeyOrder {
   static constexpr std::size_t inserted_bytes_max = (depth_max + 1) * 4 * Arena::line_bytes;
 
   bool empty() const noexcept { return root_.load(std::memory_order_acquire) == 0; }
+  /// Thread: the one that inserts.
+  bool ends_before(const Arena& arena, const Place& place) const noexcept {
+    return empty() || compare(arena.at<Node>(last_)->place(), place) < 0;
+  }
   /// Requires: no other node has its place.
   void insert(Arena& arena, Offset node);
 

@@ -27,6 +27,10 @@ class PutQueue {
   std::size_t bytes() const noexcept { return used_; }
   bool is_full() const noexcept { return count_ == puts_.size(); }
   bool may_have(MDB_dbi dbi) const noexcept { return (tables_ >> dbi % 64 & 1) != 0; }
+  bool may_have(const Sought& sought) const noexcept {
+    return may_have(sought.table) &&
+           std::ranges::any_of(puts(), [&](const Put& put) { return put.sought.hash == sought.hash; });
+  }
   /// How many of the first puts belong to commands before the running one.
   std::size_t earlier() const noexcept { return earlier_; }
 

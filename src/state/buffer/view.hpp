@@ -27,6 +27,13 @@ struct View {
     const auto has = [dbi](const Part& part) { return part.layer && !part.layer->order(dbi).empty(); };
     return has(parts[active]) || has(parts[sealed]);
   }
+  /// Thread: apply.
+  bool ends_before(const Sought& sought) const noexcept {
+    const auto ends = [&](const Part& part) {
+      return !part.layer || part.layer->order(sought.table).ends_before(part.layer->arena(), sought.place);
+    };
+    return ends(parts[active]) && ends(parts[sealed]);
+  }
   void see_newest_commit() noexcept {
     for (Part& part : parts) part.commit = part.layer ? part.layer->committed() : 0;
   }

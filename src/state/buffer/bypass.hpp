@@ -1,0 +1,61 @@
+// Decides for how many batches the buffer is left aside after an obstacle, and tells the operator why.
+#pragma once
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cstddef>
+#include <cstdint>
+#include <utility>
+
+#include "base/log_sink.hpp"
+
+namespace flotilla::state::buffer {
+
+/// Thread: apply.
+class Bypass {
+ public:
+  enum class Obstacle : std::uint8_t { space, readers, queue, large_commands };
+
+  explicit Bypass(const LogSink& log_sink) noexcept : log_sink_(log_sink) {}
+
+  /// Counts a batch, and returns whether it must do without the buffer.
+  bool takes_batch() {
+    if (pause_ == 0) return false;
+    if (pause_-- == pause_max && next_pause_ == pause_max) meet(Obstacle::large_commands);
+    return true;
+  }
+  /// Each move in a row doubles the pause.
+  void batch_moved() noexcept { pause_ = std::exchange(next_pause_, std::min(2 * next_pause_ + 1, pause_max)); }
+  void batch_fitted() noexcept { next_pause_ = 0; }
+
+  void meet(Obstacle obstacle) {
+    constexpr std::array reasons{"the disk or the map has too little room for its flush",
+                                 "long read transactions keep its memory, or the process has too little",
+                                 "searches pass many removed rows, as in a queue",
+                                 "commands keep creating tables, or change more than it holds"};
+    if (obstacle == Obstacle::queue) pause_ = pause_after_waste;
+    if (obstacle == Obstacle::space) {
+      pause_ = pause_max;
+      next_pause_ = 0;
+    }
+    const auto position = static_cast<std::size_t>(obstacle);
+    const std::uint64_t count = ++occasions_.at(position);
+    if (!std::has_single_bit(count) || std::countr_zero(count) % 3 != 0) return;  // ever more rarely
+    log_line(
+        log_sink_, LogLevel::warning,
+        "the write buffer is bypassed for a while, because {} (occasion {}). This only costs speed; see docs/tuning.md",
+        reasons.at(position), count);
+  }
+
+ private:
+  static constexpr unsigned pause_max = 255;
+  static constexpr unsigned pause_after_waste = 4096;
+
+  const LogSink& log_sink_;
+  unsigned pause_ = 0;
+  unsigned next_pause_ = 0;
+  std::array<std::uint64_t, 4> occasions_{};
+};
+
+}  // namespace flotilla::state::buffer
