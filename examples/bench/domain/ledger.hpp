@@ -15,6 +15,7 @@ namespace flotilla::bench::ledger {
 
 inline constexpr std::uint64_t account_count = 10'000;
 inline constexpr std::uint64_t batch_transfers = 8189;
+inline constexpr std::uint64_t batch_count = 250;
 
 struct Transfer {
   std::uint64_t id, debit, credit, amount;

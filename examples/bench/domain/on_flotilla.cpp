@@ -150,10 +150,11 @@ class Worker {
     for (std::thread& thread : threads) thread.join();
   }
 
+  /// A ledger gets slower as it grows, so this takes a fixed number of batches and not a fixed time.
   void transfer(DB& db, Turn& turn) {
     std::deque<std::future<Result<Bytes>>> calls;
-    for (;; calls.pop_front()) {
-      while (!turn.is_over && calls.size() < turn.in_flight)
+    for (std::uint64_t left = ledger::batch_count;; calls.pop_front()) {
+      for (; left > 0 && calls.size() < turn.in_flight; --left)
         calls.push_back(db.command("create_transfers", {bank_.next_batch()}));
       if (calls.empty()) break;
       must(calls.front().get());

@@ -119,9 +119,9 @@ def uncached(row: Row) -> None:
 def ledger(row: Row) -> None:
     def measure(name: str) -> Figures:
         with Row(row.options) as own:
-            figures = own.flotilla(name, 0).measure(Work('ledger', 2, 2.5, 0.5))
+            figures = own.flotilla(name, 0).measure(Work('ledger', 2, -1, 0))
         return figures
-    row.turns('transfers of a new ledger, 2 batches of 8,189 in flight',
+    row.turns('2 million transfers of a new ledger, 2 batches of 8,189 in flight',
               {name: name for name in ('1.0.0', 'direct', 'buffer')}, measure)
 
 

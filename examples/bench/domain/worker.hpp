@@ -79,11 +79,11 @@ inline void serve(const std::function<void(Turn&)>& run) {
     std::this_thread::sleep_for(Seconds(warm_up));
     const auto begin = std::chrono::steady_clock::now();
     const std::uint64_t before = turn.done;
-    std::this_thread::sleep_for(Seconds(seconds));
+    seconds < 0 ? runner.join() : std::this_thread::sleep_for(Seconds(seconds));  // such a work ends by itself
     const double rate =
         static_cast<double>(turn.done - before) / Seconds(std::chrono::steady_clock::now() - begin).count();
     turn.is_over = true;
-    runner.join();
+    if (runner.joinable()) runner.join();
     std::cout << rate << " " << turn.done << std::endl;
   }
 }
