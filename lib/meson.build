@@ -8,7 +8,8 @@ standard_lib = static_library('standard', standard_sources, override_options: la
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, openssl_dep])
 subdir('http')
 subdir('redis')
-flotilla_parts += [standard_lib, http_lib, redis_lib]
+subdir('rows')
+flotilla_parts += [standard_lib, http_lib, redis_lib, rows_lib]
 # The C interface is a library of its own, because its name must not change with the C++ interface.
 c_sources = files('c/boundary.cpp', 'c/db.cpp', 'c/options.cpp', 'c/txn.cpp')
 flotilla_c_lib = static_library('flotilla-c', c_sources, override_options: small_units[c_sources.length()],

@@ -44,6 +44,7 @@ declare -A below=(
   [src/state/checkpoints]='values lmdb rows copies txn' [src/state/schema]='values lmdb rows txn'
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
+  [src/cli/rows]=common
   [lib/redis/resp]='' [lib/redis/keyspace]=resp [lib/redis/table]='resp keyspace' [lib/redis/types]='resp keyspace table'
   [lib/redis/lua]='resp keyspace table types' [lib/redis/shared]='resp keyspace table types'
   [lib/redis/server]='resp keyspace table shared'
@@ -104,7 +105,7 @@ check() {
           if [ $folder = src/raft ] && [[ $target =~ ^($impure)$ ]]; then
             breach "$file:$number: the core is pure; it must not include <$target>"
           fi
-          [ -d "$root/src/${target%%/*}" ] && [[ $target == */* ]] &&
+          [ -d "$root/src/${target%%/*}" ] && [[ $target == */*.hpp ]] &&
             breach "$file:$number: write \"$target\", with quotes"
           ;;
       esac

@@ -37,6 +37,7 @@ nav:
       - docs/python.md
   - Run:
       - docs/operate.md
+      - docs/import.md
       - docs/troubleshooting.md
       - docs/recovery.md
       - docs/disasters.md

@@ -218,6 +218,7 @@ std::string_view Stanzas::take_line() {
 }
 
 std::optional<std::string_view> Stanzas::next() {
+  if (rest_.starts_with("\xEF\xBB\xBF")) rest_.remove_prefix(3);  // some editors add a byte order mark
   std::string_view first;
   do {
     if (rest_.empty()) return std::nullopt;

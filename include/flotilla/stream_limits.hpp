@@ -48,5 +48,7 @@ void limit_client_memory(StreamMux& port, std::size_t bytes_max);
 void set_stranger(const Stream& stream, bool stranger);
 /// `handler` runs on the same thread when the port has expelled the client.
 void on_expulsion(const Stream& stream, std::function<void()> handler);
+/// Moves the stream to the port's default service, which reads `consumed` first. Returns false, and does nothing, if there is none.
+bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed);
 
 }  // namespace flotilla::detail

@@ -76,7 +76,7 @@ asio::awaitable<void> answer_backup(Exchange& exchange) {
   const std::function<void()> read_part = [download] {
     download->part = download->backup->read(download->sent, 4 * piece_bytes);
   };
-  co_await exchange.begin_stream("application/octet-stream");
+  co_await exchange.begin_stream("application/octet-stream", download->backup->size());
   while (download->sent < download->backup->size()) {
     const Result<void> read = co_await async_long_read(exchange.db, read_part);
     if (!read || !download->part) co_return exchange.client.close();  // so the client sees that the end is missing

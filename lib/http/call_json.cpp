@@ -80,11 +80,9 @@ bool copy_for_json(ValueReader& in, Bytes& out) {
 
 Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed) {
   auto parsed = http::Document::from_json(array);
-  if (!parsed || !parsed->root().is_array()) {
-    return tl::unexpected(Error(Errc::invalid_argument,
-                                "the arguments are a JSON array such as [\"alice\", \"90\"], with at most 16 levels "
-                                "and 64 MiB of parsed values"));
-  }
+  if (!parsed) return fail(parsed.error());
+  if (!parsed->root().is_array())
+    return fail(Errc::invalid_argument, R"(the arguments are a JSON array such as ["alice", "90"])");
   std::vector<Bytes> arguments;
   for (http::Json& value : parsed->root()) {
     if (!http::decode_bytes(value))

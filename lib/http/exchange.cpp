@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <ctime>
 #include <utility>
 
 #include <fmt/format.h>
@@ -15,8 +16,25 @@ namespace flotilla::http {
 
 constexpr std::string_view answer_begin = "HTTP/1.1 ";
 
+/// The names must not depend on the locale.
+static const std::string& present_date() {
+  thread_local std::time_t known = -1;
+  thread_local std::string text;
+  const std::time_t now = std::time(nullptr);
+  if (std::tm parts{}; std::exchange(known, now) != now && ::gmtime_r(&now, &parts) != nullptr) {
+    const auto name = [](std::string_view names, int number) {
+      return names.substr(3 * static_cast<std::size_t>(number), 3);
+    };
+    text = fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT", name("SunMonTueWedThuFriSat", parts.tm_wday),
+                       parts.tm_mday, name("JanFebMarAprMayJunJulAugSepOctNovDec", parts.tm_mon), parts.tm_year + 1900,
+                       parts.tm_hour, parts.tm_min, parts.tm_sec);
+  }
+  return text;
+}
+
 Reply make_reply(beast::status status, std::string_view type, std::string body) {
   Reply reply(status, 11);
+  reply.set(beast::field::date, present_date());
   if (!type.empty()) reply.set(beast::field::content_type, boost::beast::string_view(type.data(), type.size()));
   reply.set(beast::field::cache_control, "no-store");
   reply.set("X-Content-Type-Options", "nosniff");
@@ -149,6 +167,7 @@ void Exchange::end_write() {
 /// Beast would pass each field on its own, which takes longer than everything else here.
 std::string Exchange::head_of(Reply& reply) const {
   address_reply(request, options, reply);
+  if (!keep_alive || request.version() < 11) reply.set(beast::field::connection, keep_alive ? "keep-alive" : "close");
   std::string head =
       fmt::format("{}{} {}\r\n", answer_begin.substr(probed_bytes), reply.result_int(), std::string(reply.reason()));
   for (const auto& field : reply) {
@@ -168,7 +187,6 @@ asio::awaitable<void> Exchange::probe() {
 }
 
 asio::awaitable<void> Exchange::send(Reply reply) {
-  reply.keep_alive(keep_alive);
   reply.prepare_payload();
   // These have no body, so they have no size either (RFC 9110, 8.6).
   const bool bodyless = reply.result() == beast::status::no_content || reply.result() == beast::status::not_modified;
@@ -213,10 +231,14 @@ void Exchange::set_index(Reply& reply) const {
   if (const auto txn = db.read()) reply.set("Flotilla-Index", std::to_string(txn->index().value));
 }
 
-asio::awaitable<void> Exchange::begin_stream(std::string_view type) {
+asio::awaitable<void> Exchange::begin_stream(std::string_view type, std::optional<std::uint64_t> bytes) {
   Reply reply = make_reply(beast::status::ok, type, {});
-  reply.keep_alive(keep_alive);
-  reply.chunked(true);
+  if (knows_chunks()) {
+    reply.chunked(true);
+  } else {
+    if (bytes) reply.content_length(*bytes);
+    keep_alive = false;
+  }
   sends_events = type.starts_with("text/event-stream");
   const std::string head = head_of(reply);
   answer_begun = true;
@@ -245,14 +267,16 @@ asio::awaitable<void> Exchange::end_if_refused() {
 }
 
 asio::awaitable<void> Exchange::write_chunk(const std::string& text) {
-  const std::string head = fmt::format("{:x}\r\n", text.size());
-  const std::array<asio::const_buffer, 3> chunk = {asio::buffer(head), asio::buffer(text), asio::buffer("\r\n", 2)};
+  const std::string head = knows_chunks() ? fmt::format("{:x}\r\n", text.size()) : "";
+  const std::array<asio::const_buffer, 3> chunk = {asio::buffer(head), asio::buffer(text),
+                                                   asio::buffer("\r\n", knows_chunks() ? 2 : 0)};
   begin_write(text.size());
   co_await asio::async_write(client, chunk, use_awaitable);
   end_write();
 }
 
 asio::awaitable<void> Exchange::end_stream() {
+  if (!knows_chunks()) co_return;
   const std::string_view last = "0\r\n\r\n";
   begin_write(0);
   co_await asio::async_write(client, asio::buffer(last), use_awaitable);

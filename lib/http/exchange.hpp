@@ -98,8 +98,8 @@ struct Exchange {
   asio::awaitable<void> send_changed(std::string etag = std::string());
   /// The path does not take this method, but those in `allowed`.
   asio::awaitable<void> refuse_method(std::string_view allowed);
-  /// For answers that are made while they are sent. Call end_stream() at last.
-  asio::awaitable<void> begin_stream(std::string_view type);
+  /// For answers that are made while they are sent. Call end_stream() at last, unless the method is HEAD.
+  asio::awaitable<void> begin_stream(std::string_view type, std::optional<std::uint64_t> bytes = std::nullopt);
   /// Calls end_if_refused() first, so nothing is sent that has happened after a revocation.
   asio::awaitable<void> write(std::string text);
   asio::awaitable<void> end_stream();
@@ -111,6 +111,7 @@ struct Exchange {
 
  private:
   /// Returns the status line and the headers, without what probe() has sent.
+  bool knows_chunks() const { return request.version() >= 11; }
   std::string head_of(Reply& reply) const;
   asio::awaitable<void> write_chunk(const std::string& text);
   /// These two surround each write. The first one throws, as a failed write does, if the port has expelled the client.

@@ -61,6 +61,8 @@ bool is_json_for_text(const detail::TypeTree& type, const http::Json& value) {
 Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& word, http::ArgumentSource source) {
   const bool takes_text = (type.kind == "optional" ? type.parts[0] : type).kind == "text";
   auto parsed = http::Document::from_json(word, http::arguments_depth_max);
+  if (!parsed && !takes_text && (word.starts_with('[') || word.starts_with('{')))
+    return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()));
   if (!parsed || (takes_text && !is_json_for_text(type, parsed->root())))
     return http::encode_argument(type, word, source);
   source.document = &*parsed;
@@ -73,13 +75,10 @@ Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, 
   if (body.empty()) body = "[]";
   if (!function.is_typed) return json_arguments(body, false);
   auto parsed = http::Document::from_json(body, http::arguments_depth_max);
-  if (!parsed ||
-      !(parsed->root().is_array() || (parsed->root().is_object() && detail::takes_one_structure(function)))) {
-    return fail(
-        Errc::invalid_argument,
-        fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{}, with at most {} levels and 64 MiB )"
-                    "of parsed values",
-                    detail::takes_one_structure(function) ? ", or one object" : "", ValueReader::depth_max));
+  if (!parsed) return fail(parsed.error());
+  if (!parsed->root().is_array() && !(parsed->root().is_object() && detail::takes_one_structure(function))) {
+    return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
+                                                    detail::takes_one_structure(function) ? ", or one object" : ""));
   }
   const http::Json& root = parsed->root();
   const auto types = parameters_of(function, root.is_array() ? root.size() : 1);

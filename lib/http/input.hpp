@@ -23,7 +23,7 @@ Result<Steps> parse_batch(std::string_view body);
 
 std::optional<NodeId> parse_node_id(std::string_view text);
 /// Reads a member as GET /members writes it. The field `joining` has no effect, because the leader decides it.
-std::optional<MemberInfo> parse_member(std::string_view body);
+Result<MemberInfo> parse_member(std::string_view body);
 Result<std::vector<MemberInfo>> parse_members(std::string_view body);
 
 /// The id of an event is the position of its subscriber: cluster, log entry and run.

@@ -32,7 +32,7 @@ Done start_change(DB& db, beast::verb method, const std::string& member, const s
   if (method == beast::verb::delete_) return db.remove(*id);
   if (action == "promote") return db.promote(*id);
   const auto added = parse_member(body);
-  if (!added) return refused(R"(the body is a member such as {"id":"0123456789abcdef","address":"10.0.0.4:7481"})");
+  if (!added) return refused(added.error().message());
   return id ? db.replace(*id, *added) : db.add_learner(added->id, added->address);
 }
 

@@ -276,7 +276,7 @@ std::string Observer::history() const {
 }
 
 asio::awaitable<void> answer_page_events(Exchange& exchange) {
-  if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, "text/event-stream", "");
+  if (exchange.is(beast::verb::head)) co_return co_await exchange.begin_stream("text/event-stream");
   const std::shared_ptr<const Observer> observer = exchange.page.observe(exchange.db);
   co_await exchange.begin_stream("text/event-stream");
   std::string text = fmt::format("event: history\ndata: {}\n\n", observer->history());

@@ -12,6 +12,7 @@
 #include "http/exchange.hpp"
 #include "http/origins.hpp"
 #include "http/page.hpp"
+#include "http/request_line.hpp"
 #include "http/sign_in.hpp"
 
 namespace flotilla {
@@ -39,6 +40,8 @@ struct Connection {
   detail::HeldMemory body{client.stream()};
   boost::beast::flat_buffer buffer = {};
   SignIn sign_in = {};
+  bool is_head = false;  ///< of the request that arrives, even if it cannot be parsed
+  bool speaks_http = false;
   bool stranger = !options.token.empty() || !is_this_machine(client.stream().remote());
 };
 
@@ -62,8 +65,10 @@ Reply refusal_of(const boost::system::error_code& error) {
     return refusal(beast::status::service_unavailable,
                    "this member has too little memory for the body. Nothing was changed. Use another member");
   }
-  const bool too_large = error == beast::error::body_limit || error == beast::error::header_limit;
-  return refusal(too_large ? beast::status::payload_too_large : beast::status::bad_request, error.message());
+  const beast::status status = error == beast::error::body_limit     ? beast::status::payload_too_large
+                               : error == beast::error::header_limit ? beast::status::request_header_fields_too_large
+                                                                     : beast::status::bad_request;
+  return refusal(status, error.message());
 }
 
 asio::awaitable<void> answer_preflight(Exchange& exchange) {
@@ -95,7 +100,7 @@ asio::awaitable<void> send_last(Connection& connection, const Request& request, 
   address_reply(request, connection.options, reply);
   reply.keep_alive(false);
   reply.prepare_payload();
-  if (request.method() == beast::verb::head) reply.body().clear();
+  if (connection.is_head) reply.body().clear();
   watchdog.expect(write_max);
   co_await beast::async_write(client, reply, token);
   // If the connection were closed while the client still sends, it might never see the answer.
@@ -155,8 +160,10 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
 
 /// Finds the route and the caller from the header. Returns the refusal, if there is one.
 asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& arrival) {
-  const Request& request = arrival.parser.get();
-  auto target = parse_target(std::string_view(request.target().data(), request.target().size()));
+  Request& request = arrival.parser.get();
+  const auto [authority, path] = split_target(std::string_view(request.target().data(), request.target().size()));
+  if (authority && request.count(beast::field::host) == 1) request.set(beast::field::host, *authority);
+  auto target = parse_target(path);
   arrival.is_malformed = !target;
   if (target) {
     arrival.target = std::move(*target);
@@ -178,6 +185,30 @@ asio::awaitable<std::optional<Reply>> identify(Connection& connection, Arrival& 
   co_return std::nullopt;
 }
 
+/// Waits for the first line of a request, or for more than a header may have. Returns false if the connection has ended, or has gone
+/// to another service.
+asio::awaitable<bool> await_request_line(Connection& connection) {
+  boost::beast::flat_buffer& buffer = connection.buffer;
+  const auto arrived = [&buffer] {
+    return std::string_view(static_cast<const char*>(buffer.data().data()), buffer.size());
+  };
+  boost::system::error_code error;
+  auto token = asio::redirect_error(use_awaitable, error);
+  // A client may be silent between its requests, but not within one.
+  connection.watchdog.expect(idle_max);
+  for (bool has_begun = false;;) {
+    buffer.consume(std::min(arrived().find_first_not_of("\r\n"), buffer.size()));
+    if (buffer.size() > 0 && !std::exchange(has_begun, true)) connection.watchdog.expect(request_max);
+    if (arrived().find('\n') != std::string_view::npos || buffer.size() > header_bytes_max) break;
+    const std::size_t count = co_await connection.client.async_read_some(buffer.prepare(4096), token);
+    if (error) co_return false;
+    buffer.commit(count);
+  }
+  connection.is_head = arrived().starts_with("HEAD ");
+  if (std::exchange(connection.speaks_http, true) || begins_request(arrived())) co_return true;
+  co_return !detail::pass_to_default_service(connection.db.streams(), connection.client.stream(), arrived());
+}
+
 /// Reads a request. Returns false if the connection has ended, or cannot be understood any more.
 asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
   AsioStream& client = connection.client;
@@ -186,13 +217,9 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
   beast::request_parser<beast::string_body>& parser = arrival.parser;
   boost::system::error_code error;
   auto token = asio::redirect_error(use_awaitable, error);
-  if (buffer.size() == 0) {  // a client may be silent between its requests, but not within one
-    watchdog.expect(idle_max);
-    const std::size_t count = co_await client.async_read_some(buffer.prepare(4096), token);
-    buffer.commit(count);
-  }
-  watchdog.expect(request_max);
-  if (!error) error = co_await read_header(client, buffer, parser);
+  const bool has_begun = co_await await_request_line(connection);
+  if (!has_begun) co_return false;
+  error = co_await read_header(client, buffer, parser);
   if (!error) {
     // Strangers cannot make this member keep their bodies.
     std::optional<Reply> refused = co_await identify(connection, arrival);
@@ -202,7 +229,8 @@ asio::awaitable<bool> read_request(Connection& connection, Arrival& arrival) {
     }
     if (connection.stranger && !parser.is_done()) error = beast::error::body_limit;
     watchdog.expect(request_max);
-    if (!error && parser.get()[beast::field::expect] == "100-continue") {
+    if (!error && parser.get().version() >= 11 &&
+        beast::token_list(parser.get()[beast::field::expect]).exists("100-continue")) {
       const std::string_view go_on = "HTTP/1.1 100 Continue\r\n\r\n";
       co_await asio::async_write(client, asio::buffer(go_on), token);
     }
@@ -257,7 +285,7 @@ asio::awaitable<void> serve(DB& db, std::shared_ptr<Server> server, AsioStream c
     }
     more = exchange.keep_alive;
   }
-  client.stream().finish_writing();
+  if (client.stream().connected()) client.stream().finish_writing();
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   if (target.flag("typed")) typed = select_typed(*txn, target, true);
   if (typed && !*typed) co_return co_await exchange.send(typed->error());
   const char* const type = lines ? "application/x-ndjson" : "application/json";
-  if (exchange.is(beast::verb::head)) co_return co_await exchange.send(beast::status::ok, type, "");
+  if (exchange.is(beast::verb::head)) co_return co_await exchange.begin_stream(type);
   const std::string prefix = target.value("prefix").value_or("");
   WantedRows wanted{.table = target.second,
                     .from = std::max(target.value("from").value_or(""), prefix),

@@ -14,24 +14,6 @@ int hex_digit(char digit) {
   return -1;
 }
 
-/// Returns how many bytes the first character of `text` has, or 0 if the text does not begin with valid UTF-8.
-std::size_t character_bytes(std::string_view text) {
-  const auto byte = [&](std::size_t at) { return static_cast<unsigned char>(text[at]); };
-  const std::size_t size = byte(0) < 0x80   ? 1
-                           : byte(0) < 0xc2 ? 0
-                           : byte(0) < 0xe0 ? 2
-                           : byte(0) < 0xf0 ? 3
-                           : byte(0) < 0xf5 ? 4
-                                            : 0;
-  if (size == 0 || size > text.size()) return 0;
-  for (std::size_t at = 1; at < size; ++at) {
-    if ((byte(at) & 0xc0) != 0x80) return 0;
-  }
-  const bool overlong = (byte(0) == 0xe0 && byte(1) < 0xa0) || (byte(0) == 0xf0 && byte(1) < 0x90);
-  const bool no_character = (byte(0) == 0xed && byte(1) >= 0xa0) || (byte(0) == 0xf4 && byte(1) >= 0x90);
-  return overlong || no_character ? 0 : size;
-}
-
 bool is_control(char byte) {
   return static_cast<unsigned char>(byte) < ' ';
 }
@@ -64,15 +46,6 @@ void append_escaped(std::string& text, std::string_view bytes) {
 constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 }  // namespace
-
-bool is_utf8(std::string_view bytes) {
-  while (!bytes.empty()) {
-    const std::size_t size = static_cast<unsigned char>(bytes[0]) < 0x80 ? 1 : character_bytes(bytes);
-    if (size == 0) return false;
-    bytes.remove_prefix(size);
-  }
-  return true;
-}
 
 std::optional<std::string> percent_decode(std::string_view text) {
   std::string decoded;
@@ -149,12 +122,12 @@ std::string base64(std::string_view bytes) {
 }
 
 std::optional<std::string> base64_decode(std::string_view text) {
-  while (text.ends_with('=')) text.remove_suffix(1);
-  if (text.size() % 4 == 1) return std::nullopt;  // a single digit is less than a byte
+  text = text.substr(0, text.find_last_not_of("=\r\n") + 1);
   std::string bytes;
   std::uint32_t group = 0;
   unsigned bits = 0;
   for (const char digit : text) {
+    if (digit == '\n' || digit == '\r') continue;  // the program base64 wraps its lines
     const std::size_t value = base64_digits.find(digit);
     if (value == std::string_view::npos) return std::nullopt;
     group = group << 6 | static_cast<std::uint32_t>(value);
@@ -163,6 +136,7 @@ std::optional<std::string> base64_decode(std::string_view text) {
     bits -= 8;
     bytes += static_cast<char>(group >> bits);
   }
+  if (bits == 6) return std::nullopt;  // a single digit is less than a byte
   return bytes;
 }
 

@@ -7,11 +7,12 @@
 #include <string>
 #include <string_view>
 
+#include "flotilla/unicode.hpp"
 #include "standard/etag.hpp"
 
 namespace flotilla::http {
 
-bool is_utf8(std::string_view bytes);
+using detail::is_utf8;
 
 /// Replaces %41 by A. Returns nullopt if a % is not followed by two hexadecimal digits.
 std::optional<std::string> percent_decode(std::string_view text);

@@ -38,6 +38,8 @@ class ArgumentEncoder {
 
   Result<Bytes> encode(const TypeTree& type, const Json& value) {
     if (add(type, nullptr, value)) return std::move(written());
+    if (!source_.subject.empty())
+      return fail(Errc::invalid_argument, fmt::format("{}{} {}", source_.subject, path_, problem_));
     return fail(Errc::invalid_argument,
                 fmt::format("argument {} does not fit the type of its parameter. {}{} {}", source_.number,
                             path_.empty() ? "It" : "The value at ", path_, problem_));

@@ -17,6 +17,7 @@ struct ArgumentSource {
   std::size_t number = 1;              ///< of the argument, for errors
   const Document* document = nullptr;  ///< which has the value, if any
   bool has_text_keys = false;          ///< the integers that are the names in an object stay texts
+  std::string_view subject = {};       ///< what errors call the value, if it is no argument
 };
 
 /// Arrays, and the objects of structures that name their fields, give the same bytes as flotilla::json_arguments().

@@ -4,6 +4,8 @@
 #include <utility>
 #include <vector>
 
+#include <fmt/format.h>
+
 #include "http/text.hpp"
 
 namespace flotilla::http {
@@ -37,7 +39,15 @@ class Builder final : public Json::json_sax_t {
   bool start_array(std::size_t) override { return enter(Json::value_t::array); }
   bool end_object() override { return leave(); }
   bool end_array() override { return leave(); }
-  bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
+  bool parse_error(std::size_t read, const std::string&, const Json::exception& error) override {
+    // The parser's text begins with its own numbers, and may end with any amount of the input.
+    std::string_view why = error.what();
+    why = why.substr(0, why.find("; last read"));
+    const std::size_t dash = why.find(" - ");
+    problem = dash == why.npos ? "the number is too large" : why.substr(dash + 3);
+    offset = std::max<std::size_t>(read, 1) - 1;
+    return false;
+  }
   bool key(std::string& name) override {
     const auto [field, is_new] = open_.back()->emplace(name, nullptr);
     if (!is_new) repeat_ = {open_.back()->get_ptr<const Json::object_t*>(), name};
@@ -48,10 +58,14 @@ class Builder final : public Json::json_sax_t {
   }
   const Document::Repeat& repeat() const { return repeat_; }
 
+  std::string problem;
+  std::optional<std::size_t> offset;  ///< of the problem
+
  private:
   bool add(Json value) {
     bytes_ += slot_bytes + (value.is_structured() || value.is_string() ? node_bytes : 0);
-    if (bytes_ > bytes_max_) return false;
+    if (bytes_ > bytes_max_)
+      return problem = fmt::format("its parsed values take more than {} MiB", bytes_max_ >> 20), false;
     if (!open_.empty() && open_.back()->is_array()) next_ = &open_.back()->emplace_back();
     *next_ = std::move(value);
     return true;
@@ -59,6 +73,7 @@ class Builder final : public Json::json_sax_t {
   bool enter(Json::value_t type) {
     if (!add(type)) return false;
     open_.push_back(next_);
+    if (open_.size() > depth_max_) problem = fmt::format("it is nested more than {} levels deep", depth_max_);
     return open_.size() <= depth_max_;
   }
   bool leave() {
@@ -74,26 +89,41 @@ class Builder final : public Json::json_sax_t {
   const std::size_t bytes_max_;
 };
 
+tl::unexpected<Error> wrong_json(std::string_view text, std::uint64_t line, std::optional<std::size_t> offset,
+                                 std::string problem) {
+  if (!offset)
+    return fail(Errc::invalid_argument, fmt::format("line {}: the JSON is not read, because {}", line, problem));
+  const std::string_view before = text.substr(0, *offset);
+  const auto column =
+      std::ranges::count_if(before.substr(before.rfind('\n') + 1), [](char byte) { return (byte & 0xc0) != 0x80; });
+  if (before.ends_with('\\')) problem += R"(; escape a backslash as \\)";
+  const bool follows_comma = before.substr(0, before.find_last_not_of(" \t\r\n") + 1).ends_with(',');
+  if (follows_comma && text.find_first_of("]}", *offset) == *offset) problem = "a comma must not follow the last item";
+  return fail(Errc::invalid_argument,
+              fmt::format("line {}, column {}: this is not JSON: {}",
+                          line + static_cast<std::uint64_t>(std::ranges::count(before, '\n')), column + 1, problem));
+}
+
 }  // namespace
 
-std::optional<Document> Document::parse(std::string_view input, Json::input_format_t format, std::size_t depth_max,
-                                        std::size_t bytes_max) {
+Result<Document> Document::from_json(std::string_view text, std::size_t depth_max, std::uint64_t first_line) {
+  constexpr std::size_t bytes_max = 64u << 20;
+  if (const std::size_t zero = text.find('\0'); zero != text.npos)  // the parser would ignore the rest
+    return wrong_json(text, first_line, zero, "it has a zero byte, as UTF-16 does. Use UTF-8");
   Document document;
   Builder builder(document.root_, depth_max, bytes_max);
-  if (!Json::sax_parse(input, &builder, format)) return std::nullopt;
+  if (!Json::sax_parse(text, &builder)) return wrong_json(text, first_line, builder.offset, builder.problem);
   document.repeat_ = builder.repeat();
   return document;
 }
 
-std::optional<Document> Document::from_json(std::string_view text, std::size_t depth_max) {
-  constexpr std::size_t bytes_max = 64u << 20;
-  if (text.find('\0') != text.npos) return std::nullopt;  // the parser would ignore the rest
-  return parse(text, Json::input_format_t::json, depth_max, bytes_max);
-}
-
 std::optional<Document> Document::from_msgpack(std::string_view bytes) {
   constexpr std::size_t depth_max = 256;  // a much deeper result would overflow the stack
-  return parse(bytes, Json::input_format_t::msgpack, depth_max, SIZE_MAX);
+  Document document;
+  Builder builder(document.root_, depth_max, SIZE_MAX);
+  if (!Json::sax_parse(bytes, &builder, Json::input_format_t::msgpack)) return std::nullopt;
+  document.repeat_ = builder.repeat();
+  return document;
 }
 
 Document::~Document() {

@@ -7,6 +7,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "flotilla/error.hpp"
+
 namespace flotilla::http {
 
 using Json = nlohmann::json;
@@ -15,8 +17,9 @@ using Json = nlohmann::json;
 /// process if that fails. Refer to the lists and objects in a document instead of copying them.
 class Document {
  public:
-  /// Both return nullopt if the input is malformed, or nested too deeply. The values of a text may take about 64 MiB.
-  static std::optional<Document> from_json(std::string_view text, std::size_t depth_max = 16);
+  /// Both fail if the input is malformed, or nested too deeply. The values of a text may take about 64 MiB. The error is
+  /// invalid_argument, such as "line 3, column 7: ...", where the text begins with `first_line`.
+  static Result<Document> from_json(std::string_view text, std::size_t depth_max = 16, std::uint64_t first_line = 1);
   static std::optional<Document> from_msgpack(std::string_view bytes);
   Document(Document&&) = default;
   ~Document();
@@ -36,8 +39,6 @@ class Document {
 
  private:
   Document() = default;
-  static std::optional<Document> parse(std::string_view input, Json::input_format_t format, std::size_t depth_max,
-                                       std::size_t bytes_max);
 
   Json root_;
   Repeat repeat_;

@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/unicode.hpp"
+
 namespace flotilla {
 
 /// Returns `text` with control characters as \x0a, so that none of them can forge a line or change a terminal.
@@ -27,13 +29,15 @@ inline std::string printable(std::string_view text) {
 }
 
 /// Returns a key, value or argument in quotes. Of more than `shown_max` bytes, only the first ones are shown, and then how
-/// many there are.
-inline std::string in_quotes(std::string_view bytes, std::size_t shown_max = 60) {
+/// many there are. Letters beyond ASCII stay readable if all the bytes are UTF-8, and `keeps_letters` is set.
+inline std::string in_quotes(std::string_view bytes, std::size_t shown_max = 60, bool keeps_letters = true) {
+  keeps_letters = keeps_letters && detail::is_utf8(bytes);
+  while (keeps_letters && shown_max < bytes.size() && (bytes[shown_max] & 0xc0) == 0x80) --shown_max;
   std::string quoted = "\"";
   for (const char byte : bytes.substr(0, shown_max)) {
     if (byte == '"' || byte == '\\') {
       quoted += fmt::format("\\{}", byte);
-    } else if (byte >= ' ' && byte <= '~') {
+    } else if (keeps_letters || (byte >= ' ' && byte <= '~')) {
       quoted += byte;
     } else {
       quoted += fmt::format("\\x{:02x}", static_cast<unsigned char>(byte));
@@ -41,7 +45,7 @@ inline std::string in_quotes(std::string_view bytes, std::size_t shown_max = 60)
   }
   quoted += '"';
   if (bytes.size() > shown_max) quoted += fmt::format("... ({} bytes)", bytes.size());
-  return quoted;
+  return printable(quoted);
 }
 
 }  // namespace flotilla

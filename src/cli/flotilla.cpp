@@ -106,7 +106,7 @@ int run(int count, char** words, const Commands& commands) {
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
-  for (const auto add : {add_data, add_query, add_watch, add_import}) add(program);
+  for (const auto add : {add_data, add_query, add_watch, add_import_rows, add_export, add_import}) add(program);
   program.group = "Upkeep";
   for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_token, add_completion}) add(program);
   program.group = "Files of members that do not run";
@@ -170,7 +170,7 @@ Result<std::string> read_small_file(const std::string& path) {
   if (file.good())
     return fail(Errc::invalid_argument, fmt::format("{} has more than 1 MiB. Is it the right file?", path));
   if (!file.eof()) return fail(Errc::not_found, fmt::format("{} cannot be read", path));
-  return text.substr(0, static_cast<std::size_t>(file.gcount()));
+  return detail::text_as_saved(text.substr(0, static_cast<std::size_t>(file.gcount())));
 }
 
 Result<std::string> read_secret(const std::string& path, std::string_view kind) {
@@ -183,7 +183,6 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (!text) return text;
   std::string secret = text->substr(0, text->find('\n'));
   if (secret.ends_with('\r')) secret.pop_back();
-  if (secret.starts_with("\xEF\xBB\xBF")) secret.erase(0, 3);  // some editors add a byte order mark
   if (secret.find_first_not_of(" \t") == std::string::npos)
     return fail(Errc::invalid_argument, fmt::format("{} has no {} in its first line", path, kind));
   if (secret[secret.find_first_not_of(" \t")] == '#' &&
@@ -193,15 +192,6 @@ Result<std::string> read_secret(const std::string& path, std::string_view kind) 
   if (secret.size() > 8192)
     return fail(Errc::invalid_argument, fmt::format("the {} in {} is too long. Use at most 8,192 bytes", kind, path));
   return secret;
-}
-
-CLI::Validator at_least_one() {
-  const auto objection = [](const std::string& text) -> std::string {
-    if (text.size() > 1 && text[0] == '0' && text[1] != '.')
-      return "write it without a leading 0";  // it would be octal
-    return CLI::PositiveNumber(text).empty() ? "" : fmt::format("it must be a number above 0, not '{}'", text);
-  };
-  return {objection, ""};
 }
 
 bool confirmed(std::string_view question, bool yes) {

@@ -14,6 +14,7 @@
 #include "base/log_sink.hpp"
 #include "client/connector.hpp"
 #include "client/errands.hpp"
+#include "client/for_verbs.hpp"
 #include "client/protocol.hpp"
 #include "client/record.hpp"
 #include "client/remote_query.hpp"
@@ -579,6 +580,20 @@ struct detail::ClientAccess {
 
 Result<model::Functions> model::functions_of(Client& client) {
   return decode<Functions>(ask(detail::ClientAccess::impl_of(client), client::Ask::functions, {}, CallOptions()));
+}
+
+Result<std::vector<std::string>> client::tables_with_duplicates(Client& client) {
+  auto names = flotilla::decode<std::vector<std::string>>(
+      ask(detail::ClientAccess::impl_of(client), Ask::duplicates, {}, CallOptions()));
+  return !names && names.error() == Errc::version_unsupported ? std::vector<std::string>() : names;
+}
+
+Result<void> client::stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,
+                                   std::function<void(std::uint64_t, std::uint64_t)> progress,
+                                   Consistency consistency) {
+  const auto download = std::make_shared<detail::Download>(std::move(take), std::move(progress), consistency);
+  auto result = download->result();
+  return detail::ClientAccess::impl_of(client)->start(download).and_then([&] { return result.get(); });
 }
 
 Result<detail::AnswerOf<Bytes>> Client::query(std::string_view name, const std::vector<Bytes>& args,

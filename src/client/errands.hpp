@@ -158,7 +158,7 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
   LogSink log_sink_;
 };
 
-/// Receives a backup and writes it into a new file.
+/// Receives a backup and writes it into a new file, or passes it on.
 class Download final : public Errand, public std::enable_shared_from_this<Download> {
  public:
   using Progress = std::function<void(std::uint64_t, std::uint64_t)>;
@@ -167,6 +167,9 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
         temporary_(state::unfinished_name(path_)),
         progress_(std::move(progress)),
         consistency_(consistency) {}
+  using Sink = std::function<Result<void>(std::string_view)>;
+  Download(Sink sink, Progress progress, Consistency consistency)
+      : sink_(std::move(sink)), progress_(std::move(progress)), consistency_(consistency) {}
 
   void start(StreamMux& mux, const ClientOptions& options, const client::Link::Options& known) override {
     const auto timeout = static_cast<std::uint32_t>(std::clamp<std::int64_t>(options.timeout.count(), 0, INT32_MAX));
@@ -193,7 +196,9 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   }
   void tick() override {
     // The member answers greetings while the backup waits or is made. Beyond the timeout, silence is no longer excused.
-    link_->stay(std::chrono::steady_clock::now() - link_->greeted_at() < timeout_);
+    // A pipe may hold up the reading, and so the greetings, for as long as the member waits for its client.
+    const auto excused = timeout_ + std::chrono::seconds(sink_ ? 20 : 0);
+    link_->stay(std::chrono::steady_clock::now() - link_->greeted_at() < excused);
     Errand::tick();
     if (link_->is_up() || size_ > 0 || std::chrono::steady_clock::now() < give_up_) return;
     finish(fail(Errc::no_leader, fmt::format("no member of the cluster has answered in time ({})", link_->reasons())));
@@ -220,7 +225,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
       if (code != Errc{}) return finish(fail(code, fmt::format("{} answered: {}", link_->address(), in.rest())));
       size_ = in.u64();
     } else if (frame.type == client::data_frame) {
-      if (auto written = file_->write_at(written_, in.rest()); !written) return finish(written);
+      if (auto written = sink_ ? sink_(in.rest()) : file_->write_at(written_, in.rest()); !written)
+        return finish(written);
       written_ += in.rest().size();
       try {
         if (progress_) progress_(written_, size_);
@@ -228,7 +234,7 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
         if (stop(false)) done_.set_exception(std::current_exception());
         return;
       }
-      if (written_ == size_) finish(complete());
+      if (written_ == size_) finish(sink_ ? Result<void>() : complete());
     }
   }
   Result<void> complete() {
@@ -251,13 +257,14 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
   bool stop(bool is_complete) {
     if (ended_.exchange(true)) return false;
     link_->close();
-    if (!is_complete) static_cast<void>(files::remove_if_exists(files_, temporary_));
+    if (!is_complete && !sink_) static_cast<void>(files::remove_if_exists(files_, temporary_));
     return true;
   }
 
   files::FileSystem& files_ = files::posix_file_system();
   const std::filesystem::path path_;
   const std::filesystem::path temporary_;
+  const Sink sink_;
   const Progress progress_;
   const Consistency consistency_;
   std::unique_ptr<files::File> file_;

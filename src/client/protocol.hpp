@@ -36,6 +36,7 @@ enum class Ask : std::uint8_t {
   query = 16,
   live_query = 17,
   functions = 18,
+  duplicates = 19,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

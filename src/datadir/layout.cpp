@@ -8,6 +8,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "flotilla/unicode.hpp"
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "net/wire/address.hpp"
@@ -175,9 +176,8 @@ Result<state::SkippedEntries> read_skipped(files::FileSystem& files, const std::
   auto text = files::read_file(files, skipped_path(data_dir));
   if (!text && text.error() == Errc::not_found) return state::SkippedEntries();
   if (!text) return fail(text.error());
-  if (text->starts_with("\xEF\xBB\xBF")) text->erase(0, 3);  // some editors add a byte order mark
   state::SkippedEntries entries;
-  std::istringstream words(*text);
+  std::istringstream words(detail::text_as_saved(*text));
   for (std::string word; words >> word;) {
     const auto id = state::parse_entry_id(word);
     if (!id) {

@@ -20,7 +20,8 @@ inline detail::Permission permission_for(client::Ask ask) {
     case get:
     case read:
     case subscribe:
-    case tables:  // this and the next two leave out what the token may not use
+    case tables:  // this and the next three leave out what the token may not use
+    case duplicates:
     case schema:
     case functions: return {detail::Permission::Kind::nothing};
     case status: return {administer, "see the status"};

@@ -172,7 +172,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void serve(const Request& request, Ask ask, Decoder& in);
   void greet(const Request& request);
   void run_query(const Request& request, Decoder& in, bool is_live);
-  Result<std::string> list_tables();
+  Result<std::string> list_tables(std::optional<TableKind> only = {});
   Result<std::string> list_schema(std::string_view only);
   bool ends_with_token();
   void run_command(const Request& request, Decoder& in);
@@ -273,11 +273,13 @@ bool ClientSession::ends_with_token() {
   return begun.has_value();
 }
 
-Result<std::string> ClientSession::list_tables() {
+Result<std::string> ClientSession::list_tables(std::optional<TableKind> only) {
   const auto txn = read_as(db_, caller_, {Right::nothing});
   if (!txn) return fail(txn.error());
   std::vector<std::string> names = txn->tables();
-  std::erase_if(names, [&](const std::string& name) { return !caller_.check(*txn, {Right::read, name}); });
+  std::erase_if(names, [&](const std::string& name) {
+    return !caller_.check(*txn, {Right::read, name}) || (only && txn->table(name).kind() != only);
+  });
   return client::encode_record(names);
 }
 
@@ -336,6 +338,10 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     case Ask::tables:
       read(request, in.done() ? Consistency::linearizable : static_cast<Consistency>(in.u8()),
            [this](const Turn&) { return list_tables(); });
+      break;
+    case Ask::duplicates:
+      read(request, Consistency::linearizable,
+           [this](const Turn&) { return list_tables(TableKind::sorted_duplicates); });
       break;
     case Ask::schema: {
       const auto consistency = static_cast<Consistency>(in.u8());

@@ -1,71 +1,81 @@
 // Sets options by name, for configuration files, command lines and other languages.
 #include <algorithm>
-#include <charconv>
 #include <concepts>
+#include <limits>
 
 #include <fmt/format.h>
 
 #include "flotilla/options.hpp"
+#include "flotilla/value_text.hpp"
 
 namespace flotilla {
 namespace {
 
-// Each of these returns nullptr, or what the text should have been.
+/// The name of an option as it was given, and its value.
+struct OptionText {
+  std::string_view name;
+  std::string_view text;
+};
 
-const char* parse_option(std::string_view text, std::constructible_from<std::string_view> auto& value) {
+// The error of each of these is what the text should have been.
+
+Result<void> parse_option(const OptionText& given, std::constructible_from<std::string_view> auto& value) {
   // The remains of a line end would otherwise name another directory, with an empty database.
   const auto is_blank = [](char one) { return static_cast<unsigned char>(one) <= ' '; };
-  if (!text.empty() && (is_blank(text.front()) || is_blank(text.back()))) return "text without white space around it";
-  value = text;
-  return nullptr;
+  if (!given.text.empty() && (is_blank(given.text.front()) || is_blank(given.text.back())))
+    return fail(Errc::invalid_argument, "text without white space around it");
+  value = given.text;
+  return {};
 }
 
-const char* parse_option(std::string_view text, std::integral auto& value) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), value);
-  return error == std::errc() && end == text.data() + text.size() ? nullptr : "a whole number in its range";
+template <std::unsigned_integral Number>
+Result<void> parse_option(const OptionText& given, Number& value) {
+  const bool is_size = sizeof value == sizeof(std::uint64_t) &&
+                       (given.name.find("_bytes") != std::string_view::npos || given.name.ends_with("_size"));
+  const auto number =
+      is_size ? detail::read_size(given.text) : detail::read_count(given.text, std::numeric_limits<Number>::max());
+  return number.map([&](std::uint64_t read) { value = static_cast<Number>(read); });
 }
 
-const char* parse_option(std::string_view text, bool& value) {
-  value = text == "true";
-  return value || text == "false" ? nullptr : "true or false";
+Result<void> parse_option(const OptionText& given, bool& value) {
+  return detail::read_truth(given.text).map([&](bool read) { value = read; });
 }
 
-const char* parse_option(std::string_view text, std::chrono::milliseconds& value) {
-  std::chrono::milliseconds::rep count = 0;
-  const char* const expected = parse_option(text, count);
-  value = std::chrono::milliseconds(count);
-  return expected;
+Result<void> parse_option(const OptionText& given, std::chrono::milliseconds& value) {
+  using std::chrono::milliseconds;
+  return detail::read_duration(given.text, milliseconds(1), milliseconds(given.name.ends_with("_ms") ? 1 : 0))
+      .map([&](std::int64_t read) { value = milliseconds(read); });
 }
 
-const char* parse_option(std::string_view text, std::vector<Address>& value) {
-  while (!text.empty()) {
-    const Address& address = value.emplace_back(text.substr(0, text.find(',')));
-    text.remove_prefix(std::min(text.find_first_not_of(' ', address.size() + 1), text.size()));
-  }
-  return nullptr;
+Result<void> parse_option(const OptionText& given, std::vector<Address>& value) {
+  value = detail::read_list(given.text);
+  return {};
 }
 
-const char* parse_option(std::string_view text, Durability& value) {
+Result<void> parse_option(const OptionText& given, Durability& value) {
+  const std::string_view text = detail::trimmed(given.text);
   value = text == "os" ? Durability::os : text == "interval" ? Durability::interval : Durability::every_commit;
-  return value != Durability::every_commit || text == "every_commit" ? nullptr : "every_commit, interval or os";
+  if (value != Durability::every_commit || text == "every_commit") return {};
+  return fail(Errc::invalid_argument, "every_commit, interval or os");
 }
 
-const char* parse_option(std::string_view text, ClusterId& value) {
-  const auto id = text.empty() ? ClusterId() : ClusterId::parse(text);
-  value = id.value_or(ClusterId());
-  return id ? nullptr : "the 32 hexadecimal digits that `flotilla status` shows";
+Result<void> parse_option(const OptionText& given, ClusterId& value) {
+  const auto id = given.text.empty() ? ClusterId() : ClusterId::parse(detail::trimmed(given.text));
+  if (!id) return fail(Errc::invalid_argument, "the 32 hexadecimal digits that `flotilla status` shows");
+  value = *id;
+  return {};
 }
 
 template <auto Field>
-const char* set_field(Options& options, std::string_view text) {
+Result<void> set_field(Options& options, const OptionText& given) {
   std::remove_reference_t<decltype(options.*Field)> value{};
-  const char* const expected = parse_option(text, value);
-  if (expected == nullptr) options.*Field = std::move(value);
-  return expected;
+  auto parsed = parse_option(given, value);
+  if (parsed) options.*Field = std::move(value);
+  return parsed;
 }
 
 /// A test checks that each field of Options is here, except the functions.
-constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view)> option_fields[] = {
+constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionText&)> option_fields[] = {
     {"data_dir", set_field<&Options::data_dir>},
     {"listen", set_field<&Options::listen>},
     {"advertise", set_field<&Options::advertise>},
@@ -122,15 +132,16 @@ constexpr std::pair<std::string_view, const char* (*)(Options&, std::string_view
 }  // namespace
 
 Result<void> set_option(Options& options, std::string_view name, std::string_view text) {
+  std::string field(name);
+  std::ranges::replace(field, '-', '_');
   for (const auto& [known, set] : option_fields) {
-    if (known != name) continue;
-    const char* const expected = set(options, text);
-    if (expected == nullptr) return {};
-    return fail(Errc::invalid_argument, fmt::format("the option {} must be {}, not '{}'", name, expected, text));
+    if (known != field && known != field + "_ms") continue;
+    const auto parsed = set(options, {field, text});
+    if (parsed) return {};
+    return fail(Errc::invalid_argument,
+                fmt::format("the option {} must be {}, not '{}'", name, parsed.error().message(), text));
   }
-  return fail(
-      Errc::invalid_argument,
-      fmt::format("there is no option {}; options.hpp lists them, and the name of a duration ends with _ms", name));
+  return fail(Errc::invalid_argument, fmt::format("there is no option {}; options.hpp lists them", name));
 }
 
 }  // namespace flotilla

@@ -247,7 +247,9 @@ class PosixFileSystem final : public FileSystem {
     std::error_code code;
     const auto space = std::filesystem::space(directory, code);
     if (code) return fail(failure("look for free space at", directory, code.value()));
-    return space.available;
+    // ramfs and some file systems in user space count no blocks. A write then finds out whether there is room.
+    constexpr std::uint64_t unknown = std::uint64_t{1} << 50;
+    return space.capacity == 0 || space.capacity == UINTMAX_MAX ? unknown : space.available;
   }
 
  private:

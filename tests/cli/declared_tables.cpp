@@ -4,6 +4,7 @@
 //   changed  the same, but the function of by_city gives other keys for the user 42, as it must not
 //   dropped  drops by_email
 //   layout   has no indexes, and adds a field to the users
+//   payments has a table with dates and a rule, and one that takes no import
 #include <chrono>
 #include <cstdlib>
 #include <limits>
@@ -14,6 +15,7 @@
 #include <vector>
 
 #include "flotilla/model.hpp"
+#include "flotilla/model/import.hpp"
 #include "flotilla/redis.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/standard.hpp"
@@ -49,6 +51,16 @@ struct Thing {
   std::map<std::string, bool> flags;
   std::variant<int, Place> origin;
   Part part;
+  std::optional<std::string> note;
+};
+struct Payment {
+  std::string first_name;
+  std::int64_t cents = 0;
+  double rate = 0;
+  bool paid = false;
+  std::chrono::year_month_day due;
+  std::optional<std::chrono::sys_time<std::chrono::milliseconds>> seen;
+  std::optional<std::chrono::seconds> delay;
   std::optional<std::string> note;
 };
 struct Move {
@@ -88,7 +100,7 @@ constexpr auto words = model::table<std::string, std::string>("words");
 
 template <const auto& Users>
 void add_users(Commands& commands) {
-  commands.add(Users);
+  commands.add(Users).add(model::import_into(Users));
   commands.add(Command<void(int, User)>{"save"}, [](WriteTxn& txn, int id, const User& user) {
     Users(txn).put(id, {user.email, user.city, user.tags});
   });
@@ -116,6 +128,20 @@ void add_users(Commands& commands) {
   });
 }
 
+constexpr auto payments = model::table<std::int64_t, Payment>("payments");
+constexpr auto totals = model::table<std::string, std::int64_t>("totals");
+
+/// The total shows whether a row was applied twice.
+void add_payments(Commands& commands) {
+  commands.add(payments, totals);
+  commands.add(model::import_into(payments, [](WriteTxn& txn, std::int64_t id, const Payment& payment) -> Result<void> {
+    if (payment.cents == 0) return fail(Errc::invalid_argument, "a payment needs an amount");
+    payments(txn).put(id, payment);
+    totals(txn).put("cents", totals(txn).get("cents").value_or(0) + payment.cents);
+    return {};
+  }));
+}
+
 /// While its timer runs, a step keeps to its pace. A negative pause ends it.
 void add_ticks(Commands& commands) {
   commands.add("tick", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
@@ -141,7 +167,11 @@ int main(int count, char** arguments) {
     add_users<plain_users>(commands);
   }
   add_ticks(commands);
-  commands.add(things, words);
+  commands.add(things, words)
+      .add(model::import_into(things))
+      .add(model::import_into(words))
+      .add(model::import_duplicates());
+  if (is_version("payments")) add_payments(commands);
   commands.add(Command<void(Place, Thing)>{"store"}, [](WriteTxn& txn, const Place& place, Thing thing) {
     if (thing.note == "priceless") thing.price = std::numeric_limits<double>::infinity();
     things(txn).put(place, thing);

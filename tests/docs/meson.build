@@ -9,4 +9,4 @@ test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_tes
 test('docs_sessions', find_program('sessions.py'), depends: ladder_programs, suite: 'release', timeout: 120,
   args: [meson.project_build_root(),
          files('../../README.md', '../../docs/start.md', '../../docs/http.md', '../../docs/redis.md',
-               '../../docs/migrating.md', '../../examples/README.md', '../../examples/auction/README.md')])
+               '../../docs/import.md', '../../docs/migrating.md', '../../examples/README.md', '../../examples/auction/README.md')])

@@ -6,6 +6,7 @@
 
 #include "flotilla/flotilla.hpp"
 #include "flotilla/model.hpp"
+#include "flotilla/model/import.hpp"
 #include "flotilla/testing.hpp"
 #include "support/eventually.hpp"
 #include "support/temp_dir.hpp"
@@ -41,6 +42,30 @@ constexpr auto users = model::table<UserId, User>("users", by_city);
 
 std::size_t count_adults(model::Reader txn, const std::string& city) {
   return users(txn).by(by_city, city).from(city, 18).count();
+}
+
+constexpr model::Sequence user_ids{"user_ids"};
+
+TEST_CASE("an import obeys the rules of its function") {
+  Commands commands;
+  commands.add(model::import_into(users, [](WriteTxn& txn, UserId id, const User& user) -> Result<void> {
+    if (user.age < 0) return fail(Errc::invalid_argument, "the age is negative");
+    users(txn).put(id, user);
+    user_ids.skip(txn, id);  // otherwise, a new user could get this id
+    return {};
+  }));
+  const test::TempDir directory;
+  DB db = DB::open({.data_dir = directory.path()}, commands.add(users)).value();
+  REQUIRE(db.migrate());
+  const auto store = [&](UserId id, int age) {
+    return db
+        .command("import:users", {"p", "", "", "users", "insert", encode_value(id), encode_value(User{"", "", age})})
+        .get();
+  };
+  CHECK(store(7, 30));
+  CHECK_FALSE(store(8, -1));
+  const ReadTxn txn = db.read().value();
+  CHECK(user_ids.last(txn) == 7);
 }
 
 struct SoldOut {

@@ -119,6 +119,7 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::schema, local + body(""), all},
       {Ask::schema, local + body("users"), {"reader", "wild"}},
       {Ask::functions, "", all},
+      {Ask::duplicates, "", all},
       {Ask::query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::query, client::encode("__tokens", {""}, {}), admin},
       {Ask::live_query, client::encode("who_asks", {}, {}), {"asker", "wild"}},

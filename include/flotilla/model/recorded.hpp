@@ -20,6 +20,7 @@
 #include <vector>
 
 #include "flotilla/client.hpp"
+#include "flotilla/model/type_tree.hpp"
 
 namespace flotilla::detail {
 
@@ -74,6 +75,13 @@ class RecordedTable {
   /// Whether the keys, or the rows, are plain strings.
   bool has_text_keys() const;
   bool has_text_rows() const;
+  // For the library:
+  const detail::TypeTree& key_type() const;
+  const detail::TypeTree& row_type() const;
+  bool has_index_table(std::string_view table) const;
+  /// Adds the tag of the present layout to an encoded row.
+  Bytes tagged(Bytes row) const;
+
   /// Returns the object that GET /schema has for this table.
   std::string description() const;
 

@@ -1,6 +1,7 @@
 """A member of a cluster."""
 import contextlib
 import json
+import datetime
 import os
 import sys
 import threading
@@ -167,8 +168,10 @@ class DB(_c.Uncopyable):
 
 
 def _option_text(name, value):
+    if isinstance(value, datetime.timedelta):
+        return f"{value // datetime.timedelta(microseconds=1)}us"
     if not isinstance(value, (int, str, bytes, os.PathLike, list, tuple)):
-        raise TypeError(f"the option {name} cannot be {value!r}; give an int, a str, a path or a list, or leave it out")
+        raise TypeError(f"the option {name} cannot be {value!r}; give an int, a str, a path, a timedelta or a list")
     if isinstance(value, int):
         return str(value).lower()  # a bool is an int
     return ",".join(value) if isinstance(value, (list, tuple)) else os.fsencode(value)

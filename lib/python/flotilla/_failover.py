@@ -106,7 +106,7 @@ class Cluster:
                  tls: ssl.SSLContext | None) -> None:
         if tls is not None and not isinstance(tls, ssl.SSLContext):
             raise TypeError("`tls` is an ssl.SSLContext, such as ssl.create_default_context(cafile=...)")
-        texts = addresses.split(",") if isinstance(addresses, str) else addresses
+        texts = addresses.replace(",", " ").split() if isinstance(addresses, str) else addresses
         self._members = [Member(network, parse_address(text.strip(), tls)) for text in texts]
         if not self._members:
             raise ValueError("a client needs the address of at least one member")

@@ -8,7 +8,9 @@
 
 #include <fmt/format.h>
 
+#include "cli/common/values.hpp"
 #include "flotilla/model/tokens.hpp"
+#include "flotilla/value_text.hpp"
 
 namespace flotilla::cli {
 
@@ -17,9 +19,7 @@ bool ConnectionWords::load_token() {
   if (token_file.empty() && (variable == nullptr || *variable == '\0')) return true;
   const auto text = token_file.empty() ? std::string(variable) : read_secret(token_file, "token");
   if (!text) return refuse(text.error()), false;
-  constexpr auto spaces = " \t\r\n";
-  token = text->substr(0, text->find_last_not_of(spaces) + 1);
-  token.erase(0, token.find_first_not_of(spaces));
+  token = detail::trimmed(*text);
   if (detail::is_named_token(token)) return true;
   refuse(Error(Errc::invalid_argument, fmt::format("{} has no named token. `flotilla token create` makes one",
                                                    token_file.empty() ? "FLOTILLA_TOKEN" : token_file)));
@@ -37,21 +37,19 @@ bool ConnectionWords::may_administer() const {
 CLI::Option* add_cluster_id(CLI::App& verb, ClusterId& id, const std::string& description) {
   // No validator, because some versions of the parser ignore a variable that fails one.
   const auto set = [&id](const std::string& text) {
-    id = ClusterId::parse(text).value_or(ClusterId());
+    id = ClusterId::parse(detail::trimmed(text)).value_or(ClusterId());
     if (!id) throw CLI::ValidationError("--cluster-id", "it must be the 32 digits that `flotilla status` shows");
   };
   return verb.add_option_function<std::string>("--cluster-id", set, description)->option_text("ID");
 }
 
 void add_connection(CLI::App& verb, ConnectionWords& words) {
-  verb.add_option(
-          "-c,--connect", words.addresses,
-          fmt::format("address of any member; several with commas between them. Default: the variable FLOTILLA, "
-                      "or {}",
-                      default_address))
+  add_list(verb, "-c,--connect", words.addresses,
+           fmt::format("address of any member; several with commas between them. Default: the variable FLOTILLA, "
+                       "or {}",
+                       default_address),
+           check_address)
       ->option_text("HOST:PORT")
-      ->delimiter(',')
-      ->allow_extra_args(false)
       ->envname("FLOTILLA");
   add_cluster_id(verb, words.cluster_id, "use no other cluster than this one. Default: FLOTILLA_CLUSTER_ID, or any")
       ->envname("FLOTILLA_CLUSTER_ID");

@@ -1,1 +1,1 @@
-cli_sources += files('bytes.cpp', 'connection.cpp', 'key_type.cpp', 'report.cpp')
+cli_sources += files('bytes.cpp', 'connection.cpp', 'key_type.cpp', 'pipes.cpp', 'report.cpp', 'values.cpp')

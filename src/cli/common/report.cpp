@@ -80,10 +80,6 @@ std::string json_bytes(std::string_view bytes) {
   return without_controls(json_result(Bytes(bytes), false));
 }
 
-bool is_utf8(std::string_view bytes) {
-  return json_result(Bytes(bytes), false).starts_with('"');
-}
-
 std::string json_text(std::string_view text) {
   return is_utf8(text) ? json_bytes(text) : client::json_string(text);
 }

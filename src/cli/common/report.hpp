@@ -15,6 +15,7 @@
 #include "flotilla/status.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
+#include "flotilla/unicode.hpp"
 #include "state/copies/content.hpp"
 
 namespace flotilla::cli {
@@ -36,7 +37,7 @@ std::string exact_time_text(LogTime time);
 std::string json_text(std::string_view text);
 /// Returns a string, or {"base64": "..."} if the bytes are not UTF-8.
 std::string json_bytes(std::string_view bytes);
-bool is_utf8(std::string_view bytes);
+using detail::is_utf8;
 inline std::string json(bool value) {
   return value ? "true" : "false";
 }

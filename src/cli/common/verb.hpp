@@ -70,6 +70,8 @@ void add_watch(Program& program);
 void add_query(Program& program);
 void add_token(Program& program);
 void add_import(Program& program);
+void add_import_rows(Program& program);
+void add_export(Program& program);
 void add_migrate(Program& program);
 void add_upkeep(Program& program);
 void add_bench(Program& program);
@@ -89,9 +91,6 @@ int refuse(const Error& error);
 Result<std::string> read_small_file(const std::string& path);
 /// Returns the first line of such a file, or an empty text if `path` is empty. `kind` names the secret in errors.
 Result<std::string> read_secret(const std::string& path, std::string_view kind);
-
-/// Checks a count or an index.
-CLI::Validator at_least_one();
 
 /// How a new cluster of one member gets its other members.
 inline constexpr std::string_view others_join =

@@ -2,7 +2,9 @@
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
@@ -91,7 +93,9 @@ Result<void> add_caller(Lines& lines, const std::string& directory, Index index)
 int run_explain(const ExplainWords& words, const Commands& commands) {
   ReplayOptions options;
   options.member_dir = words.directory;
-  options.backup = words.backup;
+  const auto backup = seekable(words.backup);
+  if (!backup) return refuse(backup.error());
+  options.backup = *backup;
   const auto explained = flotilla::explain(options, Index{words.index}, commands);
   if (!explained) return refuse(explained.error());
   Lines lines;
@@ -120,7 +124,7 @@ void add_explain(Program& program) {
   const auto run = [&commands = program.commands](const ExplainWords& words) { return run_explain(words, commands); };
   auto [verb, words] = program.add<ExplainWords>("explain", "say what an entry of the log did", explain_details, run);
   add_path(verb, "DIR", words.directory, "the data directory of a member that does not run, or a copy of it");
-  verb.add_option("INDEX", words.index, "the entry")->required()->check(at_least_one());
+  verb.add_option("INDEX", words.index, "the entry")->required()->transform(whole_number(1));
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the entry. Default: begin with the last checkpoint "
                   "in DIR or with the first entry of the log")

@@ -8,6 +8,7 @@
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/redis_entry.hpp"
 #include "repair/history.hpp"
@@ -124,11 +125,13 @@ void add_log(Program& program) {
   auto [verb, words] =
       program.add<LogWords>("log", "list the commands in the log of a member that does not run", log_details, run);
   add_path(verb, "DIR", words.directory, "the data directory");
-  verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")->option_text("INDEX");
+  verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")
+      ->option_text("INDEX")
+      ->transform(whole_number());
   verb.add_option("--command", words.command, "only calls of this command")->option_text("NAME");
   verb.add_option("--last", words.last, "only the last N entries (default: 100, or the first 100 if you use --from)")
       ->option_text("N")
-      ->check(at_least_one());
+      ->transform(whole_number(1));
 }
 
 }  // namespace flotilla::cli

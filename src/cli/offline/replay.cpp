@@ -1,9 +1,10 @@
-#include <ctime>
-
+#include "flotilla/replay.hpp"
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/layout.hpp"
-#include "flotilla/replay.hpp"
+#include "flotilla/value_text.hpp"
 #include "log/synced_position.hpp"
 
 namespace flotilla::cli {
@@ -28,42 +29,22 @@ struct ReplayWords {
   std::string new_directory;
   std::string backup;
   std::optional<std::uint64_t> index;
-  std::string time;
+  std::optional<LogTime> time;
   bool accept_changed_replay = false;
   bool include_uncertain = false;
 };
-
-/// Reads a time as time_text() prints it, with or without " UTC" and parts of a second.
-std::optional<LogTime> parse_time(std::string_view text) {
-  if (text.ends_with(" UTC")) text.remove_suffix(4);
-  std::tm parts{};
-  const std::string copy(text);
-  const char* rest = ::strptime(copy.c_str(), "%Y-%m-%d %H:%M:%S", &parts);
-  if (rest == nullptr) return std::nullopt;
-  std::int64_t fraction = 0;
-  if (*rest == '.') {
-    ++rest;
-    for (int digit = 0; digit < 6; ++digit) {
-      const bool more = *rest >= '0' && *rest <= '9';
-      fraction = fraction * 10 + (more ? *rest++ - '0' : 0);
-    }
-  }
-  if (*rest != '\0') return std::nullopt;
-  const std::tm read = parts;
-  const std::time_t seconds = ::timegm(&parts);  // makes a day that does not exist a day of the next month
-  if (parts.tm_mday != read.tm_mday || parts.tm_mon != read.tm_mon) return std::nullopt;
-  return LogTime(std::chrono::seconds(seconds) + std::chrono::microseconds(fraction));
-}
 
 int run_replay(const ReplayWords& words, const Commands& commands) {
   ReplayOptions options;
   options.member_dir = words.directory;
   options.new_dir = words.new_directory;
-  options.backup = words.backup;
+  const auto backup = seekable(words.backup);
+  if (!backup) return refuse(backup.error());
+  options.backup = *backup;
   options.accept_changed_replay = words.accept_changed_replay;
   options.include_uncertain = words.include_uncertain;
   if (words.index) options.last_index = Index{*words.index};
-  if (!words.time.empty()) options.last_time = parse_time(words.time);
+  options.last_time = words.time;
   const auto replayed = flotilla::replay(options, commands);
   if (!replayed) return refuse(replayed.error());
   if (replayed->uncertain_entries > 0) {
@@ -106,15 +87,16 @@ void add_replay(Program& program) {
   verb.add_option("--index", words.index,
                   "include the entries of the log up to N. `flotilla explain` says what each did")
       ->option_text("N")
-      ->check(at_least_one());
-  const auto is_time = [](const std::string& text) {
-    return parse_time(text) ? "" : "\"" + text + "\" is not a time such as \"2026-12-18 17:23:50\"";
+      ->transform(whole_number(1));
+  const auto set_time = [&time = words.time](const std::string& text) {
+    const auto read = detail::read_time(text);
+    if (!read) throw CLI::ValidationError("--time", fmt::format("\"{}\" is not {}", text, read.error().message()));
+    time = LogTime(read->second) + std::chrono::floor<std::chrono::microseconds>(read->fraction);
   };
-  verb.add_option("--time", words.time,
-                  "include the entries up to this time in UTC, such as \"2026-12-18 17:23:50\" or "
-                  "\"2026-12-18 17:23:50.25\"")
-      ->option_text("TIME")
-      ->check(is_time);
+  verb.add_option_function<std::string>(
+          "--time", set_time,
+          "include the entries up to this time, such as 2026-12-18T17:23:50.25Z. Without a zone, it is in UTC")
+      ->option_text("TIME");
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the wanted moment. Default: begin with the last "
                   "checkpoint in DIR or with the first entry of the log")

@@ -3,6 +3,7 @@
 #include <chrono>
 
 #include "base/command_label.hpp"
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/backup_cluster.hpp"
@@ -58,7 +59,10 @@ int restore_at_present(const RestoreWords& words, const state::Backup& backup, s
   return Exit::done;
 }
 
-int run_restore(const RestoreWords& words) {
+int run_restore(RestoreWords& words) {
+  const auto input = seekable(words.file);
+  if (!input) return refuse(input.error());
+  words.file = *input;
   const std::filesystem::path file = words.file;
   const std::filesystem::path directory = words.directory;
   const auto found = read_backup_of(words.cluster_id, file);
@@ -86,7 +90,7 @@ int run_restore(const RestoreWords& words) {
 void add_restore(Program& program) {
   auto [verb, words] = program.add<RestoreWords>("restore", "make a member of a new cluster from a backup",
                                                  restore_details, run_restore);
-  add_path(verb, "FILE", words.file, "the backup");
+  add_path(verb, "FILE", words.file, "the backup, or - for standard input");
   add_path(verb, "DIR", words.directory, "a new or empty directory for the member");
   add_backup_cluster(verb, words.cluster_id);
   auto* const reset =

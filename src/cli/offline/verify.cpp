@@ -1,3 +1,4 @@
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "cli/offline/backup_cluster.hpp"
@@ -21,7 +22,8 @@ struct VerifyWords {
 };
 
 int run_verify(const VerifyWords& words) {
-  const std::filesystem::path path = words.file;
+  const auto input = seekable(words.file);
+  const std::filesystem::path path = input.value_or(words.file);
   files::FileSystem& files = files::posix_file_system();
   const auto refused = [&](const Error& error) {
     if (!words.json) return refuse(error);
@@ -31,6 +33,7 @@ int run_verify(const VerifyWords& words) {
             "\n");
     return int{Exit::refused};
   };
+  if (!input) return refused(input.error());
   const auto backup = read_backup_of(words.cluster_id, path);
   if (!backup) return refused(backup.error());
   const auto content = state::verify_backup(files, path, *backup, ReadProgress(backup->bytes));
@@ -63,7 +66,7 @@ void add_verify(Program& program) {
   auto [verb, words] =
       program.add<VerifyWords>("verify", "read a whole backup, and check its hash and every page of the database in it",
                                verify_details, run_verify);
-  add_path(verb, "FILE", words.file, "the backup");
+  add_path(verb, "FILE", words.file, "the backup, or - for standard input");
   add_backup_cluster(verb, words.cluster_id);
   verb.add_flag("--json", words.json, "print one JSON object");
 }

@@ -16,6 +16,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "cli/common/values.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -34,7 +35,7 @@ Exit status: 0 good enough; 1 too slow, or an error; 64 wrong usage.)";
 struct BenchWords : Surveying {
   ConnectionWords connection;
   std::string directory;
-  unsigned seconds = 3;
+  Seconds seconds{3};
 };
 
 using Clock = std::chrono::steady_clock;
@@ -96,7 +97,7 @@ int bench_disk(const BenchWords& words) {
   std::vector<nanoseconds> measured;
   bool written = ::posix_fallocate(file, 0, file_bytes) == 0 && ::fsync(file) == 0;
   const auto begin = Clock::now();
-  while (written && (measured.empty() || Clock::now() - begin < std::chrono::seconds(words.seconds))) {
+  while (written && (measured.empty() || Clock::now() - begin < words.seconds)) {
     const off_t at = static_cast<off_t>(measured.size() * block.size()) % file_bytes;
     const auto start = Clock::now();
     written =
@@ -117,7 +118,8 @@ int bench_disk(const BenchWords& words) {
 /// Keeps `count` commands in progress. Thread: any.
 class Load {
  public:
-  Load(Client& client, std::size_t count, std::chrono::seconds time) : client_(client), end_(Clock::now() + time) {
+  Load(Client& client, std::size_t count, Seconds time)
+      : client_(client), end_(Clock::now() + std::chrono::ceil<Clock::duration>(time)) {
     const auto begin = Clock::now();
     {
       const std::lock_guard lock(mutex_);
@@ -177,7 +179,7 @@ int bench_cluster(const BenchWords& words) {
   Table table = results();
   nanoseconds p99{0};
   for (const std::size_t count : {std::size_t{1}, callers}) {
-    const auto latency = Load(*client, count, std::chrono::seconds(words.seconds)).result();
+    const auto latency = Load(*client, count, words.seconds).result();
     if (!latency) return refuse(latency.error());
     add(table, count == 1 ? "one command at a time" : fmt::format("{} commands at a time", count), *latency,
         command_verdict);
@@ -199,9 +201,8 @@ void add_bench(Program& program) {
       [](const BenchWords& given) { return given.directory.empty() ? bench_cluster(given) : bench_disk(given); });
   verb.add_option("DIR", words.directory, "a directory on the disk to measure. Default: measure the cluster");
   add_connection(verb, words.connection);
-  verb.add_option("--seconds", words.seconds, "how long each measurement takes. Default: 3")
-      ->option_text("N")
-      ->check(CLI::Range(1, 3600));
+  add_duration(verb, "--seconds", words.seconds, "how long each measurement takes. Default: 3s", Seconds(1),
+               Seconds(3600));
 }
 
 }  // namespace flotilla::cli

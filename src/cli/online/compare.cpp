@@ -14,6 +14,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "cli/common/values.hpp"
 #include "flotilla/thread.hpp"
 
 namespace flotilla::cli {
@@ -30,7 +31,7 @@ Exit status: 0 equal; 1 different, or not all members could be compared; 64 wron
 
 struct CompareWords : Surveying {
   ConnectionWords connection;
-  unsigned timeout_seconds = 20;
+  Seconds timeout{20};
 };
 
 /// Entries between the newest one and the one that all members shall read. While no commands run, that is the newest one.
@@ -66,10 +67,10 @@ Result<void> wait_for_answer(const CompareWords& words, const Address& address, 
       applied = member.status->applied_index;
       advanced = now;
     }
-    if (now - advanced < std::chrono::seconds(words.timeout_seconds)) continue;
+    if (now - advanced < words.timeout) continue;
     return fail(Errc::timeout, fmt::format("Nothing was compared, because {} has come no closer to entry {} for {} s. "
                                            "The cluster is {}. `flotilla status` says more.",
-                                           address, at.value, words.timeout_seconds, summary(health)));
+                                           address, at.value, words.timeout.count(), summary(health)));
   }
   return {};
 }
@@ -226,11 +227,9 @@ void add_compare(Program& program) {
   auto [verb, words] =
       program.add<CompareWords>("compare", "check that all members have the same data", compare_details, run_compare);
   add_connection(verb, words.connection);
-  verb.add_option(
-          "--timeout", words.timeout_seconds,
-          fmt::format("how long a member may apply nothing before the entry. Default: {}", words.timeout_seconds))
-      ->option_text("SECONDS")
-      ->check(at_least_one());
+  add_duration(verb, "--timeout", words.timeout,
+               fmt::format("how long a member may apply nothing before the entry. Default: {}s", words.timeout.count()),
+               Seconds(0.001));
 }
 
 }  // namespace flotilla::cli

@@ -12,6 +12,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/key_type.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/online/calls.hpp"
 #include "cli/online/typed_rows.hpp"
 #include "flotilla/call_json.hpp"
@@ -337,7 +338,7 @@ void add_data(Program& program) {
   ls.words.count_max = 1000;
   ls.verb.add_option("--count", ls.words.count_max, "largest number of keys. Default: 1000")
       ->option_text("N")
-      ->check(at_least_one());
+      ->transform(whole_number(1));
   add_local(ls);
   add_typed(ls);
   ls.verb

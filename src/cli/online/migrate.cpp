@@ -13,6 +13,7 @@
 #include "base/printable.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -112,7 +113,7 @@ void add_migrate(Program& program) {
   verb.add_option("--rows-per-second", words.rows_per_second,
                   fmt::format("the pace of a step while other commands run. Default: {}", words.rows_per_second))
       ->option_text("N")
-      ->check(at_least_one());
+      ->transform(whole_number(1, UINT32_MAX));
 }
 
 }  // namespace flotilla::cli

@@ -11,6 +11,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "cli/common/values.hpp"
 #include "client/json.hpp"
 
 namespace flotilla::cli {
@@ -39,7 +40,7 @@ struct StatusWords : Surveying {
   ConnectionWords connection;
   bool watch = false;
   bool wait = false;
-  unsigned timeout_seconds = 120;
+  Seconds timeout{120};
   bool json = false;
 };
 
@@ -154,7 +155,7 @@ bool all_work(const Health& health) {
          });
 }
 
-int give_up(unsigned seconds, const Health& health) {
+int give_up(double seconds, const Health& health) {
   print(stderr, wrapped(fmt::format("After {} s, not all members work and have all data.{} If a member is still "
                                     "connecting or catching up, repeat this with a longer --timeout.",
                                     seconds, health.problems.empty() ? "" : " The status above says what is missing."),
@@ -172,20 +173,20 @@ int give_up(unsigned seconds, const Health& health) {
 
 int run_status(const StatusWords& words) {
   Survey survey(client_options(words.connection));
-  const auto deadline = std::chrono::steady_clock::now() + std::chrono::seconds(words.timeout_seconds);
+  const auto deadline = std::chrono::steady_clock::now() + words.timeout;
   CatchingUp catching_up;
   for (unsigned round = 0;; ++round) {
     const Survey::Result result = survey.ask();
     const bool waits = words.wait && !catching_up.is_complete(result.health);
     const bool again = words.watch || waits;
-    const bool gives_up = waits && words.timeout_seconds != 0 && std::chrono::steady_clock::now() >= deadline;
+    const bool gives_up = waits && words.timeout.count() != 0 && std::chrono::steady_clock::now() >= deadline;
     // A terminal shows each status in place of the one before. A file or pipe would keep them all.
     const bool shows_progress = !words.json && (::isatty(STDOUT_FILENO) != 0 || round % rounds_per_report == 0);
     if (shows_progress || words.watch || !waits || gives_up)
       show(words.json ? json_of(result) : status_text(result), again);
     if (!again) return static_cast<int>(result.health.condition);
     if (std::ferror(stdout) != 0) return Exit::output_failed;
-    if (gives_up) return give_up(words.timeout_seconds, result.health);
+    if (gives_up) return give_up(words.timeout.count(), result.health);
     std::this_thread::sleep_for(watch_interval);
   }
 }
@@ -233,10 +234,9 @@ void add_status(Program& program) {
   add_connection(verb, words.connection);
   verb.add_flag("--watch", words.watch, "repeat this every second");
   CLI::Option* const wait = verb.add_flag("--wait", words.wait, "repeat this until all members work and have all data");
-  verb.add_option(
-          "--timeout", words.timeout_seconds,
-          fmt::format("with --wait: give up after this time, or never if it is 0. Default: {}", words.timeout_seconds))
-      ->option_text("SECONDS")
+  add_duration(
+      verb, "--timeout", words.timeout,
+      fmt::format("with --wait: give up after this time, or never if it is 0. Default: {}s", words.timeout.count()))
       ->needs(wait);
   verb.add_flag("--json", words.json, "print one JSON object");
 }

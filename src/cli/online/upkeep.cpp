@@ -1,9 +1,6 @@
 // The verbs for the upkeep of a running member: backup, compact, checkpoint.
 #include <unistd.h>
 
-#include <climits>
-#include <csignal>
-
 #include <algorithm>
 #include <future>
 #include <map>
@@ -14,7 +11,9 @@
 #include <fmt/ranges.h>
 
 #include "cli/common/connection.hpp"
+#include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
+#include "client/for_verbs.hpp"
 #include "flotilla/patience.hpp"
 #include "flotilla/thread.hpp"
 #include "state/copies/backup.hpp"
@@ -32,7 +31,7 @@ If the member that -c names has no leader or cannot catch up, another one makes 
 lacks room for the copy, or is lost during the transfer, the backup fails and you must repeat it. A member sends one
 backup at a time, so this one waits for earlier comparisons and backups, including their download.
 
-Exit status: 0 done; 1 failed, and the file does not exist; 64 wrong usage.)";
+Exit status: 0 done; 1 failed, and the file does not exist, or the pipe got only a part; 64 wrong usage.)";
 
 constexpr auto upkeep_details = R"(This works on the member that -c names, and no other.
 
@@ -43,21 +42,6 @@ struct UpkeepWords {
   std::string file;
   bool local = false;
 };
-
-/// Makes a signal that ends this program remove the file, which would otherwise block the next backup.
-void remove_if_interrupted(const std::string& file) {
-  static char path[PATH_MAX];
-  if (file.size() >= sizeof path || ::access(file.c_str(), F_OK) == 0) return;  // it belongs to another backup
-  file.copy(path, file.size());
-  const auto remove = [](int number) {
-    ::unlink(path);
-    std::signal(number, SIG_DFL);
-    std::raise(number);
-  };
-  for (const int number : {SIGINT, SIGTERM, SIGHUP}) {
-    if (std::signal(number, remove) == SIG_IGN) std::signal(number, SIG_IGN);
-  }
-}
 
 /// What the members at the addresses in `words` say. Addresses at which no member of a cluster answers are left out.
 std::map<Address, Status> ask_each(const ConnectionWords& words) {
@@ -106,6 +90,20 @@ Result<void> check_one_cluster(const ConnectionWords& words, const std::map<Addr
   return {};
 }
 
+Result<void> save_backup(Client& client, const UpkeepWords& words,
+                         const std::function<void(std::uint64_t, std::uint64_t)>& progress) {
+  const Consistency consistency = words.local ? Consistency::local : Consistency::linearizable;
+  if (!is_pipe(words.file)) {
+    remove_if_interrupted(state::unfinished_name(words.file));  // it would block the next backup
+    return client.backup(words.file, progress, consistency);
+  }
+  const auto pipe = OpenFile::open(words.file, "we");
+  if (!pipe) return fail(pipe.error());
+  if (pipe->is_terminal()) return fail(Errc::invalid_argument, "a backup is no text. Send it to a pipe or a file");
+  return client::stream_backup(
+      client, [file = *pipe](std::string_view bytes) { return file.write(bytes); }, progress, consistency);
+}
+
 int run_backup(const UpkeepWords& words) {
   const auto answers = ask_each(words.connection);
   if (const auto one = check_one_cluster(words.connection, answers); !one) return refuse(one.error());
@@ -116,7 +114,6 @@ int run_backup(const UpkeepWords& words) {
   });
   auto client = connect(connection);
   if (!client) return refuse(client.error());
-  remove_if_interrupted(state::unfinished_name(words.file));
   const bool on_terminal = ::isatty(STDERR_FILENO) != 0;
   std::uint64_t size = 0;
   const auto progress = [&](std::uint64_t copied, std::uint64_t total) {
@@ -124,7 +121,7 @@ int run_backup(const UpkeepWords& words) {
     if (on_terminal) print(stderr, fmt::format("\r{} of {}", size_of(copied), size_of(total)));
   };
   if (on_terminal) print(stderr, "Waiting for the member to make its copy, after any earlier backup or comparison\n");
-  const auto done = client->backup(words.file, progress, words.local ? Consistency::local : Consistency::linearizable);
+  const auto done = save_backup(*client, words, progress);
   if (on_terminal && size > 0) print(stderr, "\n");
   if (!done && !words.local && (done.error() == Errc::no_leader || done.error() == Errc::timeout)) {
     return refuse(Error(done.error().code(), done.error().message() +
@@ -132,6 +129,7 @@ int run_backup(const UpkeepWords& words) {
                                                  "leader, --local makes a backup of its data, which may be old"));
   }
   if (!done) return refuse(done.error());
+  if (is_pipe(words.file)) return Exit::done;
   print(stdout,
         fmt::format("{} holds a backup of {}. Check it: flotilla verify {}\n", words.file, size_of(size), words.file));
   return Exit::done;
@@ -166,7 +164,7 @@ void add_upkeep(Program& program) {
   {
     auto [verb, words] =
         program.add<UpkeepWords>("backup", "copy the data of the cluster into a file", backup_details, run_backup);
-    add_path(verb, "FILE", words.file, "the new file, on this machine");
+    add_path(verb, "FILE", words.file, "the new file, on this machine, or - for standard output");
     verb.add_flag("--local", words.local, "also if the member has lost its cluster, so that its data may be old");
     add_connection(verb, words.connection);
   }

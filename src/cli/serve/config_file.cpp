@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 #include <vector>
 
 #include <fmt/format.h>
@@ -17,6 +18,7 @@
 #include "base/printable.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
+#include "flotilla/value_text.hpp"
 
 namespace flotilla::cli {
 namespace {
@@ -25,16 +27,27 @@ namespace {
 std::optional<std::string> word_of(const toml::node& value) {
   if (const auto truth = value.value_exact<bool>()) return fmt::to_string(*truth);
   if (const auto number = value.value_exact<std::int64_t>()) return fmt::to_string(*number);
+  if (const auto number = value.value_exact<double>()) return fmt::format("{:#}", *number);
   return value.value_exact<std::string>();
 }
 
 /// Returns nullopt if `option` does not take this value.
 std::optional<std::vector<std::string>> words_for(const CLI::Option& option, const toml::node& value) {
   const bool is_flag = option.get_items_expected_max() == 0;
+  if (const auto truth = detail::read_truth(word_of(value).value_or("")); is_flag && truth)
+    return std::vector{fmt::to_string(*truth)};
   if (is_flag != value.is_boolean()) return std::nullopt;
   if (const auto word = word_of(value)) return std::vector{*word};
-  if (!value.is_array() || option.get_items_expected_max() == 1) return std::nullopt;
   std::vector<std::string> words;
+  if (value.is_table() && option.check_lname("set")) {
+    for (const auto& [name, field] : *value.as_table()) {
+      const auto word = word_of(field);
+      if (!word) return std::nullopt;
+      words.push_back(fmt::format("{}={}", name.str(), *word));
+    }
+    return words;
+  }
+  if (!value.is_array() || option.get_items_expected_max() == 1) return std::nullopt;
   for (const toml::node& item : *value.as_array()) {
     if (!item.is_string()) return std::nullopt;
     words.push_back(item.as_string()->get());
@@ -52,7 +65,7 @@ std::string_view expected_by(const CLI::Option& option) {
 
 }  // namespace
 
-void read_config(CLI::App& verb, const std::string& path) {
+std::vector<std::string> read_config(CLI::App& verb, const std::string& path) {
   const auto text = read_small_file(path);
   if (!text) throw CLI::FileError(text.error().message());
   constexpr std::ptrdiff_t dots_max = 5000;  // the parser recurses for each dot in a name
@@ -66,16 +79,34 @@ void read_config(CLI::App& verb, const std::string& path) {
     throw mistake(file.error().source(), fmt::format("this is not TOML, which has lines such as name = \"text\". {}",
                                                      file.error().description()));
   }
+  std::vector<std::string> warnings;
+  std::set<const CLI::Option*> seen;
   for (const auto& [name, value] : file.table()) {
-    CLI::Option* const option = verb.get_option_no_throw(fmt::format("--{}", name.str()));
+    std::string flag = "--" + std::string(name.str());
+    std::ranges::replace(flag, '_', '-');
+    CLI::Option* const option = verb.get_option_no_throw(flag);
     if (option == nullptr || name.str() == "config" || name.str() == "help")
-      throw mistake(name.source(), fmt::format("unknown option {}", name.str()));
+      throw mistake(
+          name.source(),
+          fmt::format("unknown option {}. `serve --help` lists them; other fields of Options belong below [set]",
+                      name.str()));
+    if (!seen.insert(option).second) throw mistake(name.source(), fmt::format("{} is set twice", name.str()));
     const auto words = words_for(*option, value);
     if (!words) throw mistake(name.source(), fmt::format("{} must be {}", name.str(), expected_by(*option)));
-    if (option->count() > 0 || words->empty()) continue;
-    option->add_result(*words);
-    option->run_callback();
+    if (option->count() > 0 && option->get_items_expected_max() > 1)
+      warnings.emplace_back(
+          mistake(name.source(), fmt::format("this has no effect, because the command line has {}", flag)).what());
+    if (option->count() > 0 || words->empty() ||
+        (flag != "--set" && option->get_items_expected_max() > 1 && *words == std::vector<std::string>(1)))
+      continue;
+    try {
+      option->add_result(*words);
+      option->run_callback();
+    } catch (const CLI::ParseError& wrong) {
+      throw mistake(name.source(), wrong.what());
+    }
   }
+  return warnings;
 }
 
 }  // namespace flotilla::cli

@@ -17,7 +17,10 @@
 #include "base/output.hpp"
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/serve/config_file.hpp"
+#include "cli/serve/settings.hpp"
+#include "datadir/layout.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
 #include "flotilla/redis.hpp"
@@ -73,9 +76,10 @@ struct ServeWords {
   bool redis = false;
   std::string redis_password;
   unsigned connections = 10'000;
-  Options limits;                     ///< only the fields that have a flag of the same name
-  std::vector<std::string> settings;  ///< NAME=VALUE
+  ClusterId cluster_id;
+  Settings settings;
   std::string config;
+  std::vector<std::string> overridden;  ///< what the file sets in vain
 };
 
 /// Many systems let a process open 1,024 files, and more if it asks.
@@ -96,7 +100,8 @@ void log_to_stderr(LogLevel level, std::string_view line) {
 }
 
 Options options_of(const ServeWords& words) {
-  Options options = words.limits;
+  Options options;
+  options.cluster_id = words.cluster_id;
   options.data_dir = words.directory;
   options.listen = words.listen;
   options.advertise = words.advertise;
@@ -118,18 +123,17 @@ Options options_of(const ServeWords& words) {
   return options;
 }
 
-Result<void> apply_setting(Options& options, std::string_view setting) {
-  const std::size_t equals = setting.find('=');
-  if (equals == std::string_view::npos) return fail(Errc::invalid_argument, "it must have the form NAME=VALUE");
-  const std::string_view name = setting.substr(0, equals);
-  // What this program checks and prints depends on these.
-  for (const std::string_view own :
-       {"data_dir", "listen", "advertise", "cluster", "join", "join_as_learner", "bootstrap", "secret_file",
-        "certificate_file", "key_file", "authority_file", "connections_max"}) {
-    if (name == own)
-      return fail(Errc::invalid_argument, fmt::format("other arguments decide {}; see `serve --help`", name));
-  }
-  return set_option(options, name, setting.substr(equals + 1));
+/// Whoever points this program at an LMDB environment expects to find its data.
+Result<void> check_no_lmdb(const std::filesystem::path& directory) {
+  std::error_code ignored;
+  if (!std::filesystem::exists(directory / "data.mdb", ignored) ||
+      std::filesystem::exists(datadir::identity_path(directory), ignored))
+    return {};
+  return fail(
+      Errc::invalid_argument,
+      fmt::format("{0} holds an LMDB environment (data.mdb) and no member, so nothing was started or changed. Serve "
+                  "another directory. To copy the data there, run `flotilla import {0}`",
+                  directory.string()));
 }
 
 /// Port 0 in --advertise stands for the port on which the member listens.
@@ -268,15 +272,17 @@ int run_serve(const ServeWords& words, const Commands& commands) {
   if (words.learner && words.join.empty()) {
     return refuse(Error(Errc::invalid_argument, "--learner needs --join with the addresses of the cluster"));
   }
+  if (const auto apart = check_no_lmdb(words.directory); !apart) return refuse(apart.error());
   const auto token = read_client_secret(words, words.http_token, "token for HTTP");
   if (!token) return refuse(token.error());
   const auto password = read_client_secret(words, words.redis_password, "password");
   if (!password) return refuse(password.error());
   allow_files(words.connections + 512);
   Options options = options_of(words);
-  for (const std::string& setting : words.settings) {
-    if (const auto set = apply_setting(options, setting); !set) return refuse(set.error());
-  }
+  for (const std::string& warning : words.settings.apply(options)) log_to_stderr(LogLevel::warning, warning);
+  for (const std::string& warning : words.overridden) log_to_stderr(LogLevel::warning, warning);
+  if (!words.http_hosts.empty() && !words.http && token->empty())
+    log_to_stderr(LogLevel::warning, "--http-hosts has no effect without --http or --http-token");
   // Operators send SIGHUP to make a service read its certificates again, which a member does by itself.
   if (!std::ifstream("/dev/tty")) std::signal(SIGHUP, SIG_IGN);
   std::signal(SIGPIPE, SIG_IGN);
@@ -352,17 +358,14 @@ void add_serve(Program& program) {
     const auto is_empty = [](const std::string& word) { return word.empty() ? "the value is empty" : ""; };
     verb.add_option(name, value, description)->option_text(kind)->check(is_empty);
   };
-  const auto texts = [&verb = verb](const char* name, std::vector<std::string>& values, const char* description) {
-    verb.add_option(name, values, description)->option_text("A,B,...")->delimiter(',')->allow_extra_args(false);
-  };
   text("--listen", words.listen, "HOST:PORT", "the address of this member. Default: 127.0.0.1:7481");
   text("--advertise", words.advertise, "HOST:PORT", "the address at which others reach it. Default: that of --listen");
-  texts("--cluster", words.cluster, "the addresses of all members of a cluster, including this one");
-  texts("--join", words.join, "the addresses of some members of the cluster that this member joins");
+  add_list(verb, "--cluster", words.cluster, "the addresses of all members of a cluster, including this one",
+           check_address);
+  add_list(verb, "--join", words.join, "the addresses of some members of the cluster that this member joins",
+           check_address);
   verb.add_flag("--learner", words.learner, "with --join: hold all data, but do not vote until `flotilla promote`");
-  add_cluster_id(verb, words.limits.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
-  verb.add_option("--priority", words.limits.priority, "leadership returns to the voter with the highest. Default: 0")
-      ->option_text("N");
+  add_cluster_id(verb, words.cluster_id, "belong to no other cluster than this one; see Options::cluster_id");
   text("--secret", words.secret, "FILE", "the secret of the cluster, which `flotilla secret` makes");
   text("--certificate", words.certificate, "FILE", "see Options::certificate_file");
   text("--key", words.key, "FILE", "see Options::key_file");
@@ -372,10 +375,11 @@ void add_serve(Program& program) {
       "allow other addresses than loopback without a secret. Everybody who reaches the port can then read and "
       "change all data");
   verb.add_flag("--http", words.http, "also answer HTTP requests on the same port; see docs/http.md");
-  texts("--http-hosts", words.http_hosts,
-        "the DNS names under which HTTP clients may address this member, without ports");
-  texts("--http-origins", words.http_origins,
-        "like --http. Pages of these web origins, such as https://shop.example.com, may call this member with a token");
+  add_list(verb, "--http-hosts", words.http_hosts,
+           "the DNS names under which HTTP clients may address this member, without ports");
+  add_list(
+      verb, "--http-origins", words.http_origins,
+      "like --http. Pages of these web origins, such as https://shop.example.com, may call this member with a token");
   text("--http-token", words.http_token, "FILE",
        "like --http. Requests need the token in the first line of this file, and may come from other machines");
   verb.add_flag("--redis", words.redis, "also serve Redis clients on the same port; see docs/redis.md");
@@ -383,40 +387,12 @@ void add_serve(Program& program) {
        "like --redis. Clients need the password in the first line of this file, and may come from other machines");
   verb.add_option("--connections", words.connections, "how many clients may be connected. Default: 10000")
       ->option_text("N")
-      ->check(CLI::Range(16, 1'000'000));
-  const auto size = [&verb = verb](const char* name, std::uint64_t& value, const char* description) {
-    verb.add_option(name, value, description)->option_text("SIZE")->transform(CLI::AsSizeValue(false));
-  };
-  size("--write-buffer", words.limits.write_buffer_bytes,
-       "memory that collects scattered writes, such as 64MiB; 0 means none");
-  size("--map-size", words.limits.map_size, "the largest size of the data, such as 500GiB; the same on all members");
-  size("--disk-reserve-bytes", words.limits.disk_reserve_bytes, "with less free space, a leader refuses commands");
-  size("--client-memory-bytes-max", words.limits.client_memory_bytes_max,
-       "memory for the requests and answers of all clients. Default: 1GiB");
-  size("--log-bytes-max", words.limits.log_bytes_max, "the largest log that is kept while a copy of the data is sent");
-  const auto set_election = [&limits = words.limits](unsigned time) {
-    limits.election_timeout = std::chrono::milliseconds(time);
-  };
-  verb.add_option_function<unsigned>("--election-timeout", set_election, "see Options::election_timeout")
-      ->option_text("MS");
-  verb.add_option("--trailing-entries", words.limits.trailing_entries,
-                  "how many entries the log keeps for slow members and for `flotilla replay`")
-      ->option_text("N");
-  const auto check_setting = [](const std::string& setting) {
-    Options options;
-    const auto set = apply_setting(options, setting);
-    return set ? std::string() : set.error().message();
-  };
-  verb.add_option(
-          "--set", words.settings,
-          "set another field of Options, such as entry_bytes_max=16777216 or apply_interval_ms=5. Repeat it for "
-          "several fields. On the command line, it replaces all `set` entries of --config")
-      ->option_text("NAME=VALUE")
-      ->allow_extra_args(false)
-      ->check(check_setting);
+      ->transform(whole_number(16, 1'000'000));
+  words.settings.add_to(verb);
   text("--config", words.config, "FILE", "a TOML file with these options. The command line overrides it");
   verb.parse_complete_callback([&verb = verb, &words = words] {
-    if (!words.config.empty()) read_config(verb, words.config);
+    words.settings.begin_file();
+    if (!words.config.empty()) words.overridden = read_config(verb, words.config);
     words.http = words.http || !words.http_origins.empty();
   });
 }

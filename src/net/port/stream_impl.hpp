@@ -59,6 +59,11 @@ class StreamImpl final : public net::ConnectionHandler, public std::enable_share
   Result<Bytes> read(std::size_t max, std::chrono::milliseconds deadline);
   Result<Bytes> read_exactly(std::size_t count, std::chrono::milliseconds deadline);
   void async_read(std::size_t max, Stream::ReadDone done);
+  /// See ReadAhead::put_back(). Requires: no read is outstanding.
+  void put_back(const Bytes& bytes) {
+    const std::lock_guard lock(mutex_);
+    read_ahead_.put_back(bytes);
+  }
   Result<void> write(std::string_view bytes, std::chrono::milliseconds deadline);
   void async_write(Bytes bytes, Stream::WriteDone done);
   void finish_writing();

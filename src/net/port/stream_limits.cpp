@@ -31,6 +31,15 @@ void set_stranger(const Stream& stream, bool stranger) {
   stream.impl()->set_stranger(stranger);
 }
 
+bool pass_to_default_service(StreamMux& port, Stream& stream, std::string_view consumed) {
+  const auto handler = port.impl() != nullptr ? port.impl()->default_handler() : nullptr;
+  if (!handler) return false;
+  stream.impl()->set_stranger(false);
+  stream.impl()->put_back(Bytes(consumed));
+  stream.impl()->serve([&] { StreamHandler{*handler}(std::move(stream)); });
+  return true;
+}
+
 void on_expulsion(const Stream& stream, std::function<void()> handler) {
   stream.impl()->on_expulsion(std::move(handler));
 }

@@ -113,8 +113,17 @@ Result<void> StreamMuxImpl::add_peeked(std::string_view first_bytes, StreamHandl
 
 Result<void> StreamMuxImpl::add_default(StreamHandler handler) {
   if (!handler) return fail(Errc::invalid_argument, "a service needs a handler");
-  const Serve serve = serve_with(std::move(handler));
-  return claim({}, [&] { return port_->mux().add_default(handler_of(serve)); });
+  const auto shared = std::make_shared<const StreamHandler>(std::move(handler));
+  const Serve serve = serve_with([shared](Stream stream) { StreamHandler{*shared}(std::move(stream)); });
+  auto added = claim({}, [&] { return port_->mux().add_default(handler_of(serve)); });
+  const std::lock_guard lock(mutex_);
+  if (added) default_ = shared;
+  return added;
+}
+
+std::shared_ptr<const StreamHandler> StreamMuxImpl::default_handler() {
+  const std::lock_guard lock(mutex_);
+  return default_.lock();
 }
 
 void StreamMuxImpl::serve_clients(Tag tag, StreamHandler handler) {

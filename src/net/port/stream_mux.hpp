@@ -45,6 +45,8 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   Result<void> add(Tag tag, StreamHandler handler);
   Result<void> add_peeked(std::string_view first_bytes, StreamHandler handler);
   Result<void> add_default(StreamHandler handler);
+  /// nullptr if there is no default service.
+  std::shared_ptr<const StreamHandler> default_handler();
   /// Gets the streams with one of the tags of clients, which applications cannot claim. Requires: the tag is free.
   void serve_clients(Tag tag, StreamHandler handler);
   ClientMemory& client_memory() const { return *client_memory_; }
@@ -94,6 +96,7 @@ class StreamMuxImpl : public std::enable_shared_from_this<StreamMuxImpl> {
   std::vector<std::weak_ptr<StreamImpl>> streams_;
   std::size_t streams_alive_ = 16;  ///< of streams_, when those that had ended were last removed from it
   std::vector<std::weak_ptr<StreamListenerImpl>> listeners_;
+  std::weak_ptr<const StreamHandler> default_;
   StreamMuxStats last_stats_;
   bool closed_ = false;
   std::atomic<std::uint64_t> backlog_full_{0};

@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <fmt/format.h>
+#include <net/if.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -45,7 +46,11 @@ Address to_address(const SocketAddress& from) {
     } else {
       inet_ntop(AF_INET6, &v6.sin6_addr, text, sizeof text);
     }
-    return format_address(text, ntohs(v6.sin6_port));
+    if (v6.sin6_scope_id == 0) return format_address(text, ntohs(v6.sin6_port));
+    char name[IF_NAMESIZE] = {};
+    const std::string scope =
+        if_indextoname(v6.sin6_scope_id, name) != nullptr ? name : std::to_string(v6.sin6_scope_id);
+    return format_address(fmt::format("{}%{}", text, scope), ntohs(v6.sin6_port));
   }
   if (from.family() == AF_UNIX) {
     const auto& local = reinterpret_cast<const sockaddr_un&>(from.storage);

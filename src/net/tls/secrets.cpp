@@ -20,6 +20,8 @@
 #include "base/file_access.hpp"
 #include "base/log_sink.hpp"
 #include "flotilla/thread.hpp"
+#include "flotilla/unicode.hpp"
+#include "flotilla/value_text.hpp"
 #include "net/tls/tls_connection.hpp"
 
 namespace flotilla::net {
@@ -92,7 +94,7 @@ std::string shown(const std::filesystem::path& path) {
 }
 
 Result<Secrets> read_secrets(const std::filesystem::path& path) {
-  auto secrets = read_private(path).and_then(parse_secrets);
+  auto secrets = read_private(path).map(detail::text_as_saved).and_then(parse_secrets);
   if (secrets) return secrets;
   return fail(Errc::invalid_argument,
               fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one. If the "
@@ -170,9 +172,8 @@ Result<Secrets> parse_secrets(std::string_view text) {
   auto secrets = std::make_shared<std::vector<Secret>>();
   for (std::size_t number = 1; !text.empty(); ++number) {
     const std::size_t end = text.find('\n');
-    std::string_view line = text.substr(0, end);
+    const std::string_view line = detail::trimmed(text.substr(0, end));
     text = end == std::string_view::npos ? std::string_view() : text.substr(end + 1);
-    while (!line.empty() && (line.back() == ' ' || line.back() == '\r')) line.remove_suffix(1);
     if (line.empty() || line.starts_with('#')) continue;
     auto key = from_hex(line);
     if (!key)

@@ -93,6 +93,22 @@ bool RecordedTable::has_text_rows() const {
   return parts_->row.kind == "bytes";
 }
 
+const detail::TypeTree& RecordedTable::key_type() const {
+  return parts_->key;
+}
+
+const detail::TypeTree& RecordedTable::row_type() const {
+  return parts_->row;
+}
+
+bool RecordedTable::has_index_table(std::string_view table) const {
+  return table.starts_with(index_table(name(), "")) && parts_->stored.index(table.substr(name().size() + 1)) != nullptr;
+}
+
+Bytes RecordedTable::tagged(Bytes row) const {
+  return detail::with_tag(detail::tag_of_layout(parts_->stored.format.layout), std::move(row));
+}
+
 std::string RecordedTable::description() const {
   const state::StoredTable& stored = parts_->stored;
   const auto quote = parts_->syntax.quote;

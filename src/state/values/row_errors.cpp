@@ -14,31 +14,11 @@ namespace {
 /// An error has two keys, each twice, and must fit into 4 KiB.
 constexpr std::size_t key_text_bytes_max = 300;
 
-/// The length of the character in UTF-8 with which the text begins; 0 if there is none.
-std::size_t character_bytes(std::string_view text) {
-  const auto first = static_cast<unsigned char>(text[0]);
-  const std::size_t bytes = first < 0x80   ? 1
-                            : first < 0xc2 ? 0
-                            : first < 0xe0 ? 2
-                            : first < 0xf0 ? 3
-                            : first < 0xf5 ? 4
-                                           : 0;
-  if (bytes > text.size()) return 0;
-  std::uint32_t code = first & (0x7fu >> bytes);
-  for (std::size_t at = 1; at < bytes; ++at) {
-    if ((text[at] & 0xc0) != 0x80) return 0;
-    code = code << 6 | (text[at] & 0x3f);
-  }
-  const bool is_wrong =
-      (bytes == 3 && (code < 0x800 || code >> 11 == 0x1b)) || (bytes == 4 && (code < 0x10000 || code > 0x10ffff));
-  return is_wrong ? 0 : bytes;
-}
-
 /// Puts a text in quotes. Control characters and bytes that are no UTF-8 become \x0a, which JSON needs as \\x0a.
 std::string quoted_text(std::string_view text, bool as_json = false) {
   std::string out;
   for (std::size_t bytes = 0; !text.empty(); text.remove_prefix(std::max<std::size_t>(bytes, 1))) {
-    bytes = character_bytes(text);
+    bytes = detail::character_bytes(text);
     const std::string character =
         bytes == 0 ? fmt::format("\\x{:02x}", static_cast<unsigned char>(text[0])) : printable(text.substr(0, bytes));
     const bool is_escaped = character.size() != bytes;

@@ -11,6 +11,11 @@
 #include "flotilla/shape.hpp"
 
 namespace flotilla::state {
+
+/// Members store these errors as results, so they must have the bytes that release 1.0.0 gives them.
+static std::string quoted_field(std::string_view name) {
+  return in_quotes(name, 60, false);
+}
 namespace {
 
 /// Limits the recursion. Values are nested at most 32 levels deep, and each level can also be optional.
@@ -247,15 +252,15 @@ Shape::Fit Shape::read_named(ValueReader& in, const Type& type) const {
     std::string_view name;
     if (!in.text(name)) return must_be(type);
     const auto at = static_cast<std::size_t>(std::ranges::find(type.names, name) - type.names.begin());
-    if (at == seen.size()) return misfit(fmt::format("has the unknown field {}", in_quotes(name)));
-    if (seen[at]) return misfit(fmt::format("has the field {} twice", in_quotes(name)));
+    if (at == seen.size()) return misfit(fmt::format("has the unknown field {}", quoted_field(name)));
+    if (seen[at]) return misfit(fmt::format("has the field {} twice", quoted_field(name)));
     if (Fit fit = read(in, types_[type.parts[at]]); !fit) return within(fmt::format(".{}", name), std::move(fit));
     seen[at] = true;
   }
   in.leave();
   for (std::size_t i = 0; i < seen.size(); ++i) {
     if (!seen[i] && types_[type.parts[i]].kind != '?')
-      return misfit(fmt::format("lacks the field {}", in_quotes(type.names[i])));
+      return misfit(fmt::format("lacks the field {}", quoted_field(type.names[i])));
   }
   return {};
 }

@@ -1,0 +1,76 @@
+// Lets `flotilla import` write to tables that the standard commands cannot. docs/import.md teaches it.
+//
+//   commands.add(model::import_into(users));
+//
+// A program decides this for each table, because an import goes past the checks of its other commands.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include "flotilla/model/table.hpp"
+
+namespace flotilla::detail {
+
+// src/state/FORMAT.md#imports describes these.
+inline constexpr std::string_view imports_table = "flotilla:imports";
+inline constexpr std::string_view duplicates_import = "import_duplicates";
+inline std::string import_command(std::string_view table) {
+  return std::string("import:").append(table);
+}
+
+struct RefusedRow {
+  std::uint64_t number = 0;  ///< within the call, from 1 on
+  std::string why;           ///< empty if its key is taken
+  static constexpr std::string_view error_name = "refused_row";
+};
+
+/// Returns false if the key is taken, unless `replaces` is set.
+using StoreRow = std::function<Result<bool>(std::string_view key, std::string_view row, bool replaces)>;
+Result<Bytes> run_import(WriteTxn& txn, const Args& args, const StoreRow& store);
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// Returns the command "import:TABLE", which passes each row to `store(WriteTxn&, const Key&, const Row&)`. That function checks
+/// the row and puts it. It returns nothing or a Result<void>, and has the rules of a command: to change it, add another `version`.
+template <detail::IsDeclaration Declared, class F>
+Commands import_into(const Declared& table, F store, unsigned version = 1) {
+  using K = typename Declared::Key;
+  using V = typename Declared::Value;
+  using Returned = std::invoke_result_t<const F&, WriteTxn&, const K&, const V&>;
+  static_assert(std::is_void_v<Returned> || std::is_same_v<Returned, Result<void>>,
+                "the function must return void or Result<void>");
+  const auto run = [table, store](WriteTxn& txn, const Args& args) {
+    // Rows arrive with the tag of their layout, so a newer program still reads those in the log.
+    return detail::run_import(txn, args,
+                              [&](std::string_view encoded, std::string_view bytes, bool replaces) -> Result<bool> {
+                                auto key = K();
+                                if (!decode_value(encoded, key))
+                                  return fail(Errc::invalid_argument, "the key is not of the declared type");
+                                if (!replaces && table(txn).contains(key)) return false;
+                                if constexpr (std::is_void_v<Returned>) {
+                                  return store(txn, key, table.formats().read(bytes)), true;
+                                } else {
+                                  return store(txn, key, table.formats().read(bytes)).map([] { return true; });
+                                }
+                              });
+  };
+  return Commands().add(detail::import_command(table.name()), version, run);
+}
+
+/// Puts each row as it is. Only the types and the unique indexes are checked.
+template <detail::IsDeclaration Declared>
+Commands import_into(const Declared& table) {
+  return import_into(table, [table](WriteTxn& txn, const auto& key, const auto& row) { table(txn).put(key, row); });
+}
+
+/// Returns the command that adds pairs to any table with sorted duplicates. The program `flotilla` has it.
+Commands import_duplicates();
+
+}  // namespace flotilla::model

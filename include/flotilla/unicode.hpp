@@ -1,0 +1,40 @@
+// Internal: UTF-8, and the other encodings in which editors and spreadsheets save text. Applications must not use this header.
+#pragma once
+
+#include <cstddef>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "flotilla/error.hpp"
+
+namespace flotilla::detail {
+
+inline constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
+
+/// Returns the size of the first character; 0 if the text does not begin with valid UTF-8. Requires: it is not empty.
+std::size_t character_bytes(std::string_view text);
+bool is_utf8(std::string_view bytes);
+
+/// Returns the encoding that a byte order mark or the zeros in the first four bytes show; empty if they show none.
+std::string_view evident_encoding(std::string_view beginning);
+
+/// Converts a text to UTF-8, in pieces that may end anywhere.
+class Recoder {
+ public:
+  /// `encoding` is a name that `iconv -l` lists. Error: invalid_argument.
+  static Result<Recoder> from(const std::string& encoding);
+
+  /// Returns false at the first bytes that are no character, after appending all before them.
+  bool append(std::string_view bytes, std::string& text);
+  bool is_within_character() const { return !rest_.empty(); }
+
+ private:
+  std::shared_ptr<void> converter_;
+  std::string rest_;
+};
+
+/// Returns the contents of a small file in UTF-8, without a byte order mark. Lines end in "\n" or "\r\n".
+std::string text_as_saved(std::string bytes);
+
+}  // namespace flotilla::detail

@@ -1,0 +1,65 @@
+// Internal: the files of `flotilla import` and `flotilla export`, which docs/import.md describes. Applications must not use this header.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/model/recorded.hpp"
+
+namespace flotilla::detail::rows {
+
+inline constexpr std::size_t record_bytes_max = std::size_t{64} << 20;
+
+enum class Format : std::uint8_t { json_lines, csv, exact_csv };
+
+struct Row {
+  std::uint64_t line = 0;
+  std::string table;
+  bool has_duplicates = false;
+  Bytes key;    ///< that of a recorded table is encoded as a value
+  Bytes value;  ///< as it would be stored
+};
+
+/// The options of `flotilla import`. What is empty is found out from the file, or else an error asks for it.
+struct Reading {
+  std::string table;
+  std::optional<Format> format;
+  std::string encoding;
+  std::string delimiter;
+  std::string decimal;
+  std::string dates;
+  std::uint64_t skipped_lines = 0;
+  std::vector<std::string> columns;
+  std::vector<std::string> key_columns;
+  std::string value_column;
+  std::vector<std::string> ignored_columns;
+  std::vector<model::RecordedTable> recorded;
+  /// Gets a sentence about each decision that the user should see.
+  std::function<void(const std::string&)> remark = [](const std::string&) {};
+};
+
+/// Returns how many bytes it has filled; 0 at the end.
+using Source = std::function<Result<std::size_t>(std::span<char>)>;
+using Take = std::function<Result<void>(Row&&)>;
+/// Ends at the first error of its functions, or with invalid_argument, such as "line 7: ...".
+[[nodiscard]] Result<void> read(const Source& source, const Reading& how, const Take& take);
+
+/// One table of an export.
+struct Writing {
+  Format format = Format::json_lines;
+  std::optional<model::RecordedTable> recorded;
+  std::string table;  ///< if each line must name it
+  bool has_duplicates = false;
+};
+/// Appends a stored pair. Error: invalid_argument, if it is not of the recorded type.
+using Writer = std::function<Result<void>(std::string_view key, std::string_view value, std::string& text)>;
+/// Appends the header, if the format has one.
+Writer begin_writing(const Writing& how, std::string& text);
+
+}  // namespace flotilla::detail::rows

@@ -1,0 +1,46 @@
+// How the readers of this folder give up. read() turns both exceptions into errors.
+#pragma once
+
+#include <stdexcept>
+#include <string>
+#include <string_view>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/error.hpp"
+#include "http/value.hpp"
+
+namespace flotilla::detail::rows {
+
+using http::Json;
+
+/// Is about the present record, whose line read() adds.
+class Misfit : public std::runtime_error {
+ public:
+  template <class... Values>
+  explicit Misfit(fmt::format_string<Values...> text, Values&&... values)
+      : std::runtime_error(fmt::format(text, std::forward<Values>(values)...)) {}
+};
+
+/// Is passed on as it is.
+class Stop : public std::runtime_error {
+ public:
+  explicit Stop(const Error& why) : std::runtime_error(why.message()), code(why.errc()) {}
+  Errc code;
+};
+
+template <class T>
+T or_stop(Result<T> result) {
+  if (!result) throw Stop(result.error());
+  if constexpr (!std::is_void_v<T>) return std::move(*result);
+}
+
+/// Quotes the beginning of a text from the file.
+inline std::string shown(std::string_view text) {
+  constexpr std::size_t shown_max = 60;
+  return Json(std::string(text.substr(0, shown_max))).dump(-1, ' ', false, Json::error_handler_t::replace) +
+         (text.size() > shown_max ? "..." : "");
+}
+
+}  // namespace flotilla::detail::rows

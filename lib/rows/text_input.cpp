@@ -1,0 +1,117 @@
+#include "rows/text_input.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include "flotilla/value_text.hpp"
+#include "rows/misfit.hpp"
+
+namespace flotilla::detail::rows {
+namespace {
+
+constexpr std::size_t piece_bytes = std::size_t{64} << 10;
+
+void refuse_other_files(std::string_view beginning) {
+  using namespace std::string_view_literals;
+  const auto is = [&](auto... signatures) { return (beginning.starts_with(signatures) || ...); };
+  if (is("PK\x03\x04", "\xD0\xCF\x11\xE0")) throw Misfit("this is a workbook or a ZIP archive. Save the sheet as CSV");
+  if (is("\x1F\x8B", "\x28\xB5\x2F\xFD", "\3757zXZ", "BZh91AY"))
+    throw Misfit("the file is compressed. Unpack it into a pipe, and import -");
+  if (is("SQLite format 3\0"sv))
+    throw Misfit("this is a database of SQLite. `sqlite3 -json` writes what can be imported");
+}
+
+void skip_line(TextInput& in) {
+  // The byte after a carriage return must be there too.
+  while (in.rest().substr(0, in.rest().size() - 1).find_first_of("\r\n") == std::string_view::npos && in.more()) {
+  }
+  const std::size_t end = std::min(in.rest().find_first_of("\r\n"), in.rest().size());
+  in.consume(std::min(end + (in.rest().substr(end).starts_with("\r\n") ? 2 : 1), in.rest().size()));
+}
+
+bool looks_like_json(std::string_view text) {
+  text = trimmed(text);
+  if (text.starts_with('[')) return trimmed(text.substr(1)).find_first_of("{[]") == 0;
+  return text.empty() || text.starts_with('{');
+}
+
+}  // namespace
+
+void TextInput::begin(const std::string& encoding) {
+  more();
+  refuse_other_files(text_);
+  encoding_ = evident_encoding(text_);
+  if (encoding_.empty()) encoding_ = encoding;
+  if (!encoding_.empty() && encoding_ != "UTF-8") {
+    recoder_ = or_stop(Recoder::from(encoding_));
+    const std::string bytes = std::exchange(text_, {});
+    is_garbled_ = !recoder_->append(bytes, text_);
+    if (has_ended_ && !is_garbled_) is_garbled_ = !recoder_->append({}, text_) || recoder_->is_within_character();
+  }
+  had_mark_ = text_.starts_with(byte_order_mark);
+  if (had_mark_) at_ = byte_order_mark.size();
+}
+
+bool TextInput::read_piece() {
+  if (has_ended_ || is_garbled_) return false;
+  std::array<char, piece_bytes> piece{};
+  const std::string_view bytes(piece.data(), or_stop(source_(piece)));
+  has_ended_ = bytes.empty();
+  if (!recoder_) return text_ += bytes, true;
+  is_garbled_ = !recoder_->append(bytes, text_) || (has_ended_ && recoder_->is_within_character());
+  return true;
+}
+
+bool TextInput::more() {
+  text_.erase(0, std::exchange(at_, 0));
+  const std::size_t before = text_.size();
+  if (before > record_bytes_max)
+    throw Misfit("this row does not end within {} MiB, which is the limit. A closing quote or bracket may be missing",
+                 record_bytes_max >> 20);
+  // The last step goes straight to the limit, or the string would double once more for a few bytes.
+  const std::size_t wanted = before > record_bytes_max / 4 ? record_bytes_max + 1 : std::max(2 * before, piece_bytes);
+  text_.reserve(wanted + 4 * piece_bytes);
+  while (text_.size() < wanted && read_piece()) {
+  }
+  if (text_.size() == before && is_garbled_)
+    throw Misfit("these bytes are no text in {}. Name the right one with --encoding", encoding_);
+  return text_.size() > before;
+}
+
+void TextInput::consume(std::size_t bytes) {
+  const std::string_view taken = rest().substr(0, bytes);
+  if (taken.empty()) return;
+  for (std::size_t at = 0; (at = taken.find('\r', at)) != taken.npos; ++at) ++line_;
+  for (std::size_t at = 0; (at = taken.find('\n', at)) != taken.npos; ++at)
+    line_ += (at == 0 ? follows_return_ : taken[at - 1] == '\r') ? 0 : 1;
+  follows_return_ = taken.back() == '\r';
+  at_ += taken.size();
+}
+
+void TextInput::check_text(std::size_t bytes) const {
+  if (rest().substr(0, bytes).find('\0') != std::string_view::npos)
+    throw Misfit("this has a zero byte, so it is no text, or else it needs --encoding utf-16le");
+  if (is_utf8(rest().substr(0, bytes))) return;
+  throw Misfit(
+      "this is not UTF-8, and the file does not say what it is. If Windows has saved it in western Europe or America, "
+      "add --encoding windows-1252");
+}
+
+Result<void> read(const Source& source, const Reading& how, const Take& take) {
+  TextInput in(source);
+  try {
+    in.begin(how.encoding);
+    while (in.line() <= how.skipped_lines && (!in.rest().empty() || in.more())) skip_line(in);
+    const bool has_csv_options = !how.columns.empty() || !how.delimiter.empty();
+    const bool is_json = how.format ? how.format == Format::json_lines : !has_csv_options && looks_like_json(in.rest());
+    if (is_json && has_csv_options) return fail(Errc::invalid_argument, "--columns and --delimiter are only for CSV");
+    is_json ? read_json_lines(in, how, take) : read_csv(in, how, take);
+    return {};
+  } catch (const Misfit& misfit) {
+    return fail(Errc::invalid_argument, fmt::format("line {}: {}", in.line(), misfit.what()));
+  } catch (const Stop& stop) {
+    return fail(stop.code, stop.what());
+  }
+}
+
+}  // namespace flotilla::detail::rows

@@ -1,0 +1,200 @@
+// The verb `import`.
+#include <filesystem>
+#include <utility>
+
+#include <fmt/ranges.h>
+
+#include "base/printable.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/pipes.hpp"
+#include "cli/common/values.hpp"
+#include "cli/rows/loader.hpp"
+#include "cli/rows/transfer.hpp"
+#include "flotilla/value_text.hpp"
+#include "state/copies/foreign.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto load_details = R"(  flotilla import users users.csv
+  zcat users.jsonl.gz | flotilla import users -
+  flotilla import all.jsonl
+  flotilla import LMDB_DIRECTORY
+
+Without TABLE, the input names the tables: it is an export of all, or an LMDB environment.
+
+The import stops at the first bad row, names its line, and says what is stored. After that or any interruption, run it again: it
+continues, and applies no row twice. docs/import.md describes the formats.
+
+Exit status: 0 all rows are stored; 1 not all, and the output says which; 64 wrong usage.)";
+
+struct LoadWords {
+  ConnectionWords connection;
+  std::string file;
+  detail::rows::Reading reading;
+  RowLoader::Manner manner;
+  bool has_duplicates = false;
+  std::string option_for_text;  ///< one that was given, and that an LMDB environment cannot use
+};
+
+void remark_on_input(const std::string& sentence) {
+  print(stderr, printable(sentence) + "\n");
+}
+
+Result<void> load_text(const LoadWords& words, const TableKinds& kinds, RowLoader& loader) {
+  const auto file = OpenFile::open(words.file, "re");
+  if (!file) return fail(file.error());
+  std::error_code unknown;
+  const std::uint64_t size = words.file == "-" ? 0 : std::filesystem::file_size(words.file, unknown);
+  detail::rows::Reading how = words.reading;
+  how.recorded = kinds.recorded;
+  how.remark = remark_on_input;
+  RowProgress progress;
+  std::uint64_t bytes = 0;
+  const auto source = [&](std::span<char> piece) {
+    progress.show(loader.read().rows, std::exchange(bytes, std::min(size, bytes + piece.size())), unknown ? 0 : size);
+    return file->read(piece);
+  };
+  return detail::rows::read(source, how, [&](detail::rows::Row&& row) {
+    row.has_duplicates = row.has_duplicates || words.has_duplicates;
+    return loader.add(std::move(row));
+  });
+}
+
+Result<void> load_lmdb(const LoadWords& words, const TableKinds& kinds, RowLoader& loader) {
+  if (!words.option_for_text.empty())
+    return fail(Errc::invalid_argument, words.option_for_text + " is not for an LMDB environment");
+  RowProgress progress;
+  bool has_used_table = words.reading.table.empty();
+  auto loaded =
+      state::each_foreign_pair(words.file, [&](const state::ForeignTable& table, const KeyValue& pair) -> Result<void> {
+        const std::string& name = table.name.empty() ? words.reading.table : table.name;
+        has_used_table = has_used_table || table.name.empty();
+        if (name.empty())
+          return fail(Errc::invalid_argument,
+                      "its unnamed database has pairs, which need a table. Write: import TABLE FILE");
+        if (kinds.find(name) != nullptr)
+          return fail(Errc::invalid_argument,
+                      fmt::format("{} is a declared table here, which takes no raw pairs", in_quotes(name)));
+        if (table.has_other_order && !loader.targets().contains(name))
+          remark_on_input(
+              fmt::format("{} was sorted by integers or in reverse. Here it keeps its bytes, and is sorted by them.",
+                          in_quotes(name)));
+        progress.show(loader.read().rows);
+        return loader.add({loader.read().rows + 1, name, table.has_duplicates, Bytes(pair.first), Bytes(pair.second)});
+      });
+  if (loaded && !has_used_table)
+    remark_on_input("Each database keeps its name. TABLE is for the unnamed one, which has no pairs.");
+  return loaded;
+}
+
+std::string what_is_stored(const RowLoader& loader, std::string_view unit) {
+  const RowLoader::Position& stored = loader.stored();
+  if (stored.rows == 0 && !loader.is_uncertain())
+    return loader.stored_before() == 0 ? "Nothing was stored.\n" : "This run has stored nothing.\n";
+  return fmt::format(
+      "Stored: {}, up to and including {} {}{}. Remove the cause and import again, which continues after them.\n",
+      count_of_rows(stored.rows), unit, stored.line, loader.is_uncertain() ? ", and perhaps some more" : "");
+}
+
+std::string summary_of_import(const RowLoader& loader, bool only_checks) {
+  if (loader.read().rows == 0) return "The input has no rows.\n";
+  std::vector<std::string> tables;
+  for (const auto& [name, target] : loader.targets()) tables.push_back(printable(name));
+  if (only_checks)
+    return fmt::format("Read {} for {}, and stored nothing.\n", count_of_rows(loader.read().rows),
+                       fmt::join(tables, ", "));
+  return fmt::format(
+      "Stored {} in {}{}.\n", count_of_rows(loader.stored().rows), fmt::join(tables, ", "),
+      loader.stored_before() == 0 ? "" : fmt::format(", {} of them in an earlier run", loader.stored_before()));
+}
+
+int run_load(LoadWords& words) {
+  if (words.file.empty()) words.file = std::exchange(words.reading.table, "");
+  auto client = connect(words.connection);
+  const auto kinds = client.and_then(TableKinds::of);
+  if (!kinds) return refuse(kinds.error());
+  // Before the file is read, whose errors would distract from this one.
+  const std::string& table = words.reading.table;
+  if (const auto target =
+          table.empty() ? ImportTarget() : ImportTarget::of(*client, *kinds, table, words.has_duplicates);
+      !target && (target.error() != Errc::unknown_command || kinds->find(table) != nullptr))
+    return refuse(target.error());
+  const bool is_lmdb = words.file != "-" && state::is_lmdb(words.file);
+  if (is_lmdb) words.manner.unit = "pair";
+  RowLoader loader(*client, *kinds, words.manner);
+  const auto loaded =
+      (is_lmdb ? load_lmdb : load_text)(words, *kinds, loader).and_then([&] { return loader.finish(); });
+  if (!loaded) {
+    const Error why = loader.abandon().and_then([&] { return loaded; }).error();
+    refuse(why != Errc::invalid_argument || words.file == "-"
+               ? why
+               : Error(why.code(), fmt::format("{}: {}", words.file, why.message())));
+    print(stderr, what_is_stored(loader, words.manner.unit));
+    return Exit::refused;
+  }
+  // Whoever has not seen this line may run the import again, and must still find the position.
+  print(stdout, summary_of_import(loader, words.manner.only_checks));
+  loader.forget();
+  return Exit::done;
+}
+
+/// Returns the options.
+std::vector<CLI::Option*> add_reading(CLI::App& verb, detail::rows::Reading& how) {
+  const auto names = [&verb](const char* option, std::vector<std::string>& items, const char* description) {
+    return verb.add_option(option, items, description)
+        ->option_text("A,B,...")
+        ->delimiter(',')
+        ->allow_extra_args(false)
+        ->transform([](const std::string& name) { return std::string(detail::trimmed(name)); });
+  };
+  const auto one_letter = [](const std::string& text) -> std::string {
+    if (text == "tab" || text == "\\t") return "\t";
+    return text.size() == 1 && text.find_first_of("\"\r\n") != 0
+               ? text
+               : throw CLI::ValidationError("it must be one character, or tab");
+  };
+  return {
+      add_row_format(verb, how.format, "what the input looks like"),
+      names("--key-column", how.key_columns,
+            "the column with the key, or one for each of its fields. Default: key or id"),
+      verb.add_option("--value-column", how.value_column, "store only this column as the value")->option_text("NAME"),
+      names("--ignore-column", how.ignored_columns, "leave out these columns, given by name or number"),
+      names("--columns", how.columns, "the names of the columns, for a CSV without a header"),
+      verb.add_option("--skip-lines", how.skipped_lines, "leave out the first lines")
+          ->option_text("N")
+          ->transform(whole_number()),
+      verb.add_option("--delimiter", how.delimiter, "a character, or tab. Default: as in the header")
+          ->option_text("C")
+          ->transform(one_letter),
+      verb.add_option("--encoding", how.encoding, "such as windows-1252. UTF-8, UTF-16 and UTF-32 need none")
+          ->option_text("NAME"),
+      verb.add_option("--decimal", how.decimal, "the decimal mark, if numbers such as 1,234 leave it open")
+          ->option_text(".|,")
+          ->check(CLI::IsMember({".", ","})),
+      verb.add_option("--dates", how.dates, "the order in dates such as 01/02/2026")
+          ->option_text("dmy|mdy")
+          ->check(CLI::IsMember({"dmy", "mdy"}))};
+}
+
+}  // namespace
+
+void add_import_rows(Program& program) {
+  auto [verb, words] = program.add<LoadWords>(
+      "import", "store the rows of a CSV, of JSON lines, or of an LMDB environment", load_details, run_load);
+  add_path(verb, "TABLE", words.reading.table, "the table. If only one argument is given, it is FILE");
+  add_path(verb, "FILE", words.file, "the file, or - for standard input")->required(false);
+  verb.add_flag("--replace", words.manner.replaces, "replace rows whose keys exist. Default: such a row is an error");
+  verb.add_flag("--dry-run", words.manner.only_checks, "only read the input. This checks no keys, indexes or rules");
+  verb.add_flag("--restart", words.manner.restarts, "forget how far an unfinished import has come");
+  std::vector<CLI::Option*> for_text = add_reading(verb, words.reading);
+  for_text.push_back(verb.add_flag("--duplicates", words.has_duplicates, "create a table with sorted duplicates"));
+  verb.parse_complete_callback([for_text, &given = words.option_for_text] {
+    for (const CLI::Option* option : for_text) {
+      if (option->count() > 0) given = option->get_name();
+    }
+  });
+  add_connection(verb, words.connection);
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,213 @@
+#include "cli/rows/loader.hpp"
+
+#include <algorithm>
+#include <array>
+#include <thread>
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include "base/printable.hpp"
+#include "flotilla/call_json.hpp"
+#include "flotilla/model/errors.hpp"
+#include "flotilla/model/import.hpp"
+#include "flotilla/standard.hpp"
+#include "flotilla/value_text.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr std::size_t flights_max = 8;
+constexpr std::chrono::seconds import_patience{30};
+
+/// Whether the same batch would fail again.
+bool is_lasting(const Error& error) {
+  constexpr std::array lasting{Errc::invalid_argument, Errc::command_failed,  Errc::not_found, Errc::too_many_tables,
+                               Errc::entry_too_large,  Errc::unknown_command, Errc::map_full,  Errc::disk_full};
+  return std::ranges::count(lasting, error.errc()) > 0;
+}
+
+tl::unexpected<Error> unlike_earlier(std::uint64_t rows, std::string_view why) {
+  return fail(Errc::invalid_argument,
+              fmt::format("an unfinished import with the same first row has stored {} rows, but {}. To begin "
+                          "again, add --restart, and --replace if those rows are still there",
+                          rows, why));
+}
+
+}  // namespace
+
+std::string RowLoader::Position::text() const {
+  return rows == 0 ? "" : fmt::format("{} {:016x}", rows, hash);
+}
+
+tl::unexpected<Error> RowLoader::at_line(std::uint64_t line, std::string_view why) const {
+  return fail(Errc::invalid_argument, fmt::format("{} {}: {}", manner_.unit, line, why));
+}
+
+tl::unexpected<Error> RowLoader::taken(const Pending& row) const {
+  const std::string key = kinds_.find(row.target->table) != nullptr ? json_result(row.key, true) : in_quotes(row.key);
+  return at_line(
+      row.after.line,
+      fmt::format("the key {} is already in the table {}, or in an earlier row. With --replace, the last one counts",
+                  key, in_quotes(row.target->table)));
+}
+
+Result<void> RowLoader::find_position(const ImportTarget& first) {
+  name_ = fmt::format("{} {:016x}", first.table, read_.hash);
+  const auto found = client_.get(detail::imports_table, name_);
+  if (!found) return fail(found.error());
+  found_ = found->value_or("");
+  if (found_.empty()) return {};
+  if (manner_.restarts) return call(first, 0, 0, found_, "").get().map([](const Bytes&) {});
+  before_ = detail::read_count(found_.substr(0, found_.find(' '))).value_or(1);
+  const auto page = client_.read(first.table, {.count_max = 0});
+  return page && !page->more ? unlike_earlier(before_, "the table is empty now") : Result<void>();
+}
+
+Result<void> RowLoader::add(detail::rows::Row&& row) {
+  auto target = targets_.find(row.table);
+  if (target == targets_.end()) {
+    const auto found = ImportTarget::of(client_, kinds_, row.table, row.has_duplicates);
+    if (!found) return fail(found.error());
+    target = targets_.emplace(row.table, *found).first;
+  }
+  if (const auto fits = target->second.check(row); !fits) return at_line(row.line, fits.error().message());
+  read_ = {read_.rows + 1, read_.hash, row.line};
+  for (const Bytes* part : {&row.table, &row.key, &row.value})
+    read_.hash = XXH3_64bits_withSeed(part->data(), part->size(), read_.hash);
+  if (manner_.only_checks) return {};
+  if (auto found = read_.rows == 1 ? find_position(target->second) : Result<void>(); !found) return found;
+  if (read_.rows == before_ && read_.text() != found_)
+    return unlike_earlier(before_, "they differ from those in this input");
+  if (read_.rows == before_) stored_ = read_;
+  if (read_.rows <= before_) return {};
+  unsent_bytes_ +=
+      rows_.emplace_back(Pending{&target->second, std::move(row.key), std::move(row.value), read_}).bytes();
+  return send_batches(false);
+}
+
+Result<void> RowLoader::finish() {
+  return read_.rows < before_ ? unlike_earlier(before_, "this input has fewer") : send_batches(true);
+}
+
+Result<void> RowLoader::abandon() {
+  while (!flights_.empty()) {
+    if (auto landed = land(); !landed) return landed;
+  }
+  return {};
+}
+
+void RowLoader::forget() {
+  if (stored_.rows > 0) call(targets_.begin()->second, 0, 0, stored_.text(), "").wait();
+}
+
+Result<void> RowLoader::send_batches(bool is_last) {
+  while (is_last ? !rows_.empty() : unsent_bytes_ > batch_bytes_) {
+    const bool is_busy =
+        flights_.size() == flights_max || (!flights_.empty() && rows_[sent_ - 1].bytes() > 4 * batch_bytes_);
+    if (auto done = is_busy || sent_ == rows_.size() ? land() : send_batch(); !done) return done;
+  }
+  return {};
+}
+
+Result<void> RowLoader::send_batch() {
+  const ImportTarget& target = *rows_[sent_].target;
+  std::size_t end = sent_ + 1;
+  std::size_t bytes = rows_[sent_].bytes();
+  while (end < rows_.size() && rows_[end].target == &target && bytes + rows_[end].bytes() <= batch_bytes_)
+    bytes += rows_[end++].bytes();
+  if (auto distinct = target.is_plain() && !manner_.replaces ? check_distinct(sent_, end - sent_) : Result<void>();
+      !distinct)
+    return distinct;
+  flights_.push_back(
+      {end - sent_, call(target, sent_, end - sent_, (sent_ == 0 ? stored_ : rows_[sent_ - 1].after).text(),
+                         rows_[end - 1].after.text())});
+  sent_ = end;
+  unsent_bytes_ -= bytes;
+  return {};
+}
+
+/// The conditions of `batch` see only what was there before it.
+Result<void> RowLoader::check_distinct(std::size_t first, std::size_t count) const {
+  std::vector<std::pair<std::uint64_t, std::size_t>> hashes;
+  for (std::size_t at = first; at < first + count; ++at) hashes.emplace_back(std::hash<Bytes>()(rows_[at].key), at);
+  const auto key_of = [this](const auto& one) { return std::tie(one.first, rows_[one.second].key, one.second); };
+  std::ranges::sort(hashes, [&](const auto& left, const auto& right) {
+    return left.first != right.first ? left.first < right.first : key_of(left) < key_of(right);
+  });
+  std::size_t repeated = SIZE_MAX;
+  for (std::size_t at = 1; at < count; ++at) {
+    if (hashes[at].first == hashes[at - 1].first && rows_[hashes[at].second].key == rows_[hashes[at - 1].second].key)
+      repeated = std::min(repeated, hashes[at].second);
+  }
+  return repeated == SIZE_MAX ? Result<void>() : taken(rows_[repeated]);
+}
+
+/// With either command, condition 0 is the position, and condition N is the key of row N.
+std::future<Result<Bytes>> RowLoader::call(const ImportTarget& target, std::size_t first, std::size_t count,
+                                           std::string_view from, std::string_view to) {
+  std::vector<std::string_view> args;
+  args.reserve(7 * count + 8);
+  const auto add = [&args](const auto&... words) { (args.emplace_back(words), ...); };
+  if (target.is_plain()) {
+    from.empty() ? add("absent", detail::imports_table, name_) : add("equals", detail::imports_table, name_, from);
+    for (std::size_t at = first; !manner_.replaces && at < first + count; ++at)
+      add("absent", target.table, rows_[at].key);
+    for (std::size_t at = first; at < first + count; ++at) add("put", target.table, rows_[at].key, rows_[at].value);
+    to.empty() ? add("remove", detail::imports_table, name_) : add("put", detail::imports_table, name_, to);
+  } else {
+    add(name_, from, to, target.table, manner_.replaces ? "replace" : "insert");
+    for (std::size_t at = first; at < first + count; ++at) add(rows_[at].key, rows_[at].value);
+  }
+  return client_.command(target.command, args);
+}
+
+void RowLoader::confirm(std::size_t rows) {
+  stored_ = rows_[rows - 1].after;
+  rows_.erase(rows_.begin(), rows_.begin() + static_cast<std::ptrdiff_t>(rows));
+  gives_up_.reset();
+  is_uncertain_ = false;
+}
+
+/// Counts all rows as unsent again.
+void RowLoader::recall() {
+  for (const Flight& flight : std::exchange(flights_, {})) flight.result.wait();
+  sent_ = unsent_bytes_ = 0;
+  for (const Pending& row : rows_) unsent_bytes_ += row.bytes();
+}
+
+Result<void> RowLoader::land() {
+  const std::size_t count = flights_.front().rows;
+  const Result<BatchResult> result = decode_batch(flights_.front().result.get());
+  flights_.pop_front();
+  if (result && result->done) return sent_ -= count, confirm(count), Result<void>();
+  recall();
+  const auto refused = result ? detail::RefusedRow{result->failed_step, ""}
+                              : model::error_as<detail::RefusedRow>(result.error()).value_or(detail::RefusedRow());
+  if (refused.number >= 1 && refused.number <= count)
+    return refused.why.empty() ? taken(rows_[refused.number - 1])
+                               : at_line(rows_[refused.number - 1].after.line, refused.why);
+  if (result) return recover(Error(Errc::overloaded, "another import of these rows is running"));
+  if (!is_lasting(result.error())) return recover(result.error());
+  // Smaller batches fit into an entry, or show which row is the cause.
+  const bool may_be_row = result.error() == Errc::entry_too_large || result.error() == Errc::invalid_argument;
+  if (count > 1 && may_be_row) return batch_bytes_ /= 2, Result<void>();
+  return at_line(rows_.front().after.line, result.error().message());
+}
+
+/// Finds out what has taken effect.
+Result<void> RowLoader::recover(const Error& why) {
+  const auto now = std::chrono::steady_clock::now();
+  is_uncertain_ = true;
+  if (now > gives_up_.emplace(gives_up_.value_or(now + import_patience))) return fail(why);
+  std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  const auto found = client_.get(detail::imports_table, name_);
+  if (!found || found->value_or("") == stored_.text()) return {};
+  const auto last = std::ranges::find(rows_, found->value_or(""), [](const Pending& row) { return row.after.text(); });
+  if (last == rows_.end()) return fail(Errc::overloaded, "another import of these rows has run meanwhile");
+  confirm(static_cast<std::size_t>(last - rows_.begin()) + 1);
+  recall();
+  return {};
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,1 @@
+cli_sources += files('export.cpp', 'import.cpp', 'loader.cpp', 'targets.cpp')

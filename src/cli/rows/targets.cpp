@@ -1,0 +1,73 @@
+#include "cli/rows/targets.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "client/for_verbs.hpp"
+#include "flotilla/model/import.hpp"
+
+namespace flotilla::cli {
+
+Result<TableKinds> TableKinds::of(Client& client) {
+  const auto recorded = model::recorded_tables(client);
+  if (!recorded) return recorded.error() == Errc::version_unsupported ? Result<TableKinds>() : fail(recorded.error());
+  return client::tables_with_duplicates(client).map([&](const std::vector<std::string>& names) {
+    return TableKinds{*recorded, names};
+  });
+}
+
+const model::RecordedTable* TableKinds::find(std::string_view table) const {
+  const auto found = std::ranges::find(recorded, table, &model::RecordedTable::name);
+  return found == recorded.end() ? nullptr : &*found;
+}
+
+bool TableKinds::has_duplicates(std::string_view table) const {
+  return std::ranges::count(with_duplicates, table) > 0;
+}
+
+Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, const std::string& table,
+                                      bool has_duplicates) {
+  const auto functions = model::functions_of(client);
+  if (!functions && functions.error() != Errc::version_unsupported) return fail(functions.error());
+  const auto offers = [&](std::string_view name) {
+    return functions ? std::ranges::count(functions->commands, name, &model::Function::name) > 0 : name == "batch";
+  };
+  const auto through = [&](std::string_view command, std::string_view provider) -> Result<ImportTarget> {
+    if (offers(command)) return ImportTarget{table, std::string(command)};
+    return fail(Errc::unknown_command,
+                fmt::format("the table {} takes rows through the command {}, which this cluster does not offer you. "
+                            "Its program must add {}, and a token needs the right to use that",
+                            in_quotes(table), command, provider));
+  };
+  const std::string typed = detail::import_command(table);
+  const bool is_recorded = kinds.find(table) != nullptr;
+  const auto status = client.status();  // a token may not see it
+  if ((status && std::ranges::count(status->steps, table, &Status::Step::table) > 0) || (offers(typed) && !is_recorded))
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("the stored schema of {} is not what the program declares. Let `flotilla migrate` finish first",
+                    in_quotes(table)));
+  if (is_recorded && has_duplicates) return fail(Errc::invalid_argument, "a declared table has no duplicates");
+  if (is_recorded) return through(typed, "model::import_into() for the table");
+  if (has_duplicates || kinds.has_duplicates(table))
+    return through(detail::duplicates_import, "model::import_duplicates()");
+  return through("batch", "standard_commands()");
+}
+
+Result<void> ImportTarget::check(const detail::rows::Row& row) const {
+  const auto within = [](std::string_view what, const Bytes& bytes, std::size_t most) -> Result<void> {
+    if (!bytes.empty() && bytes.size() <= most) return {};
+    return fail(Errc::invalid_argument,
+                bytes.empty() ? fmt::format("{} is empty", what)
+                              : fmt::format("{} has {} bytes, and the limit is {}", what, bytes.size(), most));
+  };
+  if (command != detail::duplicates_import)
+    return is_plain() ? within("the key", row.key, key_bytes_max) : Result<void>();
+  return within("the key", row.key, key_bytes_max).and_then([&] {
+    return within("a value among duplicates", row.value, duplicate_bytes_max);
+  });
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,37 @@
+// The kinds of a cluster's tables, and the command through which each takes imported rows.
+#pragma once
+
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/model/functions.hpp"
+#include "flotilla/row_files.hpp"
+
+namespace flotilla::cli {
+
+struct TableKinds {
+  static Result<TableKinds> of(Client& client);
+
+  /// nullptr for any other table.
+  const model::RecordedTable* find(std::string_view table) const;
+  bool has_duplicates(std::string_view table) const;
+
+  std::vector<model::RecordedTable> recorded;
+  std::vector<std::string> with_duplicates;
+};
+
+struct ImportTarget {
+  /// Fails if the program of the members has no command for this table, and says what to add.
+  static Result<ImportTarget> of(Client& client, const TableKinds& kinds, const std::string& table,
+                                 bool has_duplicates);
+
+  bool is_plain() const { return command == "batch"; }
+  /// Checks the limits on sizes, because a command would not say which row exceeds them.
+  Result<void> check(const detail::rows::Row& row) const;
+
+  std::string table;
+  std::string command;
+};
+
+}  // namespace flotilla::cli

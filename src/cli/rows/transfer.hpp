@@ -1,0 +1,59 @@
+// What `import` and `export` share.
+#pragma once
+
+#include <unistd.h>
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include <fmt/format.h>
+
+#include "cli/common/verb.hpp"
+#include "flotilla/row_files.hpp"
+
+namespace flotilla::cli {
+
+using RowFormat = detail::rows::Format;
+
+inline CLI::Option* add_row_format(CLI::App& verb, std::optional<RowFormat>& format, const std::string& otherwise) {
+  const auto set = [&format](const std::string& name) {
+    format = name == "csv" ? RowFormat::csv : name == "exact-csv" ? RowFormat::exact_csv : RowFormat::json_lines;
+  };
+  return verb
+      .add_option_function<std::string>("--format", set,
+                                        "jsonl, csv (for spreadsheets) or exact-csv. Default: " + otherwise)
+      ->option_text("NAME")
+      ->check(CLI::IsMember({"jsonl", "ndjson", "csv", "exact-csv"}));
+}
+
+inline std::string count_of_rows(std::uint64_t count) {
+  return fmt::format("{} row{}", count, count == 1 ? "" : "s");
+}
+
+/// Rewrites one line of a terminal. A log gets a new line every five seconds.
+class RowProgress {
+ public:
+  RowProgress() = default;
+  RowProgress(const RowProgress&) = delete;
+  RowProgress& operator=(const RowProgress&) = delete;
+  ~RowProgress() {
+    if (on_terminal_) print(stderr, "\r\033[K");
+  }
+
+  /// `whole` is 0 if it is not known.
+  void show(std::uint64_t rows, std::uint64_t part = 0, std::uint64_t whole = 0) {
+    const auto now = std::chrono::steady_clock::now();
+    if (now - shown_ < std::chrono::milliseconds(on_terminal_ ? 250 : 5000)) return;
+    shown_ = now;
+    print(stderr, fmt::format("{} so far{}{}", count_of_rows(rows),
+                              whole == 0 ? "" : fmt::format(", {} %", 100 * part / whole), on_terminal_ ? '\r' : '\n'));
+  }
+
+ private:
+  const bool on_terminal_ = ::isatty(STDERR_FILENO) != 0;
+  std::chrono::steady_clock::time_point shown_ = std::chrono::steady_clock::now();
+};
+
+}  // namespace flotilla::cli

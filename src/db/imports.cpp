@@ -1,0 +1,51 @@
+// The commands of flotilla/model/import.hpp.
+#include <new>
+
+#include "flotilla/model/errors.hpp"
+#include "flotilla/model/import.hpp"
+
+namespace flotilla {
+namespace {
+
+constexpr std::size_t first_imported_row = 5;
+
+Result<bool> store_or_explain(const detail::StoreRow& store, const Args& args, std::size_t at) try {
+  return store(args[at], args[at + 1], args[4] == "replace");
+} catch (const std::bad_alloc&) {
+  throw;
+} catch (const StopMember&) {
+  throw;
+} catch (const std::exception& thrown) {
+  return fail(Errc::command_failed, thrown.what());
+}
+
+}  // namespace
+
+Result<Bytes> detail::run_import(WriteTxn& txn, const Args& args, const StoreRow& store) {
+  constexpr std::size_t reason_bytes_max = 500;  // even with escapes, the whole error is not cut off
+  if (args.size() < first_imported_row || (args.size() - first_imported_row) % 2 != 0)
+    return fail(Errc::invalid_argument, "this command is for `flotilla import`");
+  WriteTable positions = txn.table(imports_table);
+  if (positions.get(args[0]).value_or("") != args[1]) return Bytes{'\0', '0'};
+  for (std::size_t at = first_imported_row; at < args.size(); at += 2) {
+    const Result<bool> stored = store_or_explain(store, args, at);
+    if (stored.value_or(false)) continue;
+    return model::reject(RefusedRow{(at - first_imported_row) / 2 + 1,
+                                    stored ? "" : stored.error().message().substr(0, reason_bytes_max)});
+  }
+  args[2].empty() ? void(positions.remove(args[0])) : void(positions.put(args[0], args[2]));
+  return Bytes(1, '\1');
+}
+
+Commands model::import_duplicates() {
+  return Commands().add(std::string(detail::duplicates_import), [](WriteTxn& txn, const Args& args) {
+    return detail::run_import(txn, args,
+                              [&](std::string_view key, std::string_view value, bool replaces) -> Result<bool> {
+                                if (args[3].starts_with("redis:") || args[3].starts_with("flotilla:"))
+                                  return fail(Errc::invalid_argument, "this table belongs to the library");
+                                return txn.duplicates_table(args[3]).insert(key, value) || replaces;
+                              });
+  });
+}
+
+}  // namespace flotilla
