@@ -9,6 +9,7 @@
 #include "base/printable.hpp"
 #include "db/callers.hpp"
 #include "db/db_impl.hpp"
+#include "flotilla/member_query.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/selection.hpp"
 #include "net/port/stream_gate.hpp"
@@ -93,7 +94,7 @@ Result<Queries::Answer> Queries::run_now(const Call& call) {
 
 Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {
   if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
-  if (db_.declarations().queries.contains(name)) return {};
+  if (db_.declarations().queries.contains(name) || offered_->has(name)) return {};
   return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
 }
 
@@ -126,7 +127,10 @@ Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
   const auto thrown = net::thrown_by([&] {
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     try {
-      result = db_.declarations().queries.find(call.name)->second->run(txn, Args(args));
+      const auto& declared = db_.declarations().queries;
+      const auto query = declared.find(call.name);
+      result =
+          query != declared.end() ? query->second->run(txn, Args(args)) : offered_->run(call.name, txn, Args(args));
     } catch (const detail::Rejected& rejected) {
       result = fail(rejected.error());
     }
@@ -157,3 +161,7 @@ Result<model::Functions> Queries::describe(const detail::Caller& caller) {
 }
 
 }  // namespace flotilla::db
+
+std::shared_ptr<void> flotilla::detail::offer_query(DB& db, const std::string& name, QueryFn run) {
+  return DbAccess::impl_of(db)->queries().offered().add(name, std::move(run));
+}

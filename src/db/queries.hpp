@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/protocol.hpp"
+#include "db/offered_queries.hpp"
 #include "db/query_pool.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "flotilla/model/declaration.hpp"
@@ -51,12 +52,14 @@ class Queries {
   /// `reads` may be nullptr. Otherwise it gets what the query has read, also if that fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   QueryPool& pool() { return pool_; }
+  OfferedQueries& offered() { return *offered_; }
 
  private:
   Result<Answer> run_now(const Call& call);
   Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
 
   detail::DbImpl& db_;
+  const std::shared_ptr<OfferedQueries> offered_ = std::make_shared<OfferedQueries>();
   QueryPool pool_;
 };
 

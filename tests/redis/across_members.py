@@ -112,7 +112,7 @@ class AcrossMembers(unittest.TestCase):
         self.assertIn(b'reserved', client.ask('PUBLISH', '+switch-master', 'mymaster a 1 evil 2'))
         client.ask('SUBSCRIBE', '+switch-master')
         leader.kill()
-        self.assertEqual(client.file.read(), b'')
+        self.assertEqual(client.read()[2].split()[:3], [b'mymaster', b'127.0.0.1', b'%d' % leader.port])
         leader.start()
         self.cluster.wait_for(leader)
 

@@ -10,6 +10,8 @@ test('redis_compare_killed', find_program('compare.py'), args: [flotilla_program
 test('redis_hostile', find_program('hostile.py'), args: flotilla_program, suite: 'release', timeout: 300)
 test('redis_waiting', find_program('waiting.py'), args: flotilla_program, suite: 'release', timeout: 120)
 test('redis_import', find_program('import.sh'), args: flotilla_program, suite: 'release', timeout: 120)
+test('redis_import_sources', find_program('import_sources.py'), args: flotilla_program, suite: 'release', timeout: 180)
+test('redis_one_server', find_program('one_server.py'), args: flotilla_program, suite: 'release', timeout: 180)
 if lua_dep.found()
   # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
   test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300, priority: 2,

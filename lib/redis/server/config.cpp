@@ -1,4 +1,4 @@
-// CONFIG. Some settings belong to the whole cluster (settings.hpp), and the others to this member (server.hpp).
+// CONFIG. Some settings belong to the whole cluster (settings.hpp), and the others to this member (member_settings.hpp).
 #include <algorithm>
 
 #include "redis/resp/text.hpp"
@@ -24,7 +24,7 @@ void write_settings(const Server& server, std::span<const std::string_view> patt
     if (!txn) refuse(text_of(txn.error()));
     all = Settings(txn->table(meta_table)).all();
   }
-  all.merge(server.settings());
+  all.merge(server.settings.all());
   all = matching(std::move(all), patterns);
   out.map(all.size());
   for (const auto& [name, value] : all) {
@@ -56,13 +56,13 @@ asio::awaitable<void> handlers::config(Session& session, const Words& words) {
   }
   if (is(words[1], "RESETSTAT")) session.server->counts.reset();
   if (is(words[1], "SET")) {
-    Server::check_settings(rest);
+    const MemberSettings::Values own = session.server->settings.check(rest);
     const Words shared = settings_of_cluster(rest);
     if (!shared.empty()) {
       co_await session.sign_in.confirm_rights(words);
       co_await run_or_refuse(session.server->db, Settings::command, shared);
     }
-    for (std::size_t i = 0; i < rest.size(); i += 2) session.server->set(rest[i], rest[i + 1]);
+    session.server->settings.set(own);
   }
   session.connection.status("OK");
 }

@@ -4,6 +4,10 @@
 
 #include "redis/server/session.hpp"
 
+namespace flotilla::redis {
+void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, std::string_view>> fields);
+}
+
 namespace flotilla::redis::handlers {
 
 // transaction.cpp
@@ -17,7 +21,7 @@ void unwatch(Session& session, const Words& words, Writer& out);
 asio::awaitable<void> subscribe(Session& session, const Words& words);
 asio::awaitable<void> unsubscribe(Session& session, const Words& words);
 asio::awaitable<void> monitor(Session& session, const Words& words);
-void pubsub(Session& session, const Words& words, Writer& out);
+asio::awaitable<void> pubsub(Session& session, const Words& words);
 
 // connection_commands.cpp
 asio::awaitable<void> hello(Session& session, const Words& words);
@@ -44,8 +48,10 @@ void wait(Session& session, const Words& words, Writer& out);
 void refuse_to(Session& session, const Words& words, Writer& out);
 void slow_log(Session& session, const Words& words, Writer& out);
 void latency(Session& session, const Words& words, Writer& out);
-void sentinel(Session& session, const Words& words, Writer& out);
 asio::awaitable<void> raft(Session& session, const Words& words);
+
+// sentinel.cpp
+asio::awaitable<void> sentinel(Session& session, const Words& words);
 
 /// Calls a command that the application has registered in the database itself. It throws no Refusal.
 asio::awaitable<void> call_other(Session& session, const Words& words);

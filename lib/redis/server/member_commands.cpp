@@ -13,7 +13,6 @@
 #include "redis/table/scripts.hpp"
 
 namespace flotilla::redis {
-namespace {
 
 std::pair<std::string, std::string> host_and_port(const Address& address) {
   const std::size_t colon = address.rfind(':');
@@ -29,8 +28,6 @@ void write_map(Writer& out, std::initializer_list<std::pair<std::string_view, st
     out.bulk(value);
   }
 }
-
-}  // namespace
 
 void handlers::command(Session& session, const Words& words, Writer& out) {
   std::map<std::string_view, int> arities;
@@ -182,52 +179,6 @@ void handlers::slow_log(Session& session, const Words& words, Writer& out) {
 void handlers::latency(Session& session, const Words& words, Writer& out) {
   if (is(words[1], "HISTOGRAM")) return session.server->counts.write_histograms(std::span(words).subspan(2), out);
   session.server->latencies.answer(words, out);
-}
-
-/// Clients that know Sentinel find the leader in this way, and another one after a failover.
-void handlers::sentinel(Session& session, const Words& words, Writer& out) {
-  const Status status = session.server->db.status();
-  const auto leader = session.server->db.leader();
-  session.subscriber.note_leader(leader ? leader->address : Address());
-  // No structured binding, because clang 14 cannot capture one.
-  const std::pair<std::string, std::string> place = host_and_port(leader ? leader->address : status.listen);
-  const std::string others = std::to_string(status.members.size() - 1);
-  const auto write_leader = [&] {
-    write_map(out, {{"name", words.size() > 2 ? words[2] : "mymaster"},
-                    {"ip", place.first},
-                    {"port", place.second},
-                    {"flags", "master"},
-                    {"num-slaves", others},
-                    {"num-other-sentinels", others},
-                    {"quorum", std::to_string(status.members.size() / 2 + 1)}});
-  };
-  const auto write_others = [&](const std::string& kind) {
-    std::vector<MemberInfo> found = status.members;
-    std::erase_if(found, [&](const MemberInfo& member) { return leader && member.id == leader->id; });
-    out.array(found.size());
-    for (const MemberInfo& member : found) {
-      const auto [its_host, its_port] = host_and_port(member.address);
-      write_map(out, {{"name", member.address},
-                      {"ip", its_host},
-                      {"port", its_port},
-                      {"runid", fmt::format("{:016x}", member.id.value)},
-                      {"flags", is_silent(status, member) ? "s_down," + kind : kind}});
-    }
-  };
-  if (is(words[1], "GET-MASTER-ADDR-BY-NAME") && words.size() == 3) {
-    leader ? write_all(out, Words{place.first, place.second}) : out.null_array();
-  } else if (is(words[1], "MASTERS")) {
-    out.array(leader ? 1 : 0);
-    if (leader) write_leader();
-  } else if (is(words[1], "MASTER")) {
-    leader ? write_leader() : out.error("ERR No such master with that name");
-  } else if (is(words[1], "SENTINELS")) {
-    write_others("sentinel");
-  } else if (is(words[1], "REPLICAS") || is(words[1], "SLAVES")) {
-    write_others("slave");
-  } else {
-    out.error(fmt::format("ERR unknown subcommand '{}'", words[1]));
-  }
 }
 
 /// The change may take a while, and only this connection waits for it. Its result is a future, which needs a thread.

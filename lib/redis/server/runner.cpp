@@ -21,9 +21,22 @@ constexpr std::chrono::milliseconds turn_time_max{10};
 /// How long the reply to a write is held back at most, if waiting clients cannot be served.
 constexpr std::chrono::seconds precedence_max{1};
 
+Channel::Kind kind_of_publication(std::string_view command) {
+  return is(command, "PUBLISH") ? Channel::plain : is(command, "SPUBLISH") ? Channel::shard : Channel::kinds;
+}
+
+/// A script may also read, and an invalidation must not overtake the old value.
+bool only_writes(const Command& command) {
+  return command.kind == Command::writes && command.entry != scripts_entry;
+}
+
 }  // namespace
 
 bool Runner::group_takes(const Command* command) const {
+  // The invalidations for a write go between its reply and the next one.
+  if (command != nullptr && tracker_.is_on() && group_.writes() > 0 &&
+      !(only_writes(group_.command(0)) && only_writes(*command)))
+    return false;
   return command != nullptr && group_.size() < group_max && group_.bytes() < group_bytes_max && group_.takes(*command);
 }
 
@@ -32,6 +45,7 @@ asio::awaitable<void> Runner::run_group() {
   const bool wrote = group_.writes() > 0 && co_await run_writes();
   // This member has everything that was acknowledged before the client sent its own writes.
   if (group_.writes() < group_.size()) co_await run_reads(group_.writes(), group_.size(), wrote);
+  if (tracker_.is_on() && group_.writes() > 0) subscriber_.take_mail();
   group_.clear();
   sign_in_.forget_change();
 }
@@ -114,14 +128,18 @@ asio::awaitable<bool> Runner::run_writes() {
   }
   const Clock::time_point begin = Clock::now();
   const std::string from = caller(group_.entry());
+  ask_for_receivers();
   const Result<Bytes> replies = co_await async_write(*shared_, database_, from, group_, connection_.executor());
+  if (needs_settling()) co_await settle();
   if (replies) {
     for (std::size_t i = 0; i < group_.writes(); ++i) note_written(group_.words(i));
     if (!written_.empty()) co_await let_waiters_go_first();
     const Clock::duration each = (Clock::now() - begin) / group_.writes();
     std::string_view rest = std::string_view(*replies).substr(1);
-    for (std::size_t i = 0; i < group_.writes(); ++i)
+    for (std::size_t i = 0; i < group_.writes(); ++i) {
       finish(group_.command(i), group_.words(i), each, replies->front(), take_replies(rest, 1));
+      if (i == 0 && tracker_.is_on()) subscriber_.take_mail();
+    }
   } else if (is_unknown(replies.error()) || is_temporary(replies.error()) || replies.error() == Errc::disk_full) {
     for (std::size_t i = 0; i < group_.writes(); ++i) connection_.refuse(text_of(replies.error()));
   } else {  // Nothing took effect. One of the commands may be the reason, perhaps one of another client.
@@ -140,8 +158,27 @@ asio::awaitable<void> Runner::run_alone(const Command& command, std::span<const 
   finish(command, words, Clock::now() - begin, replies->front(), std::string_view(*replies).substr(1));
 }
 
+void Runner::ask_for_receivers() {
+  if (announced_channels_.empty()) return;
+  std::vector<Bytes> question{"receivers"};
+  question.insert(question.end(), announced_channels_.begin(), announced_channels_.end());
+  announced_channels_.clear();
+  receivers_ = server_.peers(connection_.executor()).ask(question, connection_.mailbox());
+}
+
+/// A client may use its cache as soon as it has the reply to its write, so the invalidation must be ready to leave with that.
+asio::awaitable<void> Runner::settle() {
+  if (const std::shared_ptr<Poll> poll = std::exchange(receivers_, nullptr)) {
+    co_await subscriber_.await(*poll);
+    receivers_elsewhere_ = std::move(poll->sum);
+  }
+  if (tracker_.is_on()) co_await subscriber_.catch_up(server_.tracking.feed());
+}
+
 void Runner::announce(std::span<const std::string_view> words) {
   tracker_.track(words, transaction_.is_running());
+  if (const Channel::Kind kind = kind_of_publication(words[0]); kind != Channel::kinds && words.size() > 1)
+    announced_channels_.insert(static_cast<char>(kind) + Bytes(words[1]));
   if (!server_.channels.is_monitored()) return;
   if (const Description* const known = describe(words); known != nullptr && known->is_in("admin")) return;
   const auto now = std::chrono::time_point_cast<std::chrono::microseconds>(std::chrono::system_clock::now());
@@ -168,8 +205,10 @@ asio::awaitable<Result<Bytes>> Runner::run_one(const Command& command, std::span
 asio::awaitable<Result<Bytes>> Runner::run_entry(const Entry& entry, std::string_view command) {
   const std::string from = caller(command);
   const Words arguments = entry.arguments(from);
+  ask_for_receivers();
   Result<Bytes> result = co_await async_run(server_.db, command, arguments);
   if (result) result = whole_replies(server_.db, std::move(*result));
+  if (needs_settling()) co_await settle();
   co_return result;
 }
 
@@ -183,11 +222,12 @@ void Runner::finish(const Command& command, std::span<const std::string_view> wo
                     std::string_view reply) {
   const std::string_view name = command.name;
   listing_.record(name, words, time, reply.starts_with('-'));
-  const bool publishes = (name == "publish" || name == "spublish") && command.entry == common_entry;
-  if (reply.starts_with('-') || !publishes) return connection_.append(form, reply);
+  const Channel::Kind kind = command.entry == common_entry ? kind_of_publication(name) : Channel::kinds;
+  if (reply.starts_with('-') || kind == Channel::kinds) return connection_.append(form, reply);
+  const auto elsewhere = receivers_elsewhere_.find(static_cast<char>(kind) + Bytes(words[1]));
   Writer out;
-  out.integer(static_cast<std::int64_t>(
-      server_.channels.receivers(name == "publish" ? Channel::plain : Channel::shard, words[1])));
+  out.integer(static_cast<std::int64_t>(server_.channels.receivers(kind, words[1]) +
+                                        (elsewhere == receivers_elsewhere_.end() ? 0 : elsewhere->second)));
   connection_.append(out);
 }
 

@@ -8,6 +8,7 @@
 #include <string_view>
 
 #include "redis/server/group.hpp"
+#include "redis/server/subscriber.hpp"
 #include "redis/server/tracker.hpp"
 #include "redis/server/transaction.hpp"
 
@@ -16,12 +17,13 @@ namespace flotilla::redis {
 /// Thread: the one that serves the stream.
 class Runner {
  public:
-  Runner(Server& server, Connection& connection, Listing& listing, SignIn& sign_in, Tracker& tracker,
-         const Transaction& transaction)
+  Runner(Server& server, Connection& connection, Listing& listing, SignIn& sign_in, Subscriber& subscriber,
+         Tracker& tracker, const Transaction& transaction)
       : server_(server),
         connection_(connection),
         listing_(listing),
         sign_in_(sign_in),
+        subscriber_(subscriber),
         tracker_(tracker),
         transaction_(transaction) {}
   void start() { shared_ = &server_.shared_calls(connection_.executor()); }
@@ -61,17 +63,25 @@ class Runner {
   asio::awaitable<void> run_reads(std::size_t first, std::size_t last, bool seen);
   asio::awaitable<bool> run_long_read(const Command& command, std::span<const std::string_view> words);
   asio::awaitable<bool> run_writes();
+  /// These go before and after each log entry, for what its replies need besides its result.
+  void ask_for_receivers();
+  bool needs_settling() const { return receivers_ || tracker_.is_on(); }
+  asio::awaitable<void> settle();
   asio::awaitable<void> run_alone(const Command& command, std::span<const std::string_view> words);
 
   Server& server_;
   Connection& connection_;
   Listing& listing_;
   SignIn& sign_in_;
+  Subscriber& subscriber_;
   Tracker& tracker_;
   const Transaction& transaction_;
   SharedCalls* shared_ = nullptr;  ///< set by start()
   unsigned database_ = 0;
   Group group_;
+  std::set<Bytes> announced_channels_;  ///< to which the next entry publishes, as Peers names them
+  std::shared_ptr<Poll> receivers_;
+  Tally receivers_elsewhere_;
   Words written_;                ///< keys for which other clients may wait
   Clock::duration turn_time_{};  ///< of the commands since this client last gave others a turn
 };

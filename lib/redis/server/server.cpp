@@ -11,63 +11,24 @@ namespace flotilla::redis {
 
 namespace {
 
-/// A setting that has an effect on this member.
-struct NumberSetting {
-  std::string_view name;
-  std::int64_t least;
-  std::optional<std::int64_t> initial;  ///< nullopt: it comes from the options of the database
-  void (*apply)(Server&, std::int64_t);
-};
-constexpr NumberSetting number_settings[] = {
-    {"slowlog-log-slower-than", -1, 10'000, [](Server& s, std::int64_t n) { s.slow_log.threshold_us = n; }},
-    {"slowlog-max-len", 0, 128, [](Server& s, std::int64_t n) { s.slow_log.length_max = n; }},
-    {"latency-monitor-threshold", 0, 0, [](Server& s, std::int64_t n) { s.latencies.threshold_ms = n; }},
-    {"tracking-table-max-keys", 0, 1'000'000, [](Server& s, std::int64_t n) { s.tracking.set_keys_max(n); }},
-    {"client-memory-max-bytes", 1 << 20, std::nullopt,
-     [](Server& s, std::int64_t n) { detail::limit_client_memory(s.db.streams(), n); }},
-};
+namespace asio = boost::asio;
 
-// Unknown settings are kept only so that CONFIG GET returns them.
-constexpr std::size_t settings_max = 1000;
-constexpr std::size_t setting_bytes_max = 4096;
-
-/// Returns why a setting cannot have this value, or nothing.
-std::string_view objection_to_setting(const std::string& name, std::string_view value) {
-  if ((name == "maxmemory" && value != "0") || (name == "maxmemory-policy" && value != "noeviction"))
-    return "this server never removes keys to save memory";
-  if (name == "requirepass" && !value.empty()) return "the password is an option of the member; see docs/redis.md";
-  if (name.size() + value.size() > setting_bytes_max) return "the name or the value is too long";
-  if (name.starts_with("tls-")) return "TLS is set by the options of the member; see SECURITY.md";
-  for (const char* fixed :
-       {"bind", "cluster-enabled", "daemonize", "databases", "dir", "port", "replicaof", "slaveof"}) {
-    if (name == fixed) return "can't set immutable config";
-  }
-  for (const NumberSetting& setting : number_settings) {
-    if (name == setting.name && integer_of(value) < setting.least) return "argument is not an integer or out of range";
-  }
-  return {};
+/// Ends with the server, or with the thread.
+void look_again(const std::weak_ptr<Server>& weak, const std::shared_ptr<asio::steady_timer>& timer) {
+  timer->expires_after(look_interval);
+  timer->async_wait([weak, timer](const boost::system::error_code& cancelled) {
+    const auto server = weak.lock();
+    if (cancelled || !server) return;
+    look_again(weak, timer);
+    server->peers(timer->get_executor()).look();
+    server->topology();  // notes when there was a leader
+  });
 }
 
 }  // namespace
 
-Server::Server(DB& database, std::shared_ptr<const CommandTable> offered, Options settings)
-    : db(database), table(std::move(offered)), options(std::move(settings)), waiters(database), channels(database) {
-  // What client libraries and frameworks ask for.
-  settings_ = {{"appendfsync", "always"},
-               {"appendonly", "yes"},
-               {"client-memory-max-bytes", std::to_string(detail::client_memory_limit(db.streams()))},
-               {"databases", std::to_string(databases_max)},
-               {"maxmemory", "0"},
-               {"maxmemory-policy", "noeviction"},
-               {"proto-max-bulk-len", std::to_string(string_bytes_max)},
-               {"save", ""},
-               {"slave-read-only", "no"},
-               {"replica-read-only", "no"},
-               {"timeout", "0"}};
-  for (const NumberSetting& setting : number_settings) {
-    if (setting.initial) set(setting.name, std::to_string(*setting.initial));
-  }
-}
+Server::Server(DB& database, std::shared_ptr<const CommandTable> offered, Options wanted)
+    : db(database), table(std::move(offered)), options(std::move(wanted)), waiters(database), channels(database) {}
 
 std::uint64_t Server::add(Client client) {
   const std::lock_guard lock(mutex_);
@@ -172,31 +133,27 @@ std::uint64_t Server::commands_per_second() {
   return per_second_;
 }
 
-std::map<std::string, std::string> Server::settings() const {
-  const std::lock_guard lock(mutex_);
-  return settings_;
+Peers& Server::peers(const asio::any_io_executor& thread) {
+  std::call_once(looks_, [&] {
+    peers_.look();
+    look_again(weak_from_this(), std::make_shared<asio::steady_timer>(thread));
+  });
+  return peers_;
 }
 
-void Server::check_settings(std::span<const std::string_view> pairs) {
-  if (pairs.size() % 2 != 0) refuse(syntax_error);
-  const auto fail = [](std::string_view name, std::string_view why) {
-    refuse("ERR CONFIG SET failed (possibly related to argument '" + std::string(name) + "') - " + std::string(why));
-  };
-  std::map<std::string, std::string_view> wanted;
-  for (std::size_t i = 0; i < pairs.size(); i += 2) {
-    if (!wanted.emplace(lower(pairs[i]), pairs[i + 1]).second) fail(pairs[i], "duplicate parameter");
+Topology Server::topology() {
+  constexpr std::chrono::seconds election_max{4};
+  const Status status = db.status();
+  const auto leader = db.leader();
+  const auto voters = static_cast<std::size_t>(std::ranges::count(status.members, true, &MemberInfo::voter));
+  Topology now{.is_master_down = !leader, .term = status.term, .quorum = voters / 2 + 1};
+  for (const MemberInfo& member : status.members) {
+    if (member.id != status.node_id) now.others[member.address] = {member.id, peers_.is_down(member.address)};
   }
-  for (const auto& [name, value] : wanted) {
-    if (const std::string_view why = objection_to_setting(name, value); !why.empty()) fail(name, why);
-  }
-}
-
-void Server::set(std::string_view name, std::string_view value) {
   const std::lock_guard lock(mutex_);
-  if (settings_.size() < settings_max || settings_.contains(lower(name))) settings_[lower(name)] = value;
-  for (const NumberSetting& setting : number_settings) {
-    if (lower(name) == setting.name) setting.apply(*this, integer_of(value).value());
-  }
+  if (leader) last_leader_ = {leader->address, Clock::now()};
+  if (Clock::now() < last_leader_.second + election_max) now.master = last_leader_.first;
+  return now;
 }
 
 }  // namespace flotilla::redis

@@ -14,7 +14,10 @@
 #include <vector>
 
 #include "flotilla/redis.hpp"
+#include "redis/server/member_settings.hpp"
+#include "redis/server/peers.hpp"
 #include "redis/server/shared_calls.hpp"
+#include "redis/server/topology.hpp"
 #include "redis/shared/channels.hpp"
 #include "redis/shared/statistics.hpp"
 #include "redis/shared/tracking.hpp"
@@ -27,7 +30,7 @@ namespace flotilla::redis {
 using Clock = std::chrono::steady_clock;
 
 /// Thread: any.
-class Server {
+class Server : public std::enable_shared_from_this<Server> {
  public:
   /// What a client does now. Its own thread writes this.
   struct Activity {
@@ -53,7 +56,7 @@ class Server {
     std::function<bool(bool fails)> unblock = {};  ///< returns whether it was waiting
   };
 
-  Server(DB& database, std::shared_ptr<const CommandTable> commands, Options settings);
+  Server(DB& database, std::shared_ptr<const CommandTable> commands, Options wanted);
 
   std::uint64_t add(Client client);
   void change(std::uint64_t id, const std::function<void(Client&)>& edit);
@@ -82,11 +85,9 @@ class Server {
   }
   bool is_paused() const { return paused_until(true) != Clock::time_point() && paused_until(true) > Clock::now(); }
 
-  /// This member's settings of CONFIG SET. Most have no effect, but clients read them.
-  std::map<std::string, std::string> settings() const;
-  /// Refuses names and values, unless all of them can be set.
-  static void check_settings(std::span<const std::string_view> pairs);
-  void set(std::string_view name, std::string_view value);
+  /// The first call connects to the other members, and begins to watch them on this thread.
+  Peers& peers(const boost::asio::any_io_executor& thread);
+  Topology topology();
 
   DB& db;
   const std::shared_ptr<const CommandTable> table;
@@ -98,16 +99,19 @@ class Server {
   CommandCounts counts{*table};
   SlowLog slow_log;
   LatencyLog latencies;
+  MemberSettings settings{*this};
   std::atomic<std::uint64_t> commands = 0;
   std::atomic<std::uint64_t> connections = 0;
   std::atomic<int> blocked = 0;
 
  private:
+  Peers peers_{db, channels};
+  std::once_flag looks_;
   std::atomic<Clock::time_point> writes_paused_, all_paused_;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
   std::map<std::uint64_t, Client> clients_;
-  std::map<std::string, std::string> settings_;
+  std::pair<Address, Clock::time_point> last_leader_;
   std::map<std::thread::id, SharedCalls> shared_calls_;
   std::optional<Error> unable_;
   std::int64_t looked_at_ = 0;

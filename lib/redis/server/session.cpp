@@ -92,7 +92,7 @@ Session::Session(std::shared_ptr<Server> of_server, AsioStream client)
       subscriber(*server, connection, sign_in),
       tracker(*server, connection, listing, sign_in),
       transaction(*server, connection, listing),
-      runner(*server, connection, listing, sign_in, tracker, transaction),
+      runner(*server, connection, listing, sign_in, subscriber, tracker, transaction),
       blocked(*server, connection, listing, sign_in, runner, [this] { note_state(); }) {}
 
 Session::~Session() {
@@ -162,6 +162,7 @@ asio::awaitable<void> Session::answer_all() {
     } else {
       co_await runner.run_group();
       co_await answer(command, words);
+      if (tracker.is_on()) subscriber.take_mail();
       connection.advance_skip();
     }
     if (connection.is_full()) co_await connection.finish_sending();

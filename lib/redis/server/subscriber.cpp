@@ -57,6 +57,10 @@ asio::awaitable<bool> Subscriber::catch_up(const LazyFeed& feed) {
   co_return reached->load();
 }
 
+asio::awaitable<void> Subscriber::await(const Poll& poll) {
+  while (poll.awaited > 0) co_await connection_.sleep_until(Clock::now() + Peers::patience);
+}
+
 /// What happens after the reply to the client must not be missed.
 asio::awaitable<void> Subscriber::begin_feed(LazyFeed& feed) {
   feed.begin();
@@ -69,6 +73,7 @@ void Subscriber::join(Channel::Kind kind, std::string_view name, Index since) {
   if (!channels_[kind].emplace(name).second) return;
   server_.channels.subscribe(kind, name, connection_.mailbox(), since);
   connection_.mailbox()->hold_more(Held::subscriptions, indexed_bytes(name));
+  route_events(kind, name);
 }
 
 void Subscriber::confirm(const std::string& what, std::optional<std::string_view> name) {
@@ -94,15 +99,42 @@ asio::awaitable<void> Subscriber::subscribe(const Words& words) {
   watch_leader();
 }
 
-/// A client that waits for a failover asks for the leader again when it is disconnected. An event would need the name that
-/// the client uses for the master.
+/// An application that listens to all its own channels does not expect those of Sentinel.
+void Subscriber::route_events(Channel::Kind kind, std::string_view name) {
+  const bool is_pattern = kind == Channel::pattern && (has_asked_sentinel_ || name.find_first_of("*?") != 0);
+  for (const std::string_view channel : sentinel_channels) {
+    if (is_pattern ? Matcher().try_match(name, channel).value_or(false) : kind == Channel::plain && name == channel) {
+      sentinel_routes_.emplace(kind, name, channel);
+      connection_.mailbox()->hold_more(Held::subscriptions, indexed_bytes(name));
+    }
+  }
+}
+
+void Subscriber::forget_routes(Channel::Kind kind, const std::string& name) {
+  for (const std::string_view channel : sentinel_channels) {
+    if (sentinel_routes_.erase({kind, name, channel}) > 0)
+      connection_.mailbox()->hold_less(Held::subscriptions, indexed_bytes(name));
+  }
+}
+
 void Subscriber::watch_leader() {
-  if (!channels_[Channel::plain].contains(std::string(failover_channel))) return;
-  const auto leader = server_.db.leader();
-  const Address address = leader ? leader->address : Address();  // a member that is cut off hears of no successor
-  if (!known_leader_) known_leader_ = address;
-  if (address != known_leader_) return connection_.mailbox()->expel();
-  leader_check_.expires_after(std::chrono::milliseconds(250));
+  if (sentinel_routes_.empty()) return;
+  const Peers& peers = server_.peers(connection_.executor());
+  const Topology now = server_.topology();
+  const Topology before = std::exchange(known_topology_, now).value_or(now);
+  // A member that is cut off hears of no successor, so its clients must ask another one.
+  if (now.master.empty() && !before.master.empty()) return connection_.mailbox()->expel();
+  for (const auto& change :
+       now.master.empty() ? std::vector<Topology::Change>() : now.changes_since(before, peers.master_names())) {
+    for (const auto& [kind, name, channel] : sentinel_routes_) {
+      if (channel != change.channel) continue;
+      Writer out;
+      write_all(out, kind == Channel::pattern ? Words{"pmessage", name, channel, change.message}
+                                              : Words{"message", channel, change.message});
+      connection_.mailbox()->post({Letter::message, out.take()});
+    }
+  }
+  leader_check_.expires_after(look_interval);
   leader_check_.async_wait(connection_.guarded([this](const boost::system::error_code& error) {
     if (!error) watch_leader();
   }));
@@ -126,11 +158,13 @@ asio::awaitable<void> Subscriber::unsubscribe(const Words& words) {
   if (wanted.empty()) confirm(what, std::nullopt);
   for (const std::string& name : wanted) {
     if (channels_[kind].erase(name) > 0) connection_.mailbox()->hold_less(Held::subscriptions, indexed_bytes(name));
+    forget_routes(kind, name);
     confirm(what, name);
   }
 }
 
 void Subscriber::unsubscribe_all() {
+  sentinel_routes_.clear();
   for (unsigned char kind = 0; kind < Channel::kinds; ++kind) {
     for (const std::string& name : channels_[kind])
       server_.channels.unsubscribe(Channel::Kind(kind), name, connection_.mailbox());
@@ -162,19 +196,40 @@ asio::awaitable<void> handlers::monitor(Session& session, const Words& words) {
   return session.subscriber.monitor(words);
 }
 
-void handlers::pubsub(Session& session, const Words& words, Writer& out) {
-  std::string what = lower(words[1]);
-  const Channel::Kind kind = what.starts_with("shard") ? Channel::shard : Channel::plain;
-  if (what == "numpat") return out.integer(static_cast<std::int64_t>(session.server->channels.patterns()));
-  if (what.ends_with("channels")) {
-    if (words.size() > 3) throw Refusal{std::string(syntax_error)};
-    return write_all(out, session.server->channels.names(kind, words.size() == 3 ? words[2] : "*"));
+/// `what` is the subcommand of PUBSUB.
+static std::vector<Bytes> question_for(std::string_view what, const Words& words) {
+  const char kind = what == "numpat" ? Channel::pattern : what.starts_with("shard") ? Channel::shard : Channel::plain;
+  const bool counts = what.ends_with("numsub");
+  if (!counts && words.size() > 3) throw Refusal{std::string(syntax_error)};
+  std::vector<Bytes> question{counts ? "subscribers" : "names"};
+  for (std::size_t i = 2; i < words.size(); ++i) question.push_back(kind + Bytes(words[i]));
+  if (!counts && words.size() == 2) question.push_back(kind + Bytes("*"));
+  return question;
+}
+
+asio::awaitable<void> handlers::pubsub(Session& session, const Words& words) {
+  const std::string what = lower(words[1]);
+  const std::vector<Bytes> question = question_for(what, words);
+  Peers& peers = session.server->peers(session.connection.executor());
+  Tally all = peers.answer(Args(Words(question.begin(), question.end())));
+  const std::shared_ptr<Poll> poll = peers.ask(question, session.connection.mailbox());
+  co_await session.subscriber.await(*poll);
+  if (!poll->failure.empty()) refuse("ERR another member cannot answer this: " + poll->failure);
+  for (const auto& other : poll->sum) all[other.first] += other.second;
+  Writer out;
+  if (what == "numpat") {
+    out.integer(std::ssize(all));
+  } else if (what.ends_with("channels")) {
+    out.array(all.size());
+    for (const auto& channel : all) out.bulk(channel.first);
+  } else {
+    out.array(2 * (words.size() - 2));
+    for (std::size_t i = 2; i < words.size(); ++i) {
+      out.bulk(words[i]);
+      out.integer(static_cast<std::int64_t>(all[question[i - 1]]));
+    }
   }
-  out.array(2 * (words.size() - 2));
-  for (std::size_t i = 2; i < words.size(); ++i) {
-    out.bulk(words[i]);
-    out.integer(static_cast<std::int64_t>(session.server->channels.subscribers(kind, words[i])));
-  }
+  session.connection.append(out);
 }
 
 }  // namespace flotilla::redis

@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "redis/server/sign_in.hpp"
 
@@ -23,8 +24,13 @@ class Subscriber {
   asio::awaitable<void> unsubscribe(const Words& words);
   asio::awaitable<void> monitor(const Words& words);
   void unsubscribe_all();
-  /// SENTINEL has named this leader. If the client waits for a failover, it is disconnected once another member leads.
-  void note_leader(const Address& address) { known_leader_ = address; }
+  /// SENTINEL has described this. If the client listens later, its events begin here.
+  void note_topology(const Topology& told) {
+    if (sentinel_routes_.empty()) known_topology_ = told;
+    has_asked_sentinel_ = true;
+  }
+  /// Waits for the answers of the other members.
+  asio::awaitable<void> await(const Poll& poll);
 
   std::size_t count(Channel::Kind kind) const { return channels_[kind].size(); }
   bool is_subscribed() const { return count(Channel::plain) + count(Channel::pattern) + count(Channel::shard) > 0; }
@@ -40,13 +46,18 @@ class Subscriber {
  private:
   void join(Channel::Kind kind, std::string_view name, Index since);
   void confirm(const std::string& what, std::optional<std::string_view> name);
+  void route_events(Channel::Kind kind, std::string_view name);
+  void forget_routes(Channel::Kind kind, const std::string& name);
   void watch_leader();
 
   Server& server_;
   Connection& connection_;
   SignIn& sign_in_;
   std::array<std::set<std::string>, Channel::kinds> channels_;
-  std::optional<Address> known_leader_;
+  /// The subscriptions that get events of Sentinel, each with one of its channels.
+  std::set<std::tuple<Channel::Kind, std::string, std::string_view>> sentinel_routes_;
+  std::optional<Topology> known_topology_;
+  bool has_asked_sentinel_ = false;
   asio::steady_timer leader_check_;
 };
 

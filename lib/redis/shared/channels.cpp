@@ -135,11 +135,6 @@ void Channels::expel_slowest(std::span<const Trial> trials, std::uint64_t steps_
     std::erase_if(trial.pattern->second, [](const auto& one) { return one.first->is_expelled(); });
 }
 
-std::size_t Channels::patterns() const {
-  const std::lock_guard lock(mutex_);
-  return names_[Channel::pattern].size();
-}
-
 std::size_t Channels::subscribers(Kind kind, std::string_view name) const {
   const std::lock_guard lock(mutex_);
   const auto at = names_[kind].find(name);
@@ -160,7 +155,7 @@ std::vector<std::string> Channels::names(Kind kind, std::string_view wanted) con
   Matcher matcher;
   for (const auto& [name, clients] : names_[kind]) {
     matcher.reserve(256);
-    if (matcher.matches(wanted, name)) found.push_back(name);
+    if (wanted == "*" || matcher.matches(wanted, name)) found.push_back(name);
   }
   return found;
 }

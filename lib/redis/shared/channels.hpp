@@ -33,7 +33,6 @@ class Channels {
   void unsubscribe(Kind kind, std::string_view name, const Client& client);
   /// How many clients of this member get messages on this channel. Like a message, it may expel clients with slow patterns.
   std::size_t receivers(Kind kind, std::string_view channel);
-  std::size_t patterns() const;
   /// Returns the names that match a pattern.
   std::vector<std::string> names(Kind kind, std::string_view wanted) const;
   std::size_t subscribers(Kind kind, std::string_view name) const;

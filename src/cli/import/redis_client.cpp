@@ -41,7 +41,7 @@ tl::unexpected<Error> RedisClient::unknown() const {
   return fail(Errc::invalid_argument, fmt::format("{} does not speak the Redis protocol", name_));
 }
 
-Result<RedisClient> RedisClient::connect(std::string name, const std::string& address, const std::string& password) {
+Result<RedisClient> RedisClient::connect(std::string name, const std::string& address, const RedisLogin& login) {
   const auto parts = net::parse_address(address);
   if (!parts) return fail(parts.error());
   addrinfo wanted{};
@@ -68,8 +68,10 @@ Result<RedisClient> RedisClient::connect(std::string name, const std::string& ad
     }
     ::setsockopt(client.descriptor_, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     ::setsockopt(client.descriptor_, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience);
-    if (!password.empty()) {
-      if (const auto signed_in = client.ask(Words{"AUTH", password}); !signed_in) return fail(signed_in.error());
+    if (!login.user.empty() || !login.password.empty()) {
+      const Words sign_in =
+          login.user.empty() ? Words{"AUTH", login.password} : Words{"AUTH", login.user, login.password};
+      if (const auto signed_in = client.ask(sign_in); !signed_in) return fail(signed_in.error());
     }
     return client;
   }
@@ -101,6 +103,8 @@ Result<void> RedisClient::receive(std::size_t bytes) {
 Result<std::string> RedisClient::read_line() {
   std::size_t end = 0;
   while ((end = in_.find("\r\n", at_)) == std::string::npos) {
+    constexpr std::size_t line_bytes_max = 1u << 20;
+    if (in_.size() - at_ > line_bytes_max) return unknown();
     if (const auto more = receive(in_.size() - at_ + 1); !more) return fail(more.error());
   }
   std::string line = in_.substr(at_, end - at_);

@@ -1,6 +1,7 @@
 // A plain Redis client, to copy data from other servers.
 #pragma once
 
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,6 +16,19 @@ struct RedisReply {
   Kind kind = nothing;
   std::string bytes;  ///< also of a number or an error
   std::vector<RedisReply> elements;
+
+  /// Reads a list of names and values.
+  std::map<std::string, std::string> fields() const {
+    std::map<std::string, std::string> all;
+    for (std::size_t i = 0; i + 1 < elements.size(); i += 2) all[elements[i].bytes] = elements[i + 1].bytes;
+    return all;
+  }
+};
+
+/// Both may be empty.
+struct RedisLogin {
+  std::string user;
+  std::string password;
 };
 
 /// Waits at most a minute for each answer. Errors: io_error, invalid_argument.
@@ -22,8 +36,8 @@ class RedisClient {
  public:
   using Words = std::vector<std::string>;
 
-  /// `name` is for error messages, such as "the Redis server". `password` may be empty.
-  static Result<RedisClient> connect(std::string name, const std::string& address, const std::string& password);
+  /// `name` is for error messages, such as "the Redis server".
+  static Result<RedisClient> connect(std::string name, const std::string& address, const RedisLogin& login);
   RedisClient(RedisClient&& other) noexcept;
   RedisClient& operator=(RedisClient&&) = delete;
   ~RedisClient();

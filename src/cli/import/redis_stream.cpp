@@ -54,12 +54,16 @@ void add_group(RedisCommands& commands, const std::string& key, const RedisReply
   const std::string& name = field_of(group, "name").bytes;
   commands.push_back({"XGROUP", "CREATE", key, name, field_of(group, "last-delivered-id").bytes});
   append_option(commands.back(), "ENTRIESREAD", field_of(group, "entries-read"));
+  // An entry that XNACK has released belongs to no consumer. Here it needs one, and its time lets XAUTOCLAIM take it first.
+  std::string nameless = "released-by-xnack";
   for (const RedisReply& consumer : field_of(group, "consumers").elements) {
     commands.push_back({"XGROUP", "CREATECONSUMER", key, name, field_of(consumer, "name").bytes});
+    if (commands.back().back().empty()) nameless.clear();
   }
   for (const RedisReply& pending : field_of(group, "pending").elements) {
+    const std::string& owner = element_of(pending, 1).bytes;
     commands.push_back(
-        {"XCLAIM", key, name, element_of(pending, 1).bytes, "0", element_of(pending, 0).bytes, "FORCE", "JUSTID"});
+        {"XCLAIM", key, name, owner.empty() ? nameless : owner, "0", element_of(pending, 0).bytes, "FORCE", "JUSTID"});
     append_option(commands.back(), "TIME", element_of(pending, 2));
     append_option(commands.back(), "RETRYCOUNT", element_of(pending, 3));
   }

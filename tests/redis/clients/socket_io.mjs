@@ -1,5 +1,5 @@
 // Joins two servers of Socket.IO by its Redis adapter. A client of one gets what the other sends, once and in order.
-// usage: node socket_io.mjs redis://HOST:PORT
+// usage: node socket_io.mjs redis://HOST:PORT [redis://OTHER_MEMBER]
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
@@ -9,8 +9,8 @@ import { Server } from 'socket.io';
 import { io } from 'socket.io-client';
 import { inRounds } from './rounds.mjs';
 
-async function serve() {
-  const [publisher, subscriber] = [1, 2].map(() => new Redis(process.argv[2]));
+async function serve(url) {
+  const [publisher, subscriber] = [1, 2].map(() => new Redis(url));
   const http = createServer();
   const server = new Server(http, { adapter: createAdapter(publisher, subscriber, { requestsTimeout: 60_000 }) });
   server.on('connection', (socket) => socket.join('room'));
@@ -19,7 +19,7 @@ async function serve() {
   return { server, port: http.address().port };
 }
 
-const [near, far] = [await serve(), await serve()];
+const [near, far] = [await serve(process.argv[2]), await serve(process.argv.at(-1))];
 const client = io(`http://127.0.0.1:${near.port}`, { transports: ['websocket'] });
 let [sent, received] = [0, 0];
 client.on('number', (number) => assert.equal(number, received++));

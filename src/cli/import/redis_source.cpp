@@ -1,0 +1,182 @@
+#include "cli/import/redis_source.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <iterator>
+#include <map>
+#include <sstream>
+#include <utility>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "cli/common/verb.hpp"
+#include "flotilla/value_text.hpp"
+#include "net/wire/address.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+struct RedisUrl {
+  std::string address;
+  RedisLogin login;
+  std::optional<std::string> database;
+};
+
+/// A % without two digits stands for itself, as people paste passwords.
+std::string without_percents(std::string_view text) {
+  std::string bytes;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    unsigned char byte = 0;
+    const char* const digits = text.data() + at + 1;
+    const bool is_escape =
+        text[at] == '%' && at + 2 < text.size() && std::from_chars(digits, digits + 2, byte, 16).ptr == digits + 2;
+    bytes += is_escape ? static_cast<char>(byte) : text[at];
+    at += is_escape ? 2 : 0;
+  }
+  return bytes;
+}
+
+/// No error quotes the text, which may hold a password.
+Result<RedisUrl> read_redis_url(std::string_view text) {
+  const auto wrong =
+      fail(Errc::invalid_argument, "SOURCE must be HOST:PORT or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE]");
+  if (const std::size_t end = text.find("://"); end != text.npos) {
+    const std::string scheme = detail::in_lowercase(text.substr(0, end));
+    if (scheme == "rediss" || scheme == "valkeys")
+      return fail(Errc::invalid_argument,
+                  "import-redis does not speak TLS. Reach the server through a tunnel such as stunnel");
+    if (scheme != "redis" && scheme != "valkey") return wrong;
+    text.remove_prefix(end + 3);
+  }
+  RedisUrl url;
+  if (const std::size_t end = text.rfind('@'); end != text.npos) {
+    const std::size_t colon = std::min(text.find(':'), end);
+    url.login = {without_percents(text.substr(0, colon)),
+                 without_percents(text.substr(0, end).substr(std::min(colon + 1, end)))};
+    text.remove_prefix(end + 1);
+  }
+  url.address = text.substr(0, text.find('/'));
+  if (text.size() > url.address.size() + 1) {
+    const auto number = detail::read_count(text.substr(url.address.size() + 1));
+    if (!number) return wrong;
+    url.database = std::to_string(*number);
+  }
+  if (url.address.ends_with(']') || url.address.find(':') == std::string::npos) url.address += ":6379";
+  if (!net::parse_address(url.address)) return wrong;
+  return url;
+}
+
+/// Valkey names this field differently.
+Result<std::string> mode_of(RedisClient& server) {
+  const auto mode = field_of(server, "redis_mode:");
+  return mode == "unknown" ? field_of(server, "server_mode:") : mode;
+}
+
+std::string joined_address(std::string_view host, std::string_view port) {
+  return net::format_address(host, static_cast<std::uint16_t>(detail::read_count(port, UINT16_MAX).value_or(0)));
+}
+
+Result<std::string> master_at(RedisClient& sentinel, const std::string& wanted) {
+  const auto masters = sentinel.ask(RedisClient::Words{"SENTINEL", "MASTERS"});
+  if (!masters) return fail(masters.error());
+  std::vector<std::string> names;
+  for (const RedisReply& master : masters->elements) {
+    auto fields = master.fields();
+    names.push_back(fields["name"]);
+    if (wanted.empty() ? masters->elements.size() == 1 : wanted == names.back())
+      return joined_address(fields["ip"], fields["port"]);
+  }
+  return fail(Errc::invalid_argument,
+              fmt::format("SOURCE is a Sentinel. Choose one of its masters with --master: {}", fmt::join(names, ", ")));
+}
+
+/// Returns the addresses of the masters that have slots. `asked` is that of `server`, which may not know its own.
+Result<std::vector<std::string>> masters_of_cluster(RedisClient& server, const std::string& asked) {
+  const auto nodes = server.ask(RedisClient::Words{"CLUSTER", "NODES"});
+  if (!nodes) return fail(nodes.error());
+  std::vector<std::string> addresses;
+  std::uint64_t slots = 0;
+  std::istringstream lines(nodes->bytes);
+  for (std::string line; std::getline(lines, line);) {
+    constexpr std::size_t first_slots = 8;
+    std::istringstream words(line);
+    const std::vector<std::string> fields(std::istream_iterator<std::string>(words), {});
+    for (std::size_t i = first_slots; i < fields.size(); ++i) {
+      const std::string& range = fields[i];
+      if (range.starts_with('['))
+        return fail(Errc::overloaded, "the Redis Cluster is moving slots. Let that finish first");
+      slots += detail::read_count(range.substr(range.find('-') + 1)).value_or(0) + 1 -
+               detail::read_count(range.substr(0, range.find('-'))).value_or(0);
+    }
+    if (fields.size() <= first_slots) continue;
+    const std::string place = fields[1].substr(0, fields[1].find('@'));
+    const std::size_t colon = place.rfind(':');
+    addresses.push_back(
+        fields[2].starts_with("myself") ? asked : joined_address(place.substr(0, colon), place.substr(colon + 1)));
+  }
+  if (slots != 16384)
+    return fail(Errc::overloaded, fmt::format("the Redis Cluster serves only {} of its 16384 slots", slots));
+  std::ranges::sort(addresses);
+  return addresses;
+}
+
+/// A Sentinel has a password of its own, or none, so it may refuse the one for its master.
+Result<RedisClient> connect_first(const RedisUrl& url, const std::string& sentinel_password) {
+  auto server = RedisClient::connect("the Redis server", url.address,
+                                     sentinel_password.empty() ? url.login : RedisLogin{"", sentinel_password});
+  if (server || server.error() != Errc::command_failed) return server;
+  auto stranger = RedisClient::connect("the Sentinel", url.address, {});
+  return stranger && mode_of(*stranger) == "sentinel" ? std::move(stranger) : std::move(server);
+}
+
+Result<std::vector<std::string>> find_addresses(const SourceWords& words, const RedisUrl& url, RedisSource& source) {
+  auto first = read_secret(words.sentinel_password_file, "password").and_then([&](const std::string& password) {
+    return connect_first(url, password);
+  });
+  const auto mode = first.and_then(mode_of);
+  if (!mode) return fail(mode.error());
+  if (*mode == "sentinel")
+    return master_at(*first, words.master).map([](const std::string& one) { return std::vector{one}; });
+  if (!words.master.empty() || !words.sentinel_password_file.empty())
+    return fail(Errc::invalid_argument, "SOURCE is no Sentinel, so leave out --master and --sentinel-password");
+  if (*mode == "cluster" && !words.only_this) {
+    auto masters = masters_of_cluster(*first, url.address);
+    if (masters || masters.error() != Errc::command_failed) return masters;
+    source.why_part = masters.error();
+  }
+  source.is_part = *mode == "cluster";
+  return std::vector{url.address};
+}
+
+}  // namespace
+
+Result<std::string> field_of(RedisClient& server, std::string_view name) {
+  const auto info = server.ask(RedisClient::Words{"INFO"});
+  if (!info) return fail(info.error());
+  const std::size_t at = info->bytes.find(name);
+  if (at == std::string::npos) return "unknown";
+  return info->bytes.substr(at + name.size(), info->bytes.find('\r', at) - at - name.size());
+}
+
+Result<RedisSource> find_source(const SourceWords& words) {
+  auto url = read_redis_url(detail::trimmed(words.address));
+  const auto password = url.and_then([&](const RedisUrl&) { return read_secret(words.password_file, "password"); });
+  if (!password) return fail(password.error());
+  if (!password->empty()) url->login.password = *password;
+  if (!words.user.empty()) url->login.user = words.user;
+  RedisSource source{.name = url->address, .database = url->database};
+  const auto addresses = find_addresses(words, *url, source);
+  if (!addresses) return fail(addresses.error());
+  for (const std::string& address : *addresses) {
+    auto client = RedisClient::connect("the Redis server", address, url->login);
+    if (!client) return fail(client.error());
+    // Only the two servers between which a slot moves know of that.
+    if (const auto settled = addresses->size() > 1 ? masters_of_cluster(*client, address) : addresses; !settled)
+      return fail(settled.error());
+    source.shards.push_back({address, std::move(*client)});
+  }
+  return source;
+}
+
+}  // namespace flotilla::cli
