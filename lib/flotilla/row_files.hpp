@@ -34,6 +34,10 @@ struct Reading {
   std::string delimiter;
   std::string decimal;
   std::string dates;
+  std::optional<bool> has_quotes;
+  std::string comment;
+  bool has_short_rows = false;
+  bool is_pipe = false;
   std::uint64_t skipped_lines = 0;
   std::vector<std::string> columns;
   std::vector<std::string> key_columns;

@@ -115,6 +115,9 @@ static std::optional<Error> check_write_headers(const Exchange& exchange) {
   };
   if (exchange.is(beast::verb::post) && exchange.has_condition())
     return refusal("POST takes no If-Match or If-None-Match", "Use the steps `match` and `no_match` of POST /batch");
+  if (exchange.is(beast::verb::put) && exchange.request.version() < 11 && !exchange.request.has_content_length() &&
+      !exchange.request.chunked())
+    return refusal("a PUT of HTTP/1.0 has no Content-Length", "Add it, even for an empty value");
   if (exchange.request.count(beast::field::content_range) > 0)
     return refusal("a write cannot have a Content-Range", "Send the whole value");
   // Other values are ignored, because some clients put the character set there.

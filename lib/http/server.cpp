@@ -150,7 +150,7 @@ asio::awaitable<boost::system::error_code> read_body(AsioStream& client, boost::
       if (memory.is_expelled()) co_return asio::error::make_error_code(asio::error::no_buffer_space);
       if (error != beast::error::need_more) continue;
     }
-    if (buffer.size() > header_bytes_max) co_return beast::make_error_code(beast::error::header_limit);
+    if (buffer.size() > header_bytes_max) co_return beast::make_error_code(beast::error::body_limit);
     const std::size_t count = co_await client.async_read_some(buffer.prepare(read_bytes), token);
     buffer.commit(count);
   }

@@ -128,6 +128,10 @@ std::string cell_of(const TypeTree& type, const Json& value) {
   return iso_moment(inner, value).value_or(std::string(stored_mark) + value.dump());
 }
 
+bool is_odd_moment(const TypeTree& type, const Json& value) {
+  return value.is_number_integer() && cell_of(type, value).starts_with(stored_mark);
+}
+
 char CellReader::decimal_mark(std::string_view digits, bool is_whole) {
   const std::size_t last = digits.find_last_of(".,");
   if (decimal_ != '\0' || last == digits.npos) return decimal_ != '\0' ? decimal_ : '.';
@@ -220,8 +224,11 @@ Json CellReader::read(const TypeTree& type, std::string_view cell) {
   if (type.kind == "bool") return or_misfit(read_truth(text));
   if (type.kind != "duration") return json_in(text);
   const std::chrono::nanoseconds tick(tick_of(type));
-  return tick.count() == 0 || is_digits(text.substr(text.size() - 1)) ? read(type.parts[0], text)
-                                                                      : or_misfit(read_duration(text, tick, tick));
+  std::string units(text);
+  if (std::ranges::count(units, ':') == 2)
+    units.replace(units.find(':'), 1, "h").replace(units.rfind(':'), 1, "m") += 's';
+  const bool is_number = is_digits(units.substr(units.size() - 1)) && units.find(':') == std::string::npos;
+  return tick.count() == 0 || is_number ? read(type.parts[0], text) : or_misfit(read_duration(units, tick, tick));
 }
 
 }  // namespace flotilla::detail::rows

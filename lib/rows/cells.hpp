@@ -26,6 +26,9 @@ std::optional<Bytes> bytes_in_cell(std::string_view cell);
 std::string cell_of_bytes(std::string_view bytes, bool is_marked);
 std::string cell_of(const TypeTree& type, const Json& value);
 
+/// Whether this is the number of a date that does not exist, or of a time beyond the year 9999, as a wrong unit gives it.
+bool is_odd_moment(const TypeTree& type, const Json& value);
+
 /// Remembers the decimal mark of a file.
 class CellReader {
  public:

@@ -40,6 +40,7 @@ void read_text_as(const TypeTree& type, std::string_view name, Json& value, Cell
     if (const auto number = value.get<double>(); std::abs(number) < exact_max && std::trunc(number) == number)
       value = static_cast<std::int64_t>(number);
   }
+  if (value.is_number_integer() && without_optional(type).kind == "bool") value = value.dump();
   if (!value.is_string() || is_textual(type)) return;
   try {
     value = cells.read(type, value.get_ref<const std::string&>());
@@ -177,6 +178,9 @@ void Binding::encode(const std::vector<Json>& values, bool are_cells, CellReader
     Json& part = column.is_field ? whole[column.type->field] : whole;
     if (positions_[at] == absent) continue;
     part = values[positions_[at]];
+    if (is_odd_moment(*column.type, part))
+      throw Misfit("{} in the column {} is no date or time in the unit of its type. Write a text of ISO 8601",
+                   part.dump(), column.name);
     if (!are_cells || !is_textual(*column.type)) {
       read_text_as(*column.type, names_[positions_[at]], part, cells);
     } else if (auto bytes = bytes_in_cell(part.get_ref<const std::string&>())) {

@@ -14,6 +14,7 @@ using Cells = std::vector<std::string>;
 struct Dialect {
   char delimiter = ',';
   bool is_padded = false;  ///< spaces around a cell are no part of it
+  bool has_quotes = true;
 };
 
 /// Splits the first record of a text.
@@ -29,15 +30,17 @@ class CsvRecord {
     do {
       if (cells.size() == cells_max) throw Misfit("this row has more than {} cells, which is the limit", cells_max);
       skip_padding();
-      take('"') ? read_quoted(cells.emplace_back()) : read_bare(cells.emplace_back());
+      dialect_.has_quotes&& take('"') ? read_quoted(cells.emplace_back()) : read_bare(cells.emplace_back());
     } while (take(dialect_.delimiter));
     if (!ends_cell())
-      throw Misfit("text follows the closing quote of cell {}. Write a quote within quotes twice", cells.size());
+      throw Misfit("text follows the closing quote of cell {}. Write a quote within quotes twice, or add --quotes no",
+                   cells.size());
     take('\r');
     take('\n');
     return at_;
   }
   bool is_within_quotes() const { return is_within_quotes_; }
+  bool has_quoted_cell() const { return has_quoted_cell_; }
 
  private:
   bool take(char wanted) { return at_ < text_.size() && text_[at_] == wanted && (++at_, true); }
@@ -55,6 +58,7 @@ class CsvRecord {
     cell = dialect_.is_padded ? trimmed(text_.substr(begin, at_ - begin)) : text_.substr(begin, at_ - begin);
   }
   void read_quoted(std::string& cell) {
+    has_quoted_cell_ = true;
     for (std::size_t end = 0; (end = text_.find('"', at_)) != std::string_view::npos; cell += '"') {
       cell += text_.substr(at_, end - at_);
       at_ = end + 1;
@@ -71,6 +75,7 @@ class CsvRecord {
   const Dialect dialect_;
   std::size_t at_ = 0;
   bool is_within_quotes_ = false;
+  bool has_quoted_cell_ = false;
 };
 
 std::size_t filled(const Cells& cells) {
@@ -83,7 +88,7 @@ struct Header {
   std::size_t offset = 0;
   std::size_t matches = 0;
   std::size_t width = 0;
-  bool follows_row = false;  ///< the line above it is as wide, and may be data
+  bool follows_row = false;  ///< a line above it is as wide, and may be data
 };
 
 class CsvReader {
@@ -98,9 +103,12 @@ class CsvReader {
       how_.remark("The table has no schema, so each value is a JSON object with the texts of the row's cells.");
     if (how_.columns.empty()) in_.consume(size_);
     CellReader reader(how_, dialect_.delimiter == ',');
-    for (; next(); in_.consume(size_)) {
+    for (; skip_comments(), next(); in_.consume(size_)) {
       if (filled(cells_) == 0 || repeats_header()) continue;
       check_width(binding);
+      if (how_.is_pipe && in_.rest().find_first_of("\r\n", size_ - 1) == std::string_view::npos)
+        how_.remark(fmt::format(
+            "Line {} has no end. If the input was cut off there, import all of it again with --replace.", in_.line()));
       remove_apostrophes();
       Row row{.line = in_.line(), .table = how_.table};
       table_ == nullptr ? fill_plain(binding, row) : binding.encode({cells_.begin(), cells_.end()}, true, reader, row);
@@ -114,10 +122,30 @@ class CsvReader {
       CsvRecord record(in_.rest(), dialect_);
       size_ = record.split(cells_);
       if (size_ == in_.rest().size() && in_.more()) continue;
-      if (record.is_within_quotes()) throw Misfit("the quote of cell {} is never closed", cells_.size());
+      if (record.is_within_quotes())
+        throw Misfit("the quote of cell {} is never closed. If it is a part of the text, add --quotes no",
+                     cells_.size());
       in_.check_text(size_);
+      if (record.has_quoted_cell() && dialect_.delimiter == '\t' && !how_.has_quotes) check_quotes();
       return size_ > 0;
     }
+  }
+
+  /// Spreadsheets put quotes around the cells between tabs, but databases do not.
+  void check_quotes() {
+    const auto hides_rows = [](std::string_view cell) {
+      return cell.find('\t') != cell.npos && cell.find_first_of("\r\n") != cell.npos;
+    };
+    if (std::ranges::any_of(cells_, hides_rows))
+      throw Misfit("these quotes may enclose one cell, or be text in several rows. Add --quotes yes or --quotes no");
+    if (!std::exchange(has_met_quotes_, true))
+      how_.remark(fmt::format("Quotes around cells, as in line {}, are removed. --quotes no keeps them.", in_.line()));
+  }
+
+  void skip_comments() {
+    while (!how_.comment.empty() && (in_.rest().size() >= how_.comment.size() || in_.more()) &&
+           in_.rest().starts_with(how_.comment))
+      in_.skip_line();
   }
 
   /// Without a header in the file, this finds the first row.
@@ -129,7 +157,7 @@ class CsvReader {
     for (int line = 0; line < lines_max && !text.empty(); ++line) {
       std::size_t size = std::min(text.find_first_of("\r\n"), text.size() - 1) + 1;
       try {
-        size = CsvRecord(text, {delimiter, delimiter != ' '}).split(cells_);
+        size = CsvRecord(text, {delimiter, delimiter != ' ', dialect_.has_quotes}).split(cells_);
       } catch (const Misfit&) {  // a title, or the wrong delimiter
         cells_.assign(1, "?");
       }
@@ -140,13 +168,14 @@ class CsvReader {
       if (width > 0 && (best.width == 0 || matches > best.matches))
         best = {delimiter, in_.rest().size() - text.size(), matches, width, width_above >= width};
       if (width > 0 && !how_.columns.empty()) break;
-      width_above = width;
+      width_above = width == 0 ? 0 : std::max(width_above, width);
       text.remove_prefix(size);
     }
     return best;
   }
 
   Cells read_header() {
+    if (!how_.columns.empty()) skip_comments();
     std::vector<Header> found;
     for (const char delimiter : how_.delimiter.empty() ? std::string(",;\t|") : how_.delimiter)
       found.push_back(find_header(delimiter));
@@ -158,8 +187,8 @@ class CsvReader {
       throw Misfit("several delimiters fit this line. Choose one with --delimiter");
     if (header.follows_row)
       throw Misfit(
-          "this may be the header, but the line above looks like a row. Add --skip-lines {}, or --columns if there is "
-          "no header",
+          "this may be the header, but a line above is as wide. Add --skip-lines {}; or --key-column if the header is "
+          "above; or --columns if there is none",
           in_.line() - 1);
     if (!title.empty()) how_.remark(fmt::format("What stands above line {} is left out: {}", in_.line(), shown(title)));
     dialect_.delimiter = header.delimiter;
@@ -200,13 +229,15 @@ class CsvReader {
     const Cells& names = binding.names();
     for (std::size_t at = 0; at < std::max(names.size(), cells_.size()); ++at) {
       const bool has_name = at < names.size() && !names[at].empty();
-      if (has_name ? at < cells_.size() : at >= cells_.size() || trimmed(cells_[at]).empty() || binding.is_ignored(at))
+      if (has_name ? at < cells_.size() || how_.has_short_rows
+                   : at >= cells_.size() || trimmed(cells_[at]).empty() || binding.is_ignored(at))
         continue;
       if (!has_name && at < names.size())
         throw Misfit("column {0} has no name, but holds {1}. To leave it out, add --ignore-column {0}", at + 1,
                      shown(cells_[at]));
       throw Misfit("this row has {} cells, and the header has {}. {}", cells_.size(), names.size(),
-                   has_name ? "It may be cut off, or be a note" : "A cell that holds the delimiter needs quotes");
+                   has_name ? "If the others are empty, add --short-rows. --comment leaves out notes"
+                            : "A cell that holds the delimiter needs quotes");
     }
     cells_.resize(names.size());
   }
@@ -242,7 +273,8 @@ class CsvReader {
   TextInput& in_;
   const Reading& how_;
   const model::RecordedTable* const table_;
-  Dialect dialect_;
+  Dialect dialect_{.has_quotes = how_.has_quotes.value_or(true)};
+  bool has_met_quotes_ = false;
   std::string header_text_;
   bool has_met_apostrophe_ = false;
   // Of the record with which the rest of the input begins:

@@ -166,7 +166,7 @@ class JsonReader {
       for (const std::string& name : names) values.push_back(std::move(object[name]));
       return binding_->encode(values, false, cells_, row);
     }
-    const auto position = how_.value_column.empty() ? std::nullopt : binding_->value_position();
+    const auto position = binding_->value_position();
     std::string record;
     for (std::size_t at = 0; !position && at < fields_.size(); ++at) {
       if (!binding_->is_ignored(at))

@@ -21,14 +21,6 @@ void refuse_other_files(std::string_view beginning) {
     throw Misfit("this is a database of SQLite. `sqlite3 -json` writes what can be imported");
 }
 
-void skip_line(TextInput& in) {
-  // The byte after a carriage return must be there too.
-  while (in.rest().substr(0, in.rest().size() - 1).find_first_of("\r\n") == std::string_view::npos && in.more()) {
-  }
-  const std::size_t end = std::min(in.rest().find_first_of("\r\n"), in.rest().size());
-  in.consume(std::min(end + (in.rest().substr(end).starts_with("\r\n") ? 2 : 1), in.rest().size()));
-}
-
 bool looks_like_json(std::string_view text) {
   text = trimmed(text);
   if (text.starts_with('[')) return trimmed(text.substr(1)).find_first_of("{[]") == 0;
@@ -88,6 +80,14 @@ void TextInput::consume(std::size_t bytes) {
   at_ += taken.size();
 }
 
+void TextInput::skip_line() {
+  // The byte after a carriage return must be there too.
+  while (rest().substr(0, rest().size() - 1).find_first_of("\r\n") == std::string_view::npos && more()) {
+  }
+  const std::size_t end = std::min(rest().find_first_of("\r\n"), rest().size());
+  consume(std::min(end + (rest().substr(end).starts_with("\r\n") ? 2 : 1), rest().size()));
+}
+
 void TextInput::check_text(std::size_t bytes) const {
   if (rest().substr(0, bytes).find('\0') != std::string_view::npos)
     throw Misfit("this has a zero byte, so it is no text, or else it needs --encoding utf-16le");
@@ -101,10 +101,13 @@ Result<void> read(const Source& source, const Reading& how, const Take& take) {
   TextInput in(source);
   try {
     in.begin(how.encoding);
-    while (in.line() <= how.skipped_lines && (!in.rest().empty() || in.more())) skip_line(in);
-    const bool has_csv_options = !how.columns.empty() || !how.delimiter.empty();
+    while (in.line() <= how.skipped_lines && (!in.rest().empty() || in.more())) in.skip_line();
+    const bool has_csv_options = !how.columns.empty() || !how.delimiter.empty() || how.has_quotes.has_value() ||
+                                 !how.comment.empty() || how.has_short_rows;
     const bool is_json = how.format ? how.format == Format::json_lines : !has_csv_options && looks_like_json(in.rest());
-    if (is_json && has_csv_options) return fail(Errc::invalid_argument, "--columns and --delimiter are only for CSV");
+    if (is_json && has_csv_options)
+      return fail(Errc::invalid_argument,
+                  "--columns, --delimiter, --quotes, --comment and --short-rows are only for CSV");
     is_json ? read_json_lines(in, how, take) : read_csv(in, how, take);
     return {};
   } catch (const Misfit& misfit) {

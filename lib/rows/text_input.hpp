@@ -22,6 +22,7 @@ class TextInput {
   /// At least doubles the rest, so that a reader may begin a record again. Returns false at the end of the file.
   bool more();
   void consume(std::size_t bytes);
+  void skip_line();
   /// Where the rest begins.
   std::uint64_t line() const { return line_; }
   bool had_byte_order_mark() const { return had_mark_; }

@@ -95,8 +95,8 @@ constexpr std::array<TimeUnit, 8> time_units{{{"ns", std::chrono::nanoseconds(1)
 
 std::string name_of_length(std::chrono::nanoseconds length) {
   const auto unit = std::ranges::find(time_units, length, &TimeUnit::length);
-  if (unit == time_units.end()) return fmt::format("steps of {} ns", length.count());
-  return std::string(unit->names.substr(0, unit->names.find(' ')));
+  if (unit == time_units.end()) return fmt::format("{} ns", length.count());
+  return "1 " + std::string(unit->names.substr(0, unit->names.find(' ')));
 }
 
 /// Returns the time since midnight in UTC, which a zone can move into another day.
@@ -171,7 +171,8 @@ Result<std::uint64_t> read_size(std::string_view text) {
 Result<std::int64_t> read_duration(std::string_view text, std::chrono::nanoseconds tick,
                                    std::chrono::nanoseconds bare) {
   const auto wrong = [&] {
-    return expected_form(fmt::format("a duration such as 500ms, 2s or 1h30m, in whole {}", name_of_length(tick)));
+    return expected_form(fmt::format("a duration with its unit, such as 500ms, 2s or 1h30m, and no fraction of {}",
+                                     name_of_length(tick)));
   };
   ValueScanner in(text);
   const bool is_negative = in.take("-");

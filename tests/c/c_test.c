@@ -80,8 +80,8 @@ static void a_database_opens_only_with_valid_options(const char* directory) {
   CHECK(flotilla_open(options, &db) == FLOTILLA_INVALID_ARGUMENT && db == NULL);
   CHECK(flotilla_options_set(options, "colour", "red") == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_options_set(options, "data_dir", directory));
-  OK(flotilla_options_set(options, "map_size", "100000000"));
-  CHECK(flotilla_options_set(options, "map_size", "1 GB") == FLOTILLA_INVALID_ARGUMENT);
+  OK(flotilla_options_set(options, "map_size", "0.1 GB"));
+  CHECK(flotilla_options_set(options, "map_size", "1,5 GB") == FLOTILLA_INVALID_ARGUMENT);
   OK(flotilla_options_set_log(options, note_warning, &happened));
   for (int i = 0; i < 2; ++i) OK(flotilla_options_add_command(options, "store", 1, 0, store, &runs));
   CHECK(flotilla_options_add_query(options, "look_up", FLOTILLA_REMOVING, look_up, NULL) == FLOTILLA_INVALID_ARGUMENT);

@@ -26,6 +26,7 @@ class Protocols(ProgramCase):
         return head, rest
 
     def test_http_1_0_learns_whether_its_connection_stays_and_gets_no_chunks(self):
+        self.assertIn(' 400 ', self.ask('PUT /tables/t/k HTTP/1.0\n\nwithout a length')[0])
         head, rest = self.ask('GET /tables/t/k HTTP/1.0\nConnection: keep-alive\n\n' * 2)
         self.assertIn('Connection: keep-alive', head)
         self.assertEqual(rest.count('value of k'), 2)

@@ -43,6 +43,13 @@ class Files(RowsCase):
         self.load('windows', 'a;5 €'.encode('cp1252'), '--encoding', 'windows-1252', '--columns', 'key, value')
         self.assertEqual(self.rows('windows'), {'a': '5 €'})
 
+    def test_options_settle_what_a_file_leaves_open(self):
+        text = '#key\tvalue\na\t"Heroes\n# a "note\nb\nc\t12"\n#'
+        for table, header in ('a', ['--key-column', '#key']), ('b', ['--columns', 'key,value']):
+            self.load(table, text, '--quotes', 'no', '--comment', '#', '--short-rows', *header)
+            self.assertEqual(self.rows(table), {'a': '"Heroes', 'b': '', 'c': '12"'})
+        self.assertIn(b'Line 2 has no end', self.verb('import', 'c', '-', given='key,value\na,cut o').stderr)
+
     def test_rows_and_characters_may_cross_any_border_of_a_read(self):
         wanted = {str(n): '😀"\r\n' * (n % 23) + 'x' * (200_000 if n == 900 else 0) for n in range(3000)}
         table = io.StringIO()
@@ -70,7 +77,7 @@ class Files(RowsCase):
                  '--dates', 'mdy'],
                 [header.replace(',', ';') + '01;Ann;−1 234 567;1.234,5;1;01.02.2026;01.01.1970 00:00:01,5;90;'],
                 [json.dumps({'id': '1', **wanted[1], 'due': 'February 1, 2026', 'cents': -1234567.0})],
-                ['more,' + header + 'x,1,Ann,(1234567),1234.5,t,01-Feb-2026,stored:1500,90,']):
+                ['more,' + header + 'x,1,Ann,(1234567),1234.5,t,01-Feb-2026,stored:1500,0:01:30,']):
             with self.subTest(file):
                 self.load('payments', file, '--replace', *options)
                 self.assertEqual(self.rows('payments'), wanted)
@@ -94,6 +101,9 @@ class Files(RowsCase):
                 ('payments', good.replace('rate', 'ratio'), 'line 1: the column "rate" is not among'),
                 ('t', 'a,1\nb,2\n', 'line 1: .*--columns'),
                 ('t', 'a,1\nid,2\nb,3', 'line 2: .*--skip-lines 1'),
+                ('t', 'code,name,own\nde,German\nid,Indonesian,Bahasa\n', 'line 3: .*--key-column'),
+                ('t', 'key\tvalue\na\t"Heroes\nb\t12"\n', 'line 2: .*--quotes no'),
+                ('payments', '{"id":1,"first_name":"","cents":1,"rate":1,"paid":1,"due":46054}', '46054 .* no date'),
                 ('t', PLAIN + 'x', 'line 4: this row has 1 cells'),
                 ('t', PLAIN + 'x,1,2', 'line 4: this row has 3 cells'),
                 ('t', PLAIN + 'x,"1\ny,2', 'line 4: .*never closed'),

@@ -46,6 +46,8 @@ class Settings(ProgramCase):
                            ('set = ["entry_bytes_max=lots"]', 'a size such as'), ('plain_text = false', 'twice')):
             file = self.file(f'plain-text = true\n{line}')
             self.assertRegex(self.refusal('serve', self.files / 'data', '--config', file), f'toml, line 2: .*{said}')
+        file = self.file('[set]\npriority = 1\napply_interval = "2x"')
+        self.assertIn('line 3', self.refusal('serve', self.files / 'data', '--config', file))
 
     def test_a_setting_without_effect_is_named(self):
         member = self.member('data', '--map-size', '1GiB', '--set', 'map_size=2GiB', '--set', 'sync_interval=1s',

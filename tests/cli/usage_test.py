@@ -138,12 +138,13 @@ class Usage(ProgramCase):
 
     def test_serve_skips_no_part_of_its_configuration(self):
         for text in ('http-hosts = ["a.example"\n', '"http-hosts" = ["a.example"\n"secret" = "s"\ncluster = ["a:1"]\n',
-                     'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"',
+                     'http = true secret = "s"', 'http-hosts = "a.example", secret = "s"', '# old\rsecret = "s"\n',
                      'set = ["trailing_entries=9"]\nhttp = true\nset = ["readers_max=99"]\n', 'secret', '[=', 'join = [}'):
             self.assertRegex(self.refusal_with_config(text), r'line \d: this is not TOML')
         self.assertIn('line 2: unknown option config', self.refusal_with_config('\nconfig = "other"\n'))
         self.assertIn('unknown option serve', self.refusal_with_config('[serve]\nsecret = "s"\n'))
-        for text in 'secret = []', 'secret = true', '[secret]\nfile = "s"', 'plain-text = "no"', 'join = [["a:1"]]':
+        self.assertIn('line 2: unknown option old', self.refusal_with_config('# Mac OS\rold = 1'))
+        for text in 'secret = []', 'secret = true', '[secret]\nfile = "s"', 'plain-text = "never"', 'join = [["a:1"]]':
             self.assertIn('must be', self.refusal_with_config(text))
 
     def test_serve_accepts_any_spelling_of_toml(self):

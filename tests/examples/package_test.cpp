@@ -52,6 +52,10 @@ TEST_SUITE("examples.package") {
           Alternatives{{"dpkg", "", ">=", "1.19.1", "", ""}, {"dpkg-compat", "any", "", "", "", ""}});
   }
 
+  TEST_CASE("a byte order mark is no part of the first record") {
+    CHECK(Stanzas("\xEF\xBB\xBFPackage: alpha\n").next() == "Package: alpha\n");
+  }
+
   TEST_CASE("field names are not case-sensitive, and a field may continue on indented lines") {
     const Package package = parse_package("PACKAGE: a\ndepends: b,\n c (= 1),\n\td\n").value();
     CHECK(package.name == "a");

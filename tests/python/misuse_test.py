@@ -9,7 +9,7 @@ import threading
 import types
 import warnings
 from concurrent.futures import ThreadPoolExecutor
-from datetime import datetime
+from datetime import datetime, timedelta
 from unittest import mock
 
 import flotilla
@@ -261,6 +261,8 @@ class MisuseTest(Case):
 
     def test_wrong_types_are_explained(self):
         self.assertRaisesRegex(TypeError, "option listen cannot be None", self.open, listen=None)
+        for duration in "2h", timedelta(hours=2):
+            self.assertRaisesRegex(Exception, "is 7200000 ms", self.open, election_timeout=duration, map_size="1.5GiB")
         self.assertRaisesRegex(TypeError, "flotilla.Commands", flotilla.DB, self.folder, [print])
         self.commands.add(lambda txn: txn.schedule(datetime(2030, 1, 1), "noop"), name="naive")
         with self.fails("command_failed", "time zone"):

@@ -54,7 +54,7 @@ class AcrossMembers(unittest.TestCase):
             if turn == 20:
                 leader.kill()
                 leader.start()
-            sent += [message for sender, message in zip(senders, messages) if sender.read() == b':1']
+            sent += [message for sender, message in zip(senders, messages) if sender.read().startswith(b':')]
         senders[0].ask('PUBLISH', 'news', 'end')
         first, second = [list(iter(lambda: listener.read()[2], b'end')) for listener in listeners]
         self.assertEqual(first, second)

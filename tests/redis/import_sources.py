@@ -4,6 +4,7 @@
 usage: import_sources.py FLOTILLA [ARGUMENT OF unittest...]
 """
 import contextlib
+import os
 import pathlib
 import shutil
 import subprocess
@@ -14,7 +15,7 @@ import unittest
 
 from member import Client, Cluster, free_ports
 
-TOOLS = pathlib.Path(__file__).resolve().parents[2] / 'build/newest-servers'
+TOOLS = pathlib.Path(os.environ.get('XDG_CACHE_HOME') or pathlib.Path.home() / '.cache') / 'flotilla/servers'
 
 
 class Sources(unittest.TestCase):
@@ -79,8 +80,8 @@ class Sources(unittest.TestCase):
 
     def test_a_user_signs_in_by_a_url_or_through_a_sentinel(self):
         source = self.start()
-        for command in ('SET a 1', 'SELECT 2', 'SET b 2', 'ACL SETUSER app on >p@ss/w ~* +@all',
-                        'ACL SETUSER default off'):
+        for command in ('SET a 1', 'SELECT 2', 'SET b 2', 'ACL SETUSER default off',
+                        'ACL SETUSER app on >p@ss/w ~* +@read +select +info +function|list +cluster|nodes'):
             source.ask(*command.split())
         said = self.copy(f'redis://app:p%40ss%2Fw@{source.address}/2')
         self.assertIn('The others have keys too', said)

@@ -124,10 +124,8 @@ TEST_CASE("wrong usage names the wrong word") {
   }
 }
 
-TEST_CASE("the program does not wait for a pipe") {
-  const TempDir dir;
-  REQUIRE(::mkfifo((dir / "pipe").c_str(), 0600) == 0);
-  const Ran ran = flotilla_program("verify " + (dir / "pipe").string());
+TEST_CASE("the program does not read an endless device") {
+  const Ran ran = flotilla_program("verify /dev/zero");
   CHECK(ran.status == 1);
   CHECK(has(ran, "is not a file"));
 }

@@ -9,6 +9,7 @@
 
 #include "redis/server/reading.hpp"
 #include "redis/table/catalogue.hpp"
+#include "redis/table/scripts.hpp"
 
 namespace flotilla::redis {
 namespace {

@@ -130,6 +130,7 @@ Result<RedisClient> connect_first(const RedisUrl& url, const std::string& sentin
   return stranger && mode_of(*stranger) == "sentinel" ? std::move(stranger) : std::move(server);
 }
 
+/// Returns the servers to which the one at `url` leads. If that has the data itself, it becomes the only shard instead.
 Result<std::vector<std::string>> find_addresses(const SourceWords& words, const RedisUrl& url, RedisSource& source) {
   auto first = read_secret(words.sentinel_password_file, "password").and_then([&](const std::string& password) {
     return connect_first(url, password);
@@ -146,7 +147,8 @@ Result<std::vector<std::string>> find_addresses(const SourceWords& words, const 
     source.why_part = masters.error();
   }
   source.is_part = *mode == "cluster";
-  return std::vector{url.address};
+  source.shards.push_back({url.address, std::move(*first)});
+  return std::vector<std::string>();
 }
 
 }  // namespace

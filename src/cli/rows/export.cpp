@@ -172,8 +172,12 @@ Result<std::string> export_to_file(const ExportWords& words) {
 int run_export(ExportWords& words) {
   if (words.all && words.file.empty()) words.file = std::exchange(words.table, "");
   if (words.file.empty()) words.file = "-";
-  if (!words.format)
-    words.format = detail::in_lowercase(words.file).ends_with(".csv") ? RowFormat::csv : RowFormat::json_lines;
+  const std::string ending = detail::in_lowercase(std::filesystem::path(words.file).extension().string());
+  if (!words.format && (ending == ".tsv" || ending == ".tab" || ending == ".ods" || ending.starts_with(".xls") ||
+                        ending == ".gz" || ending == ".zst"))
+    return refuse(
+        Error(Errc::invalid_argument, fmt::format("export writes no {} file. Use .csv or .jsonl, or a pipe", ending)));
+  if (!words.format) words.format = ending == ".csv" ? RowFormat::csv : RowFormat::json_lines;
   if (words.all != words.table.empty() || (words.all && words.format != RowFormat::json_lines)) {
     print(stderr, "Name one table, or use --all with JSON lines.\n`flotilla export --help` explains the usage.\n");
     return Exit::wrong_usage;

@@ -23,7 +23,7 @@ constexpr auto load_details = R"(  flotilla import users users.csv
 
 Without TABLE, the input names the tables: it is an export of all, or an LMDB environment.
 
-The import stops at the first bad row, names its line, and says what is stored. After that or any interruption, run it again: it
+The import stops at the first bad row, names its line, and says what is stored. After that, or if it was killed, run it again: it
 continues, and applies no row twice. docs/import.md describes the formats.
 
 Exit status: 0 all rows are stored; 1 not all, and the output says which; 64 wrong usage.)";
@@ -49,6 +49,7 @@ Result<void> load_text(const LoadWords& words, const TableKinds& kinds, RowLoade
   detail::rows::Reading how = words.reading;
   how.recorded = kinds.recorded;
   how.remark = remark_on_input;
+  how.is_pipe = is_pipe(words.file);
   RowProgress progress;
   std::uint64_t bytes = 0;
   const auto source = [&](std::span<char> piece) {
@@ -167,6 +168,13 @@ std::vector<CLI::Option*> add_reading(CLI::App& verb, detail::rows::Reading& how
       verb.add_option("--delimiter", how.delimiter, "a character, or tab. Default: as in the header")
           ->option_text("C")
           ->transform(one_letter),
+      verb.add_option_function<std::string>(
+              "--quotes", [&how](const std::string& word) { how.has_quotes = word == "yes"; },
+              "whether quotes enclose cells, or are text")
+          ->option_text("yes|no")
+          ->check(CLI::IsMember({"yes", "no"})),
+      verb.add_option("--comment", how.comment, "leave out the lines that begin with this")->option_text("TEXT"),
+      verb.add_flag("--short-rows", how.has_short_rows, "rows may lack their last cells, which are then empty"),
       verb.add_option("--encoding", how.encoding, "such as windows-1252. UTF-8, UTF-16 and UTF-32 need none")
           ->option_text("NAME"),
       verb.add_option("--decimal", how.decimal, "the decimal mark, if numbers such as 1,234 leave it open")

@@ -48,8 +48,9 @@ tl::unexpected<Error> RowLoader::taken(const Pending& row) const {
   const std::string key = kinds_.find(row.target->table) != nullptr ? json_result(row.key, true) : in_quotes(row.key);
   return at_line(
       row.after.line,
-      fmt::format("the key {} is already in the table {}, or in an earlier row. With --replace, the last one counts",
-                  key, in_quotes(row.target->table)));
+      fmt::format(
+          "the key {} is already in the table {}, or in an earlier row. With --replace, only the last one stays{}", key,
+          in_quotes(row.target->table), row.target->is_plain() ? ". With --duplicates, a new table keeps all" : ""));
 }
 
 Result<void> RowLoader::find_position(const ImportTarget& first) {

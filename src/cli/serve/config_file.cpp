@@ -63,6 +63,32 @@ std::string_view expected_by(const CLI::Option& option) {
   }
 }
 
+CLI::ConfigError mistake_in(const std::string& path, const toml::source_region& place, std::string_view what) {
+  return CLI::ConfigError(fmt::format("{}, line {}: {}", path, place.begin.line, printable(what)));
+}
+
+/// Each entry of `set` has a line of its own. An empty text is an empty list.
+void give_words(CLI::Option& option, const std::vector<std::string>& words, const toml::node& value,
+                const std::string& path) {
+  const auto give = [&](const std::vector<std::string>& some, const toml::node& place) {
+    try {
+      option.clear();
+      option.add_result(some)->run_callback();
+    } catch (const CLI::ParseError& wrong) {
+      throw mistake_in(path, place.source(), wrong.what());
+    }
+  };
+  auto word = words.begin();
+  if (value.is_table()) {
+    for (const auto& [name, field] : *value.as_table()) give({*word++}, field);
+  } else if (value.is_array() && option.check_lname("set")) {
+    for (const toml::node& item : *value.as_array()) give({*word++}, item);
+  } else if (option.get_items_expected_max() <= 1 ||
+             !std::ranges::all_of(words, [](const std::string& one) { return one.empty(); })) {
+    give(words, value);
+  }
+}
+
 }  // namespace
 
 std::vector<std::string> read_config(CLI::App& verb, const std::string& path) {
@@ -72,7 +98,7 @@ std::vector<std::string> read_config(CLI::App& verb, const std::string& path) {
   if (std::ranges::count(*text, '.') > dots_max)
     throw CLI::ConfigError(fmt::format("{} has more than {} dots, so it was not read", path, dots_max));
   const auto mistake = [&](const toml::source_region& place, std::string_view what) {
-    return CLI::ConfigError(fmt::format("{}, line {}: {}", path, place.begin.line, printable(what)));
+    return mistake_in(path, place, what);
   };
   const toml::parse_result file = toml::parse(*text);
   if (!file) {
@@ -96,15 +122,7 @@ std::vector<std::string> read_config(CLI::App& verb, const std::string& path) {
     if (option->count() > 0 && option->get_items_expected_max() > 1)
       warnings.emplace_back(
           mistake(name.source(), fmt::format("this has no effect, because the command line has {}", flag)).what());
-    if (option->count() > 0 || words->empty() ||
-        (flag != "--set" && option->get_items_expected_max() > 1 && *words == std::vector<std::string>(1)))
-      continue;
-    try {
-      option->add_result(*words);
-      option->run_callback();
-    } catch (const CLI::ParseError& wrong) {
-      throw mistake(name.source(), wrong.what());
-    }
+    if (option->count() == 0) give_words(*option, *words, value, path);
   }
   return warnings;
 }

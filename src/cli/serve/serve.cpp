@@ -20,6 +20,7 @@
 #include "cli/common/values.hpp"
 #include "cli/serve/config_file.hpp"
 #include "cli/serve/settings.hpp"
+#include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/db.hpp"
 #include "flotilla/http.hpp"
@@ -125,6 +126,7 @@ Options options_of(const ServeWords& words) {
 
 /// Whoever points this program at an LMDB environment expects to find its data.
 Result<void> check_no_lmdb(const std::filesystem::path& directory) {
+  if (auto apart = datadir::check_not_nested(directory); !apart) return apart;  // a member has one, too
   std::error_code ignored;
   if (!std::filesystem::exists(directory / "data.mdb", ignored) ||
       std::filesystem::exists(datadir::identity_path(directory), ignored))

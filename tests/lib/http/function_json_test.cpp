@@ -156,8 +156,9 @@ TEST_CASE("a wrong argument is refused with its place") {
   CHECK(refusal<std::variant<int>>("[[1,1]]").starts_with("It must be a list of an alternative from 0 to 0"));
   CHECK(refusal<std::array<int, 2>>("[[1]]") == "It must be a list of length 2");
   CHECK(refusal<int>("") == "wrong number of arguments: 0 given, 1 needed");
-  for (const char* body : {"7", "{}", "[7", "[1e999]"})
-    CHECK(refusal<int>(body).starts_with("the arguments are a JSON array"));
+  CHECK(refusal<int>("[7").starts_with("line 1, column 3: this is not JSON: unexpected end"));
+  CHECK(refusal<int>("[1e999]").ends_with("the number is too large"));
+  for (const char* body : {"7", "{}"}) CHECK(refusal<int>(body).starts_with("the arguments are a JSON array"));
 }
 
 TEST_CASE("arguments that version 1.0 accepts keep their bytes, so a request id stays valid across an upgrade") {

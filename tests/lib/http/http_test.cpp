@@ -571,7 +571,7 @@ TEST_CASE("a header is limited, however it is cut into pieces") {
     send("b:\r\n\r\n");
     std::string answer(20, '\0');
     CHECK(::recv(descriptor, answer.data(), answer.size(), MSG_WAITALL) == 20);
-    CHECK(status_of(answer) == 413);
+    CHECK(status_of(answer) == 431);
     ::close(descriptor);
   }
 }
