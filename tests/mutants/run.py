@@ -64,11 +64,11 @@ class Check:
     """A program and the arguments of its runs. By default each test case is one run. `times`: how often a run must fail;
     one with deadlines on the wall clock may fail once because the machine was busy."""
 
-    def __init__(self, name, target, runs=None, times=1, script=None):
+    def __init__(self, name, target, runs=None, times=1, script=None, with_program=False):
         self.name, self.target, self.runs, self.times = name, target, runs, times
         self.command = [binary / target]
         if script:  # a test in Python, which gets the program as its argument
-            self.command[:0] = [sys.executable, source / script]
+            self.command[:0] = [sys.executable, source / script] + [binary / program] * with_program
             self.runs = [("-k", "*." + case) for case in re.findall(r"def (test_\w+)", (root / script).read_text())]
 
     def all_runs(self):
@@ -121,6 +121,11 @@ def checks(seeds):
         Check("repairs", program, times=2, script="tests/cli/repairs_test.py"),
         Check("rescue", program, times=2, script="tests/cli/rescue_test.py"),
         Check("usage", program, times=2, script="tests/cli/usage_test.py"),
+        Check("row_files", "tests/cli/declared_tables", times=2, script="tests/cli/row_files_test.py", with_program=True),
+        Check("transfers", "tests/cli/declared_tables", times=2, script="tests/cli/transfers_test.py", with_program=True),
+        Check("protocols", program, times=2, script="tests/cli/protocols_test.py"),
+        Check("one_server", program, times=2, script="tests/redis/one_server.py"),
+        Check("import_sources", program, times=2, script="tests/redis/import_sources.py"),
         Check("skip", "tests/member/test_skip", times=2),
         Check("cli_skip", "tests/cli/fatal_commands", times=2, script="tests/cli/skip_test.py"),
         Check("time_ahead", "tests/member/test_time_ahead"),
@@ -266,7 +271,7 @@ def instrumented(mutants):
     for name in copied:
         path = root / name
         for file in [path] if path.is_file() else path.rglob("*"):
-            if file.is_file():
+            if file.is_file() and "node_modules" not in file.parts:
                 files[str(file.relative_to(root))] = file.read_bytes()
     lost = []
     for mutant in mutants:
