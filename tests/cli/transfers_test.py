@@ -121,8 +121,9 @@ class Transfers(RowsCase):
         old = self.files / 'old'
         old.mkdir()
         head = 'VERSION=3\nformat=print\n{}type=btree\nHEADER=END\n'
-        for dump in (head.format('database=tags\ndupsort=1\n') + ' a\n 1\n a\n 2\nDATA=END\n',
-                     head.format('database=accounts\n') + ' alice\n \\ff\nDATA=END\n',
+        # mdb_load 0.9.31 ignores the flags of the first table in a dump.
+        for dump in (head.format('database=accounts\n') + ' alice\n \\ff\nDATA=END\n'
+                     + head.format('database=tags\ndupsort=1\n') + ' a\n 1\n a\n 2\nDATA=END\n',
                      head.format('') + f' loose\n {"x" * 48}\nDATA=END\n'):
             subprocess.run(['mdb_load', old], input=dump, text=True, check=True)
         self.assertIn(f'flotilla import {old}', self.refusal('serve', old, '--listen', '127.0.0.1:0'))
