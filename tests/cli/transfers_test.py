@@ -3,8 +3,10 @@
 import json
 import os
 import resource
+import signal
 import subprocess
 import sys
+import threading
 import unittest
 
 from program_case import wait_until
@@ -61,6 +63,14 @@ class Transfers(RowsCase):
         first.kill()
         self.assertIn(f'Stored {COUNT} rows', process.communicate(rest)[0])
         self.to = others[0]
+        self.assertEqual(self.rows('totals'), {'cents': COUNT})
+
+    def test_an_import_finds_out_what_became_of_batches_that_timed_out(self):
+        member = self.start().process
+        process, rest = self.half_imported('payments', payments(COUNT))
+        member.send_signal(signal.SIGSTOP)
+        threading.Timer(12, member.send_signal, [signal.SIGCONT]).start()  # a client waits 10 s
+        self.assertIn(f'Stored {COUNT} rows', ''.join(process.communicate(rest)))
         self.assertEqual(self.rows('totals'), {'cents': COUNT})
 
     def test_a_bad_row_says_what_is_stored_and_its_correction_continues(self):
