@@ -1,0 +1,113 @@
+#!/usr/bin/env bash
+# Checks the model with Spin. See README.md.
+#
+#   run.sh                    the small configuration, the reachability checks, the planted bugs and the limits
+#   run.sh --large            more faults in one run
+#   run.sh --try NAME=N...    one search with these parameters; prints the steps that lead to a violation
+#
+# Exits with 77 if Spin is missing.
+set -euo pipefail
+
+parameters=(COMMANDS UPSETS LOSSES COPIES RESTORE UNSYNCED LATE_APPEND OVERLAP TIMEOUTS UNRECORDED MAY_STALL GOAL
+  DRAWN_ID_ONLY BUG_MAJORITY_FORMS BUG_KEEPS_ID BUG_SPEAKS_AT_ONCE BUG_ANY_RESTORED_FORMS)
+
+if ! command -v spin > /dev/null; then
+  echo 'spin is missing, so the model was not checked. On Debian, run: apt-get install spin' >&2
+  exit 77
+fi
+
+work=$(mktemp -d)
+trap 'rm -rf "$work"' EXIT
+cp "$(dirname "$0")"/*.pml "$work"
+cd "$work"
+
+fail() {
+  echo "FAILED: $1" >&2
+  exit 1
+}
+
+# check TITLE EXPECTED NAME=VALUE...
+# EXPECTED is the property that the search must find violated, or `none`.
+# A title that begins with `no cycle:` also searches for runs that never end.
+check() {
+  local title=$1 expected=$2 name setting found optimize=-O0
+  shift 2
+  local search=-DSAFETY flags=(-n)
+  if [[ $title == 'no cycle:'* ]]; then search=-DNP flags+=(-l); fi
+  local -A values=()
+  for name in "${parameters[@]}"; do values[$name]=0; done
+  for setting in COMMANDS=1 "$@"; do
+    [[ $setting == ?*=?* && -v values[${setting%%=*}] ]] || fail "$setting sets none of: ${parameters[*]}"
+    values[${setting%%=*}]=${setting#*=}
+  done
+  for name in "${parameters[@]}"; do echo "#define $name ${values[$name]}"; done > model.pml
+  echo '#include "cluster.pml"' >> model.pml
+
+  # A search that ends at a violation is shorter than the optimizer's work.
+  if [[ $expected == none ]]; then optimize=-O1; fi
+  rm -f pan pan.* model.pml.trail
+  spin -a model.pml > output 2>&1 || fail "$title: $(cat output)"
+  # All steps use shared variables, so partial order reduction would save nothing.
+  cc "$optimize" -w "$search" -DNOREDUCE -DNOFAIR -DMEMLIM=3800 -o pan pan.c
+  ./pan "${flags[@]}" -m1000 "-w$hash_bits" > output 2>&1 || fail "$title: $(cat output)"
+
+  found=$(sed -n 's/^pan:1: assertion violated \([a-z_]*\) .*/\1/p' output)
+  if grep -q '^pan:1: non-progress cycle' output; then found=no_cycle; fi
+  if [[ -z $found ]]; then
+    if ! grep -q 'errors: 0$' output || grep -Eq 'not completed|too small|MEMLIM|out of memory' output; then
+      fail "$title: the search is incomplete: $(cat output)"
+    fi
+    found=none
+  fi
+  if [[ $found != "$expected" ]]; then
+    if [[ $found != none ]]; then spin -t -T -B model.pml || true; fi
+    fail "$title ($*): the violated property is $found, but should be $expected"
+  fi
+  printf 'ok  %-58s %9d states, violated: %s\n' "$title" "$(awk '/states, stored/ { printf "%d", $1 }' output)" "$found"
+}
+
+small() {
+  check 'forming, and a lost disk' none LOSSES=1 UPSETS=1 UNSYNCED=1
+  check 'an old copy' none COPIES=1 UPSETS=1
+  check 'a restore' none RESTORE=1 UPSETS=1
+
+  check 'reachable: a cluster forms' goal_not_reached GOAL=FORMED
+  check 'reachable: a disk is replaced' goal_not_reached LOSSES=1 GOAL=REPLACED
+  check 'reachable: an old copy is refused' goal_not_reached COPIES=1 GOAL=REFUSED
+  check 'reachable: restored members unite' goal_not_reached RESTORE=1 GOAL=UNITED
+
+  # With MAY_STALL, the search goes on to the worse effect of a bug.
+  check 'bug: a cluster forms beside a silent member' one_cluster LOSSES=1 MAY_STALL=1 BUG_MAJORITY_FORMS=1
+  check 'bug: an empty directory keeps the id' nothing_lost LOSSES=1 UPSETS=1 MAY_STALL=1 BUG_KEEPS_ID=1
+  check 'bug: a run speaks before it is confirmed' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 BUG_SPEAKS_AT_ONCE=1
+  check 'bug: restored members do not wait' one_cluster RESTORE=1 MAY_STALL=1 BUG_ANY_RESTORED_FORMS=1
+
+  check 'limit: an old copy gets no answer in time' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 TIMEOUTS=1
+  check 'limit: the later run was never recorded' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 UNRECORDED=1
+  check 'limit: a restored member gets no answer in time' one_cluster RESTORE=1 MAY_STALL=1 TIMEOUTS=1
+  check 'limit: the first append outlives the disk of its sender' not_locked_out LOSSES=1 LATE_APPEND=1
+  check 'limit: a restored member loses its first entry' not_locked_out RESTORE=1 UPSETS=1 UNSYNCED=1
+  check 'limit: an admitted member forms its cluster again' one_cluster LOSSES=2 OVERLAP=1 COMMANDS=0 UPSETS=1 MAY_STALL=1
+}
+
+large() {
+  check 'two lost disks, one after the other' none LOSSES=2 UPSETS=2 COMMANDS=2 UNSYNCED=1
+  check 'a lost disk and a late append' none LOSSES=1 UPSETS=2 UNSYNCED=1 LATE_APPEND=1 MAY_STALL=1
+  check 'variant: only a drawn id begins a cluster' none LOSSES=2 OVERLAP=1 UPSETS=1 MAY_STALL=1 DRAWN_ID_ONLY=1
+  check 'an old copy' none COPIES=1 UPSETS=2 COMMANDS=2
+  check 'an old copy and a lost disk' none COPIES=1 LOSSES=1 UPSETS=1
+  check 'a restore and a lost disk' none RESTORE=1 LOSSES=1 UPSETS=2 COMMANDS=2
+  check 'a restore with lost first entries' none RESTORE=1 UPSETS=3 UNSYNCED=1 MAY_STALL=1
+
+  check 'no cycle: forming, and a lost disk' none LOSSES=1 UPSETS=1 UNSYNCED=1
+  check 'no cycle: an old copy' none COPIES=1 UPSETS=1
+  check 'no cycle: a restore' none RESTORE=1 UPSETS=1
+}
+
+hash_bits=25
+case ${1:-} in
+  '') hash_bits=21; small ;;
+  --large) large ;;
+  --try) check 'the given parameters' none "${@:2}" ;;
+  *) fail 'usage: run.sh [--large | --try NAME=VALUE...]' ;;
+esac
