@@ -17,6 +17,8 @@ inline bool is_schema_command(std::string_view name) {
 
 /// Creates and revokes named tokens. A program has it if it adds model::tokens. The query of the same name lists them.
 inline constexpr std::string_view tokens_command = "__tokens";
+/// Changes the rows of durable consumers. A program has it if it adds model::consumers.
+inline constexpr std::string_view consumers_command = "__consumers";
 
 struct CommandLabel {
   std::string_view name;

@@ -5,6 +5,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/command_label.hpp"
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/plan.hpp"
@@ -193,7 +194,10 @@ Presence ClusterSearch::presence() const {
   const raft::Core& core = driver_.core();
   const MemberInfo* leader = find_leader(core);
   std::string commands;
-  for (const std::string& label : context_.data_dir.store().command_labels()) commands.append(label).push_back('\0');
+  for (const std::string& label : context_.data_dir.store().command_labels()) {
+    // `flotilla serve` has these in addition to the commands of release 1.0.0, and must still fit the programs that did then.
+    if (label != tokens_command && label != consumers_command) commands.append(label).push_back('\0');
+  }
   return {.id = core.id(),
           .cluster_id = is_restored() ? ClusterId{context_.identity.cluster_id.high, 0} : context_.identity.cluster_id,
           .holds_entries = core.holds_entries() || is_restored(),
