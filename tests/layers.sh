@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Includes point downward only, and third-party headers stay where they belong.
 #
-#   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/convert
+#   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/{convert, journal}
 #   -> src/{log, state, net} -> src/{raft, files} -> src/base
 #
 # src/testing, the simulation, may use all of them. Nothing in src uses it.
@@ -21,14 +21,15 @@ allowed() {
     src/raft) echo 'flotilla base raft' ;;
     src/log | src/state) echo "flotilla base raft files ${1#src/}" ;;
     src/convert) echo 'flotilla base files raft log state convert' ;;
+    src/journal) echo 'flotilla base files state journal' ;;
     src/net) echo 'flotilla base raft net' ;;
     src/services) echo 'flotilla base raft state net services' ;;
     src/client) echo 'flotilla base files raft state net services client' ;;
-    src/datadir) echo 'flotilla base files raft log state convert net/wire datadir' ;;
-    src/repair) echo 'flotilla base files raft log state convert services datadir repair' ;;
-    src/member) echo 'flotilla base files raft log state net services datadir member' ;;
-    src/db) echo 'flotilla base files raft log state net services client datadir repair member db' ;;
-    src/cli) echo 'flotilla base files raft log state net client datadir repair db cli' ;;
+    src/datadir) echo 'flotilla base files raft log state journal convert net/wire datadir' ;;
+    src/repair) echo 'flotilla base files raft log state journal convert services datadir repair' ;;
+    src/member) echo 'flotilla base files raft log state journal net services datadir member' ;;
+    src/db) echo 'flotilla base files raft log state journal net services client datadir repair member db' ;;
+    src/cli) echo 'flotilla base files raft log state journal net client datadir repair db cli' ;;
     src/testing) echo 'flotilla base files raft log state net services datadir member db testing' ;;
   esac
 }
@@ -79,7 +80,7 @@ check() {
   check_inner_folders
   check_messages
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "

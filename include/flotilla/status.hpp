@@ -248,6 +248,31 @@ struct Status {
   std::uint64_t buffered_bytes = 0;
   /// Whether this member has no write buffer, and has lately spent much time on rewriting pages for small changes.
   bool write_buffer_would_help = false;
+
+  /// This member's part of the archive; see Options::journal_dir.
+  struct Journal {
+    Index first_index;   ///< a restore can reach every entry from here to `last_index`; 0 until there is a backup
+    Index last_index;    ///< the newest entry that is durable in the archive
+    Index backup_index;  ///< of the newest backup since the last gap
+    std::uint64_t entries_behind = 0;     ///< applied entries that are not in the archive yet
+    std::chrono::milliseconds behind{0};  ///< for how long the oldest of them has been waiting
+    std::uint64_t bytes = 0;              ///< of this member's files
+    std::uint64_t gaps = 0;               ///< that the member has noticed since its start
+    std::string last_gap = {};            ///< which entries the newest of them lacks, and why
+    std::optional<Error> failure = {};    ///< why the archive is late or lacks a backup. The member keeps trying
+  };
+  /// * nullopt if this member writes no journal.
+  std::optional<Journal> journal;
+  /// A durable consumer; see model/consumers.hpp.
+  struct Consumer {
+    std::string name;
+    Index position;  ///< it has acknowledged all events up to this entry
+  };
+  /// Only members with a journal report them, about once per second.
+  std::vector<Consumer> consumers;
+
+  std::uint64_t checks_done = 0;    ///< * complete background checks since the start; see Options::check_interval
+  std::uint64_t checked_bytes = 0;  ///< * what these checks and the running one have read
 };
 
 /// The name of the enumerator, such as "leader".

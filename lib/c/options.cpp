@@ -3,6 +3,7 @@
 
 #include "c/boundary.hpp"
 #include "c/handles.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/standard.hpp"
 
@@ -102,5 +103,12 @@ int flotilla_options_add_tokens(flotilla_options* options) {
   return guarded([&] {
     require(options);
     options->commands.add(model::tokens);
+  });
+}
+
+int flotilla_options_add_consumers(flotilla_options* options) {
+  return guarded([&] {
+    require(options);
+    options->commands.add(model::consumers);
   });
 }

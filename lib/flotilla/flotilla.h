@@ -209,6 +209,8 @@ int flotilla_options_add_query(flotilla_options* options, const char* name, uint
                                void* context);
 /// Lets clients sign in with named tokens (model/tokens.hpp), which `flotilla token` creates. All members must call it.
 int flotilla_options_add_tokens(flotilla_options* options);
+/// Allows durable consumers (model/consumers.hpp), which `flotilla consumer` creates. All members must call it.
+int flotilla_options_add_consumers(flotilla_options* options);
 
 // --- The database
 

@@ -65,5 +65,7 @@ using Problems = std::vector<Problem>;
 void add_member_problems(const Assessment& facts, Problems& problems);
 /// Appends the failed steps to `problems`, and returns notes about the others.
 Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems);
+/// A journal that fails is a problem, and one that had a gap gets a note.
+void judge_journals(const std::vector<MemberHealth>& members, Problems& problems, Problems& notes);
 
 }  // namespace flotilla::symptoms

@@ -170,6 +170,7 @@ asio::awaitable<void> answer_batch(Exchange& exchange);
 asio::awaitable<void> answer_commands(Exchange& exchange);
 asio::awaitable<void> answer_query(Exchange& exchange);
 asio::awaitable<void> answer_schema(Exchange& exchange);
+asio::awaitable<void> answer_consumers(Exchange& exchange);
 asio::awaitable<void> answer_members(Exchange& exchange);
 asio::awaitable<void> answer_backup(Exchange& exchange);
 asio::awaitable<void> answer_probe(Exchange& exchange);

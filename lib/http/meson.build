@@ -10,7 +10,7 @@ http_sources = files('admission.cpp', 'backup.cpp', 'batch.cpp', 'call_json.cpp'
   'events.cpp', 'live_queries.cpp', 'origins.cpp', 'queries.cpp', 'routes.cpp',
   'input.cpp', 'members.cpp', 'operations.cpp', 'page.cpp', 'recorded.cpp', 'rows.cpp', 'server.cpp', 'tables.cpp', 'text.cpp',
   'typed_errors.cpp',  'typed_rows.cpp', 'value.cpp', 'watch.cpp')
-http_sources += files('descriptions.cpp', 'function_json.cpp', 'openapi.cpp', 'type_schema.cpp', 'typed_value.cpp')
+http_sources += files('consumer_json.cpp', 'consumers.cpp', 'descriptions.cpp', 'function_json.cpp', 'openapi.cpp', 'type_schema.cpp', 'typed_value.cpp')
 http_lib = static_library('http', http_sources, http_api, http_page, override_options: small_units[http_sources.length()],
   include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, boost_dep, json_dep],
   cpp_args: outer_args + coroutine_args)

@@ -26,6 +26,13 @@ class Exposition {
     text_ += fmt::format("{0}_sum{{stage=\"{1}\"}} {2}\n{0}_count{{stage=\"{1}\"}} {3}\n", name, stage,
                          seconds(measured.sum), measured.count);
   }
+  void consumers(const Status& status) {
+    constexpr std::string_view name = "flotilla_consumer_behind_entries";
+    if (!status.consumers.empty()) head(name, "gauge", "Entries after the last one that a consumer has acknowledged.");
+    for (const Status::Consumer& one : status.consumers)
+      text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name),
+                           std::max(status.applied_index, one.position) - one.position);
+  }
   std::string take() { return std::move(text_); }
 
  private:
@@ -81,6 +88,17 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_steps_running", "Steps of the stored schema that run.", steps(Status::Step::State::running));
   out.gauge("flotilla_steps_failed", "Steps of the stored schema that have failed.",
             steps(Status::Step::State::failed));
+  const Status::Journal journal = status.journal.value_or(Status::Journal());
+  out.gauge("flotilla_journal_failing", "Whether the archive fails, is late, or takes no backup.",
+            journal.failure.has_value());
+  out.gauge("flotilla_journal_behind_seconds", "For how long the oldest entry has been waiting for the archive.",
+            static_cast<std::uint64_t>(journal.behind / std::chrono::seconds(1)));
+  out.gauge("flotilla_journal_behind_entries", "Applied entries that are not in the archive.", journal.entries_behind);
+  out.gauge("flotilla_journal_bytes", "Size of this member's files in the archive.", journal.bytes);
+  out.counter("flotilla_journal_gaps_total", "Gaps in the journal of this member.", journal.gaps);
+  out.consumers(status);
+  out.counter("flotilla_checks_total", "Complete background checks of the database.", status.checks_done);
+  out.counter("flotilla_checked_bytes_total", "Bytes that background checks have read.", status.checked_bytes);
   out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
   out.gauge("flotilla_term", "The term of this member.", status.term.value);
   out.gauge("flotilla_commit_index", "Newest log entry that is known to be committed.", status.commit_index.value);

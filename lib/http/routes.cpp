@@ -97,6 +97,10 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/commands", Rule::any_token(), answer_commands),
     Route("GET, HEAD", "/openapi.json", Rule::any_token(), answer_commands),
     Route("GET, HEAD", "/schema", Rule::any_token(), answer_schema),
+    Route("GET, HEAD", "/consumers", Rule::administer("list the consumers"), answer_consumers),
+    Route("PUT, DELETE", "/consumers/{name}", Rule::administer("create or remove a consumer"), answer_consumers),
+    Route("GET", "/consumers/{name}/events", Rule::any_token(), answer_consumers),
+    Route("POST", "/consumers/{name}/acknowledge", Rule::any_token(), answer_consumers),
 
     Route("GET, HEAD", "/healthz", Rule::anybody(), answer_probe),
     Route("GET, HEAD", "/readyz", Rule::anybody(), answer_probe),

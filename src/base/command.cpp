@@ -146,7 +146,8 @@ const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcep
 }
 
 std::size_t Commands::size() const noexcept {
-  return commands_.size() - (is_hidden(*this, schema_command) ? 2 : 0) - (is_hidden(*this, tokens_command) ? 1 : 0);
+  return commands_.size() - (is_hidden(*this, schema_command) ? 2 : 0) - (is_hidden(*this, tokens_command) ? 1 : 0) -
+         (is_hidden(*this, consumers_command) ? 1 : 0);
 }
 
 const CommandFn* Commands::find(std::string_view name, unsigned version) const {

@@ -88,6 +88,7 @@ void add_all(detail::Declarations& to, const detail::Declarations& other) {
   for (const auto& [name, table] : other.tables) add_table(to, table);
   for (const auto& [name, query] : other.queries) add_query(to, name, query);
   to.has_tokens = to.has_tokens || other.has_tokens;
+  to.has_consumers = to.has_consumers || other.has_consumers;
   for (const auto& [command, versions] : other.needs) {
     for (const auto& [version, needs] : versions) to.needs[command][version] = needs;
   }
@@ -139,7 +140,8 @@ bool changes_schema(const Commands& commands, std::string_view name) {
 }
 
 bool is_hidden(const Commands& commands, std::string_view name) {
-  return changes_schema(commands, name) || (name == tokens_command && detail::Declarations::of(commands).has_tokens);
+  return changes_schema(commands, name) || (name == tokens_command && detail::Declarations::of(commands).has_tokens) ||
+         (name == consumers_command && detail::Declarations::of(commands).has_consumers);
 }
 
 detail::LostInLayout::LostInLayout(std::string_view layout)

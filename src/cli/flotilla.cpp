@@ -15,6 +15,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
 #include "datadir/start.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/version.h"
@@ -106,7 +107,8 @@ int run(int count, char** words, const Commands& commands) {
   program.group = "A cluster";
   for (const auto add : {add_serve, add_status, add_top, add_members, add_compare, add_bench}) add(program);
   program.group = "Data";
-  for (const auto add : {add_data, add_query, add_watch, add_import_rows, add_export, add_import}) add(program);
+  for (const auto add : {add_data, add_query, add_watch, add_consumers, add_import_rows, add_export, add_import})
+    add(program);
   program.group = "Upkeep";
   for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_token, add_completion}) add(program);
   program.group = "Files of members that do not run";
@@ -220,6 +222,6 @@ datadir::Surroundings surroundings() {
 
 int flotilla::run_command_line(int count, char** words, const Commands& commands) {
   Commands all = commands;
-  all.add(model::tokens);
+  all.add(model::tokens).add(model::consumers);
   return cli::run(count, words, all);
 }

@@ -588,6 +588,18 @@ Result<std::vector<std::string>> client::tables_with_duplicates(Client& client) 
   return !names && names.error() == Errc::version_unsupported ? std::vector<std::string>() : names;
 }
 
+void client::ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait, Completion done) {
+  const auto& impl = detail::ClientAccess::impl_of(client);
+  impl->ask(Ask::events, std::move(request), std::move(done), impl->options().timeout + wait);
+}
+
+Result<Bytes> client::ask_about_consumer(Client& client, Bytes request, std::chrono::milliseconds wait) {
+  const auto& impl = detail::ClientAccess::impl_of(client);
+  if (!impl) return fail(moved_from());
+  return impl->ask_and_wait(Ask::events, std::move(request),
+                            std::min(impl->options().timeout, no_deadline) + std::min(wait, no_deadline));
+}
+
 Result<void> client::stream_backup(Client& client, std::function<Result<void>(std::string_view)> take,
                                    std::function<void(std::uint64_t, std::uint64_t)> progress,
                                    Consistency consistency) {

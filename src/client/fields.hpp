@@ -83,6 +83,25 @@ void visit_fields(T& step, Visit&& visit) {
   visit("failure", step.failure);
 }
 
+template <Is<Status::Journal> T, class Visit>
+void visit_fields(T& journal, Visit&& visit) {
+  visit("first_index", journal.first_index);
+  visit("last_index", journal.last_index);
+  visit("backup_index", journal.backup_index);
+  visit("entries_behind", journal.entries_behind);
+  visit("behind", journal.behind);
+  visit("bytes", journal.bytes);
+  visit("gaps", journal.gaps);
+  visit("last_gap", journal.last_gap);
+  visit("failure", journal.failure);
+}
+
+template <Is<Status::Consumer> T, class Visit>
+void visit_fields(T& consumer, Visit&& visit) {
+  visit("name", consumer.name);
+  visit("position", consumer.position);
+}
+
 template <Is<Status> T, class Visit>
 void visit_fields(T& status, Visit&& visit) {
   visit("cluster_id", status.cluster_id);
@@ -148,6 +167,10 @@ void visit_fields(T& status, Visit&& visit) {
   visit("steps", status.steps);
   visit("buffered_bytes", status.buffered_bytes);
   visit("write_buffer_would_help", status.write_buffer_would_help);
+  visit("journal", status.journal);
+  visit("consumers", status.consumers);
+  visit("checks_done", status.checks_done);
+  visit("checked_bytes", status.checked_bytes);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -37,6 +37,7 @@ enum class Ask : std::uint8_t {
   live_query = 17,
   functions = 18,
   duplicates = 19,
+  events = 20,
 };
 inline constexpr std::uint8_t answer_frame = 64;
 inline constexpr std::uint8_t news_frame = 65;

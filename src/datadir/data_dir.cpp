@@ -4,6 +4,7 @@
 
 #include "base/log_sink.hpp"
 #include "datadir/layout.hpp"
+#include "journal/journal.hpp"
 
 namespace flotilla::datadir {
 
@@ -49,6 +50,7 @@ void DataDir::forget_former_members() {
 Result<void> DataDir::close(const std::optional<Error>& fault) {
   if (!fault) protect_log();
   Result<void> synced = sync_acknowledged();
+  if (synced && journal() != nullptr) finish_journal();
   if (auto checked = fault ? Result<void>() : check_files(); !checked) synced = std::move(checked);
   if (lost_log_) opened_.log.reset();  // gives the space of removed segments back, which a full disk needs
   if (!save_lost_files()) {
@@ -107,6 +109,14 @@ void DataDir::protect_log() {
   log().applied(applied.term, {applied.index, applied.digest});
   const log::Log::Write nothing{std::nullopt, {}, log().recovered().commit_index};
   static_cast<void>(log().append({&nothing, 1}));
+}
+
+/// After the last checkpoint, no start applies these entries again.
+void DataDir::finish_journal() {
+  const auto written = journal()->write(identity().cluster_id, journal()->backlog().seal());
+  if (written) return;
+  log_line(log_sink_, LogLevel::warning, "the newest entries are not in the archive, so its journal may get a gap: {}",
+           written.error().message());
 }
 
 void DataDir::take_last_checkpoint(const std::optional<Error>& fault) {

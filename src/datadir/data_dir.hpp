@@ -22,6 +22,10 @@
 #include "state/checkpoints/directory.hpp"
 #include "state/store.hpp"
 
+namespace flotilla::journal {
+class Journal;
+}
+
 namespace flotilla::datadir {
 
 /// What a start collects, step by step, for a DataDir.
@@ -35,6 +39,7 @@ struct Opened {
   std::optional<Error> needs_copy;
   Address expected_by;
   std::vector<Address> former_members;
+  std::shared_ptr<journal::Journal> journal;
 
   /// The newest configuration in the log, committed or not.
   raft::Configuration newest_configuration() const;
@@ -52,11 +57,13 @@ class DataDir {
         durability_(options.durability),
         opened_(std::move(opened)) {}
 
-  // Thread of these four: any.
+  // Thread of these five: any.
   files::FileSystem& files() const { return *files_; }
   log::Log& log() const { return *opened_.log; }
   state::Directory& directory() const { return *opened_.directory; }
   state::Store& store() const { return *opened_.store; }
+  /// nullptr if the member has none.
+  journal::Journal* journal() const { return opened_.journal.get(); }
 
   /// What the consensus core begins with.
   const raft::Restored& restored() const { return opened_.restored; }
@@ -120,6 +127,7 @@ class DataDir {
   Result<void> check_files();
   Result<void> sync_acknowledged();
   void protect_log();
+  void finish_journal();
   void take_last_checkpoint(const std::optional<Error>& fault);
 
   files::FileSystem* files_;

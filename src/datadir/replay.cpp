@@ -104,7 +104,8 @@ class Pace {
 
 }  // namespace
 
-Result<void> replay(const Options& options, state::Store& store, log::Log& log, Index last) {
+Result<void> replay(const Options& options, state::Store& store, log::Log& log, Index last,
+                    const std::function<void(bool)>& pause) {
   const Index first = store.applied().index.next();
   if (last < first) return {};
   const std::uint64_t count = last - first + 1;
@@ -113,6 +114,10 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   if (!options.accept_changed_replay) check = state::ReplayCheck(log.recovered().marks);
   std::uint64_t growth = state::growth_allowed(store, options);
   std::optional<Index> released_at;
+  const auto checkpoint = [&] {
+    pause(true);
+    return store.checkpoint();
+  };
   Pace pace(options, first, last);
   for (Index next = first; next <= last;) {
     const auto entries = read(log, next, last);
@@ -124,9 +129,10 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       // command has changed, its results must not get into a checkpoint, because the old program could not undo them.
       if (store.grown_bytes() > 2 * growth && check.confirms(store.applied().index)) {
         if (auto synced = log.sync(); !synced) return synced;
-        if (auto done = store.checkpoint(); !done) return done;
+        if (auto done = checkpoint(); !done) return done;
         growth = state::growth_allowed(store, options);
       }
+      pause(false);
       const Index before = store.applied().index;
       const Index end = check.last_mark(before, rest[pace.batch_of(rest) - 1].index);
       auto applied = store.apply(rest.first(end - before));
@@ -136,7 +142,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
       if (!applied && applied.error() == Errc::map_full && may_checkpoint && released_at != before) {
         released_at = before;
         const auto done = log.sync().and_then([&] { return store.release_pages(); });
-        if (auto saved = done.and_then([&] { return store.checkpoint(); }); !saved) return saved;
+        if (auto saved = done.and_then(checkpoint); !saved) return saved;
         continue;
       }
       if (!applied) return fail(applied.error());
@@ -147,7 +153,7 @@ Result<void> replay(const Options& options, state::Store& store, log::Log& log, 
   }
   check = {};
   // The next start then does not compare the new results with the old ones.
-  if (options.accept_changed_replay) return log.sync().and_then([&] { return store.checkpoint(); });
+  if (options.accept_changed_replay) return log.sync().and_then(checkpoint);
   return {};
 }
 

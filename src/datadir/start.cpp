@@ -15,6 +15,7 @@
 #include "datadir/plan.hpp"
 #include "datadir/replay.hpp"
 #include "datadir/skip.hpp"
+#include "journal/journal.hpp"
 #include "log/format.hpp"
 #include "log/synced_position.hpp"
 #include "net/wire/address.hpp"
@@ -381,6 +382,21 @@ Result<void> set_safeguards(const Surroundings& surroundings, const Options& opt
   return {};
 }
 
+/// Must come before the replay, which yields the records that the last run has not written.
+void begin_journal(files::FileSystem& files, const Options& options, Opened& started) {
+  if (options.journal_dir.empty()) return;
+  started.journal =
+      std::make_shared<journal::Journal>(files, options, started.identity.node_id, started.log->last_index());
+  started.store->record_effects(started.journal->backlog());
+}
+
+/// An archive that fails does not prevent the start. The running member tries again, and reports it.
+void write_journal(const Opened& started, bool all) {
+  if (!started.journal) return;
+  journal::Backlog& backlog = started.journal->backlog();
+  static_cast<void>(started.journal->write(started.identity.cluster_id, all ? backlog.seal() : backlog.state().sealed));
+}
+
 Result<Opened> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
   files::FileSystem& files = surroundings.files;
   if (auto apart = check_not_nested(options.data_dir); !apart) return fail(apart.error());
@@ -411,13 +427,15 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
   if (auto set = set_safeguards(surroundings, options, *started); !set) return fail(set.error());
+  begin_journal(files, options, *started);
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
   const auto& recovered = started->log->recovered();
   Index last = recovered.known_committed();
   for (;;) {
-    const auto done = replay(options, *started->store, *started->log, last);
+    const auto done =
+        replay(options, *started->store, *started->log, last, [&](bool all) { write_journal(*started, all); });
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
     if (!done && !needs_copy) return fail(done.error());
     if (started->store->was_removed(started->identity.node_id)) return fail(removed(options.data_dir));

@@ -20,6 +20,7 @@ inline detail::Permission permission_for(client::Ask ask) {
     case get:
     case read:
     case subscribe:
+    case events:
     case tables:  // this and the next three leave out what the token may not use
     case duplicates:
     case schema:

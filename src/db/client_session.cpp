@@ -20,6 +20,8 @@
 #include "db/client_relay.hpp"
 #include "db/client_rights.hpp"
 #include "db/db_impl.hpp"
+#include "flotilla/encoding.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "services/change.hpp"
@@ -178,6 +180,7 @@ class ClientSession : public std::enable_shared_from_this<ClientSession> {
   void run_command(const Request& request, Decoder& in);
   void read(const Request& request, Consistency consistency, Read make);
   void read_on();
+  void consume(const Request& request, Decoder& in);
   void change(const Request& request, Decoder& in);
   void subscribe(const Request& request, Decoder& in);
   void begin_feed(const Request& request, Subscribe wanted);
@@ -353,6 +356,7 @@ void ClientSession::serve(const Request& request, Ask ask, Decoder& in) {
     case Ask::functions:
       answer(request, db_.queries().describe(caller_).map([](const auto& all) { return client::encode_record(all); }));
       break;
+    case Ask::events: consume(request, in); break;
     case Ask::status: answer(request, client::encode_record(db_.status())); break;
     case Ask::metrics: answer(request, client::encode_record(db_.metrics())); break;
     case Ask::change: change(request, in); break;
@@ -440,6 +444,14 @@ void ClientSession::read_on() {
       self->read_on();
     });
   }
+}
+
+void ClientSession::consume(const Request& request, Decoder& in) {
+  detail::ConsumerRequest wanted;
+  if (!decode_value(in.rest(), wanted))
+    return answer(request, fail(Errc::version_unsupported, "this member does not understand the request; update it"));
+  ask_consumers(db_.pinned(), wanted, caller_,
+                [self = shared_from_this(), request](const Result<Bytes>& result) { self->answer(request, result); });
 }
 
 void ClientSession::change(const Request& request, Decoder& in) {

@@ -21,8 +21,10 @@
 #include "base/printable.hpp"
 #include "db/callers.hpp"
 #include "db/client_session.hpp"
+#include "db/event_reads.hpp"
 #include "db/opening.hpp"
 #include "db/option_checks.hpp"
+#include "db/rejoin.hpp"
 #include "db/replay_thread.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
@@ -84,7 +86,9 @@ DbImpl::Threads::Threads(const std::function<void(const Error&)>& failed, const 
       bulk_pool({.name = "flotilla-bulk", .failed = failed}),
       snapshot_pool({.name = "flotilla-snap", .failed = failed}),
       checkpoint_pool({.name = "flotilla-ckpt", .failed = failed}),
-      feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}) {}
+      feed_pool({.name = "flotilla-feed", .failed = failed, .pause = feed_pause}),
+      journal_pool({.name = "flotilla-jrnl", .failed = failed}),
+      check_pool({.name = "flotilla-check", .failed = failed}) {}
 
 Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& commands) {
   fill_standard_descriptors();
@@ -97,8 +101,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   for (const std::string& name : commands.replaced()) {
     log_line(options.log_sink, LogLevel::warning, "command '{}' was registered twice; the last one is used", name);
   }
-  for (std::filesystem::path* path :
-       {&options.secret_file, &options.certificate_file, &options.key_file, &options.authority_file}) {
+  for (std::filesystem::path* path : {&options.secret_file, &options.certificate_file, &options.key_file,
+                                      &options.authority_file, &options.journal_dir}) {
     if (!path->empty()) *path = std::filesystem::absolute(*path, code);
   }
   std::shared_ptr<net::SecretFile> secrets;
@@ -119,11 +123,16 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
     pinned = db::with_cancellation(std::move(pinned), cancellation);
   }
   auto probes = options.answer_probes_while_opening ? db::listen_for_probes(options, secrets) : nullptr;
-  auto member = db::on_replay_thread([&] {
-    return member::Member::open(
-        {.files = *pinned, .random = random_bits(), .session = random_bits() | 1, .traces_commands = true},
-        std::move(options), commands);
-  });
+  const auto open_member = [&] {
+    return db::on_replay_thread([&] {
+      return member::Member::open(
+          {.files = *pinned, .random = random_bits(), .session = random_bits() | 1, .traces_commands = true}, options,
+          commands);
+    });
+  };
+  auto member = open_member();
+  if (!member && member.error() == Errc::damaged && options.rejoin_if_damaged)
+    member = db::prepare_rejoin(options, member.error()).and_then(open_member);
   probes.reset();
   if (!member) return fail(cancellation->has_happened() ? db::Cancellation::error() : member.error());
   std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands));
@@ -159,6 +168,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                            failed, std::move(secrets));
   threads_ = std::make_unique<Threads>(failed, *port_);
   jobs_ = std::make_unique<db::JobQueue>(std::max(options.service_threads, 2U));
+  journal_jobs_ = std::make_unique<db::JobQueue>(4);
+  event_reads_ = std::make_shared<db::EventReads>(*this);
   queries_ = std::make_unique<db::Queries>(*this);
   live_queries_ = std::make_shared<db::LiveQueries>(*this);
   streams_.emplace(
@@ -177,6 +188,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .snapshot = threads_->snapshot,
                               .checkpoint = threads_->checkpoint,
                               .feed = threads_->feed,
+                              .journal = threads_->journal,
+                              .check = threads_->check,
                               .transport = port_->transport(),
                               .mux = port_->mux(),
                               .wall_clock = wall_clock,
@@ -365,6 +378,8 @@ Result<void> DbImpl::close() {
   if (live_queries_) live_queries_->stop();
   if (queries_) queries_->pool().stop();
   if (jobs_) jobs_->stop();  // those of clients end with their streams, and backups still need the bulk thread
+  if (journal_jobs_) journal_jobs_->stop();
+  if (event_reads_) event_reads_->stop();
   if (threads_) {
     threads_->snapshot.stop();
     // The last steps of a compaction pass from one of these threads to the next, in this order.
@@ -373,6 +388,8 @@ Result<void> DbImpl::close() {
     threads_->apply.stop();
     threads_->log.stop();
     threads_->feed.stop();
+    threads_->journal.stop();
+    threads_->check.stop();
   }
   if (port_) port_->stop();
   {
@@ -423,6 +440,8 @@ void DbImpl::release_forked() {
   static_cast<void>(member_.release());
   static_cast<void>(threads_.release());
   static_cast<void>(jobs_.release());
+  static_cast<void>(journal_jobs_.release());
+  abandon(std::move(event_reads_));
   static_cast<void>(queries_.release());
   abandon(std::move(live_queries_));
   abandon(std::move(port_));

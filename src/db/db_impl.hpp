@@ -23,7 +23,8 @@
 
 namespace flotilla::db {
 class Cancellation;
-}
+class EventReads;
+}  // namespace flotilla::db
 
 namespace flotilla::detail {
 
@@ -75,6 +76,11 @@ class DbImpl {
   db::Queries& queries() { return *queries_; }
   db::LiveQueries& live_queries() { return *live_queries_; }
   db::JobQueue& jobs() { return *jobs_; }
+  /// For work that reads the archive, which may hang.
+  db::JobQueue& journal_jobs() { return *journal_jobs_; }
+  db::EventReads& event_reads() { return *event_reads_; }
+  journal::Journal* journal() const { return member_->storage().journal(); }
+  ClusterId cluster_id() const { return member_->cluster_id(); }
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
   Result<void> close();
@@ -89,9 +95,9 @@ class DbImpl {
     static constexpr std::chrono::microseconds feed_pause{1000};
     /// The threads of log and apply also take turns of the loop, so they count as threads of the port.
     Threads(const std::function<void(const Error&)>& failed, const net::Port& port);
-    db::ThreadPool work_pool, bulk_pool, snapshot_pool, checkpoint_pool, feed_pool;
+    db::ThreadPool work_pool, bulk_pool, snapshot_pool, checkpoint_pool, feed_pool, journal_pool, check_pool;
     db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, snapshot{snapshot_pool},
-        checkpoint{checkpoint_pool}, feed{feed_pool};
+        checkpoint{checkpoint_pool}, feed{feed_pool}, journal{journal_pool}, check{check_pool};
   };
   DbImpl(std::unique_ptr<files::FileSystem> files, std::unique_ptr<member::Member> member, const Commands& commands)
       : commands_(commands.describe()),
@@ -118,7 +124,8 @@ class DbImpl {
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;
-  std::unique_ptr<db::JobQueue> jobs_;
+  std::unique_ptr<db::JobQueue> jobs_, journal_jobs_;
+  std::shared_ptr<db::EventReads> event_reads_;
   std::unique_ptr<db::Queries> queries_;
   std::shared_ptr<db::LiveQueries> live_queries_;
   std::optional<StreamMux> streams_;

@@ -35,6 +35,9 @@ constexpr DurationLimit durations[] = {
     {"checkpoint_interval", &Options::checkpoint_interval, 0ms},
     {"sync_interval", &Options::sync_interval, 1ms},
     {"classify_timeout", &Options::classify_timeout, 1ms},
+    {"journal_interval", &Options::journal_interval, 1ms, 1h},
+    {"journal_backup_interval", &Options::journal_backup_interval, 1s},
+    {"check_interval", &Options::check_interval, 0ms},
 };
 
 /// `size_t` and `uint64_t` are the same type on all supported systems.
@@ -59,6 +62,9 @@ constexpr SizeLimit sizes[] = {
     {"feed_bytes_max", &Options::feed_bytes_max},
     {"client_memory_bytes_max", &Options::client_memory_bytes_max, 1u << 20},
     {"log_cache_bytes", &Options::log_cache_bytes},
+    {"journal_bytes_max", &Options::journal_bytes_max},
+    {"journal_memory_bytes_max", &Options::journal_memory_bytes_max, 4u << 10},
+    {"check_bytes_per_second", &Options::check_bytes_per_second, 64u << 10},
     // Limited, because each segment is filled with zeros before it is used.
     {"segment_bytes", &Options::segment_bytes, 64u << 10, 4ull << 30},
     // A process has 128 TiB of address space, and two databases are open while one replaces the other.
@@ -149,6 +155,12 @@ Result<void> check_combinations(const Options& options) {
   if (options.plain_text && !options.secret_file.empty())
     return invalid("Options::secret_file and Options::plain_text are both set: set only one of them");
   if (auto valid = check_cluster(options); !valid) return valid;
+  if (!options.journal_dir.empty() && is_inside(options.journal_dir, (options.data_dir / "").parent_path()))
+    return invalid(
+        "Options::journal_dir (--journal) must be outside of the data directory, because it has to outlast that");
+  if (options.rejoin_if_damaged && options.cluster.size() < 2 && options.join.empty())
+    return invalid(
+        "Options::rejoin_if_damaged needs the addresses of other members in Options::cluster or Options::join");
   if (options.election_timeout < 3 * options.heartbeat_interval) {
     return invalid("Options::election_timeout must be at least three times Options::heartbeat_interval");
   }
@@ -180,6 +192,8 @@ Result<void> limit_numbers(Options& options) {
     value = std::min(value, unlimited);
   }
   options.replace_dead_voter_after = std::min(options.replace_dead_voter_after, never);
+  if (options.journal_age_max < 0ms) return outside("journal_age_max", in_ms(options.journal_age_max), "at least 0");
+  options.journal_age_max = std::min(options.journal_age_max, 100 * never);
   if (options.service_threads == 0 || options.service_threads > service_threads_limit) {
     return outside("service_threads", std::to_string(options.service_threads),
                    fmt::format("1 to {}", service_threads_limit));

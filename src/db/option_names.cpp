@@ -127,6 +127,15 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"priority", set_field<&Options::priority>},
     {"replace_dead_voter_after_ms", set_field<&Options::replace_dead_voter_after>},
     {"answer_probes_while_opening", set_field<&Options::answer_probes_while_opening>},
+    {"journal_dir", set_field<&Options::journal_dir>},
+    {"journal_interval_ms", set_field<&Options::journal_interval>},
+    {"journal_backup_interval_ms", set_field<&Options::journal_backup_interval>},
+    {"journal_age_max_ms", set_field<&Options::journal_age_max>},
+    {"journal_bytes_max", set_field<&Options::journal_bytes_max>},
+    {"journal_memory_bytes_max", set_field<&Options::journal_memory_bytes_max>},
+    {"check_interval_ms", set_field<&Options::check_interval>},
+    {"check_bytes_per_second", set_field<&Options::check_bytes_per_second>},
+    {"rejoin_if_damaged", set_field<&Options::rejoin_if_damaged>},
 };
 
 }  // namespace

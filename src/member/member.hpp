@@ -91,6 +91,7 @@ class Member {
   Metrics metrics() const { return assembly_->metrics(); }
   std::vector<Recent> history() const { return assembly_->history(); }
   bool is_leader() const { return assembly_->is_leader(); }
+  ClusterId cluster_id() const { return assembly_->cluster_id(); }
   std::optional<MemberInfo> leader() const { return assembly_->leader(); }
 
   const Options& options() const { return options_; }

@@ -1,4 +1,5 @@
-repair_sources = files('doctor.cpp', 'fork.cpp', 'history.cpp', 'indexes.cpp', 'recover.cpp', 'restore.cpp', 'salvage.cpp',
+repair_sources = files('archive_check.cpp', 'archive_restore.cpp',
+  'doctor.cpp', 'fork.cpp', 'history.cpp', 'indexes.cpp', 'recover.cpp', 'restore.cpp', 'salvage.cpp',
   'stopped_member.cpp', 'time_reset.cpp')
 repair_lib = static_library('repair', repair_sources, override_options: large_units[repair_sources.length()],
   dependencies: [datadir_dep, services_dep])

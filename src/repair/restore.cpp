@@ -52,12 +52,12 @@ Result<void> clear(files::FileSystem& files, const std::filesystem::path& data_d
 }
 
 Result<void> make_member(const datadir::Surroundings& surroundings, const std::filesystem::path& data_dir,
-                         const MakeDatabase& make_database, std::optional<std::uint64_t> origin) {
+                         const MakeDatabase& make_database, const std::function<std::uint64_t()>& origin) {
   const auto directory = state::Directory::create(data_dir, true, surroundings.files);
   if (!directory) return fail(directory.error());
   const auto time = make_database(directory->path());
   if (!time) return fail(time.error());
-  if (origin) return datadir::make_unformed(surroundings, data_dir, *origin);
+  if (origin) return datadir::make_unformed(surroundings, data_dir, origin());
   return datadir::make_only_voter(surroundings, data_dir, {}, *time);
 }
 
@@ -80,7 +80,7 @@ Result<void> unpack(files::FileSystem& files, const std::filesystem::path& file,
 
 Result<void> make_cluster(const datadir::Surroundings& surroundings, const std::filesystem::path& data_dir,
                           std::string_view verb, const MakeDatabase& make_database,
-                          std::optional<std::uint64_t> origin) {
+                          const std::function<std::uint64_t()>& origin) {
   files::FileSystem& files = surroundings.files;
   if (auto unused = check_unused(files, data_dir, verb); !unused) return unused;
   if (auto apart = datadir::check_not_nested(data_dir); !apart) return apart;
@@ -105,7 +105,8 @@ Result<state::Backup> restore(const datadir::Surroundings& surroundings, const s
   const auto make_database = [&](const std::filesystem::path& directory) -> Result<std::uint64_t> {
     return unpack(surroundings.files, file, *backup, directory, progress).map([&] { return backup->time; });
   };
-  if (auto made = make_cluster(surroundings, data_dir, "restore", make_database, backup->hash.high); !made)
+  if (auto made = make_cluster(surroundings, data_dir, "restore", make_database, [&] { return backup->hash.high; });
+      !made)
     return fail(made.error());
   return backup;
 }

@@ -33,10 +33,10 @@ namespace flotilla::repair {
 using MakeDatabase = std::function<Result<std::uint64_t>(const std::filesystem::path& directory)>;
 
 /// Like restore(), but with any database. `verb` is the one of `flotilla` that repeats this after an interruption.
-/// With an `origin`, the member forms its cluster only when it starts; see datadir::make_unformed().
+/// With an `origin`, which is asked once the database exists, the member forms its cluster only when it starts; see datadir::make_unformed().
 [[nodiscard]] Result<void> make_cluster(const datadir::Surroundings& surroundings,
                                         const std::filesystem::path& data_dir, std::string_view verb,
                                         const MakeDatabase& make_database,
-                                        std::optional<std::uint64_t> origin = std::nullopt);
+                                        const std::function<std::uint64_t()>& origin = {});
 
 }  // namespace flotilla::repair

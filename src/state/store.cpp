@@ -253,6 +253,15 @@ std::optional<std::vector<Outcome>> Store::remembered(std::uint64_t session) con
   return parts_->machine.remembered(session);
 }
 
+void Store::record_effects(EffectSink& sink) {
+  parts_->machine.record_effects(&sink);
+}
+
+void Store::redo_effects() {
+  parts_->machine.redo_effects();
+  parts_->databases.current()->environment().let_go();
+}
+
 bool inside_command() noexcept {
   return detail::running_command.state != nullptr;
 }
@@ -443,12 +452,16 @@ Result<void> Store::adopt(Store& other, const std::function<Result<void>()>& pub
   parts_->last_checkpoint.use(parts_->databases.current()->shared_environment(), other.last_checkpoint());
   parts_->machine.adopt(other.parts_->machine);
   if (!is_copy) parts_->feed.replaced({applied().index, applied().digest});
+  if (EffectSink* const sink = parts_->machine.effect_sink(); sink != nullptr && !is_copy)
+    sink->replaced({applied().index, applied().digest}, applied().time);
   other.close();
   return {};
 }
 
 void Store::fence(Errc why) {
   parts_->databases.fence(why);
+  if (EffectSink* const sink = parts_->machine.effect_sink(); sink != nullptr && why == Errc::diverged)
+    sink->disowned();
 }
 
 std::optional<Errc> Store::fenced() const {
@@ -463,6 +476,10 @@ Feed& Store::feed() {
 
 Result<ReadTxn> Store::read() {
   return parts_->databases.read();
+}
+
+std::shared_ptr<Database> Store::database() const {
+  return parts_->databases.get();
 }
 
 Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {

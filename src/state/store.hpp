@@ -38,6 +38,8 @@
 
 namespace flotilla::state {
 
+class Database;
+class EffectSink;
 class NewCheckpoint;
 
 /// What has become of the files of the open database.
@@ -114,6 +116,11 @@ class Store {
   /// Returns the log time at which the next request id expires. The result is no_timer if no id is stored, and also
   /// until this store has applied its first entry. Thread: any.
   std::uint64_t next_expiry() const;
+
+  /// Tells `sink` what happens to this database and its replacements from now on. It must outlive the last change. Thread: apply.
+  void record_effects(EffectSink& sink);
+  /// From now on, the payload of each entry for apply() is its EffectRecord. A crash no longer finds the last checkpoint intact.
+  void redo_effects();
 
   // ---- the write buffer. Checkpoints and copies flush it by themselves.
 
@@ -205,6 +212,8 @@ class Store {
   /// Hash of all tables of the application. Two databases have the same hash if and only if their tables have the same
   /// contents, whatever their pages look like. Reads all tables.
   static Result<std::uint64_t> content_hash(const ReadTxn& txn);
+  /// The database in use, for a PacedCheck.
+  std::shared_ptr<Database> database() const;
   /// What a start, a backup or verify_tables() has found wrong with the present database. It can still be used.
   std::optional<Error> damage() const;
   /// Sets damage(), and makes the next start check this database even if it exceeds verify_bytes_max.

@@ -44,6 +44,8 @@ Result<void> Machine::start(const Commands& commands) {
   threads.bulk_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   threads.snapshot_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   threads.checkpoint_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
+  threads.journal_loop.set_post_delay(options_.disk_delay);
+  threads.check_loop.set_post_delay(options_.disk_delay);
   if (options_.apply_time > Duration::zero()) scheduler_.set_event_time(&threads.apply_loop, options_.apply_time);
   const auto started = running->member->start({.loop = threads.loop,
                                                .log = threads.log_loop,
@@ -52,6 +54,8 @@ Result<void> Machine::start(const Commands& commands) {
                                                .snapshot = threads.snapshot_loop,
                                                .checkpoint = threads.checkpoint_loop,
                                                .feed = threads.feed_loop,
+                                               .journal = threads.journal_loop,
+                                               .check = threads.check_loop,
                                                .transport = running->transport,
                                                .mux = running->mux,
                                                .wall_clock = [this] { return true_time() + options_.clock_ahead; },
@@ -70,6 +74,8 @@ void Machine::stop_threads() {
   running_->threads->bulk_loop.stop();
   running_->threads->checkpoint_loop.stop();
   running_->threads->feed_loop.stop();
+  running_->threads->journal_loop.stop();
+  running_->threads->check_loop.stop();
 }
 
 void Machine::lose_power(const Survives& survives) {
@@ -103,6 +109,8 @@ void Machine::finish_close(const std::function<void()>& closed) {
   running_->threads->apply_loop.finish();
   running_->threads->log_loop.finish();
   running_->threads->feed_loop.finish();
+  running_->threads->journal_loop.finish();
+  running_->threads->check_loop.finish();
   running_->threads->loop.stop();
   end(true);
   if (closed) closed();
@@ -127,6 +135,8 @@ void Machine::pause(Duration until) {
   pause_copies(until);
   pause_checkpoints(until);
   pause_feed(until);
+  pause_journal(until);
+  scheduler_.pause(&running_->threads->check_loop, until);
 }
 
 }  // namespace flotilla::testing

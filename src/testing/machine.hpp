@@ -93,6 +93,7 @@ class Machine {
   }
   void pause_checkpoints(Duration until) { scheduler_.pause(&running_->threads->checkpoint_loop, until); }
   void pause_feed(Duration until) { scheduler_.pause(&running_->threads->feed_loop, until); }
+  void pause_journal(Duration until) { scheduler_.pause(&running_->threads->journal_loop, until); }
   /// Makes the next task of the apply thread take until then.
   void prolong_apply(Duration until) { scheduler_.prolong(&running_->threads->apply_loop, until); }
 
@@ -118,7 +119,9 @@ class Machine {
           bulk_loop(scheduler),
           snapshot_loop(scheduler),
           checkpoint_loop(scheduler),
-          feed_loop(scheduler) {}
+          feed_loop(scheduler),
+          journal_loop(scheduler),
+          check_loop(scheduler) {}
     SimLoop loop;
     SimLoop log_loop;
     SimLoop apply_loop;
@@ -126,6 +129,8 @@ class Machine {
     SimLoop snapshot_loop;
     SimLoop checkpoint_loop;
     SimLoop feed_loop;
+    SimLoop journal_loop;
+    SimLoop check_loop;
   };
   struct Running {
     Running(SimScheduler& scheduler, SimNetwork& network, const std::string& host,

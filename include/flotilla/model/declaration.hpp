@@ -98,6 +98,7 @@ struct Declarations {
   /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.
   std::set<std::string, std::less<>> table_commands;
   bool has_tokens = false;
+  bool has_consumers = false;
   std::string wrong;  ///< what is invalid; empty if nothing is
 
   static const Declarations& of(const Commands& commands);

@@ -20,12 +20,13 @@ class Commands:
     """The commands and the queries of an application.
 
     With `standard`, they include "put", "remove" and the others of standard.hpp. With `tokens`, which all members must set,
-    clients can sign in with named tokens.
+    clients can sign in with named tokens. `consumers` does the same for durable consumers.
     """
 
-    def __init__(self, *, standard=True, tokens=False):
+    def __init__(self, *, standard=True, tokens=False, consumers=False):
         self._standard = standard
         self._tokens = tokens
+        self._consumers = consumers
         self._added = []
         self._queries = []
 
@@ -64,6 +65,8 @@ class Commands:
     def _register(self, options, contexts):
         if self._tokens:
             _c.check(library.flotilla_options_add_tokens(options))
+        if self._consumers:
+            _c.check(library.flotilla_options_add_consumers(options))
         for function, name in self._queries:
             contexts.append(_c.new_context(function))
             _queries.register(options, name, contexts[-1])

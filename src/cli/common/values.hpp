@@ -3,6 +3,7 @@
 
 #include <chrono>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -17,6 +18,9 @@ using Seconds = std::chrono::duration<double>;
 /// A number without a unit means seconds.
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, Seconds& value, const std::string& description,
                           Seconds least = {}, Seconds most = Seconds(UINT32_MAX));
+
+/// Adds --time, for the last entries that a verb includes.
+CLI::Option* add_last_time(CLI::App& verb, std::optional<LogTime>& time);
 
 /// The option may be repeated. Each item must pass `check`, whose error is the whole explanation.
 CLI::Option* add_list(CLI::App& verb, const std::string& name, std::vector<std::string>& items,

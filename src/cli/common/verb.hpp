@@ -67,6 +67,7 @@ void add_compare(Program& program);
 void add_members(Program& program);
 void add_data(Program& program);
 void add_watch(Program& program);
+void add_consumers(Program& program);
 void add_query(Program& program);
 void add_token(Program& program);
 void add_import(Program& program);

@@ -1,2 +1,2 @@
-cli_sources += files('doctor.cpp', 'doctor_report.cpp', 'explain.cpp', 'log.cpp', 'recover.cpp', 'redis_entry.cpp',
+cli_sources += files('archive.cpp', 'doctor.cpp', 'doctor_report.cpp', 'explain.cpp', 'log.cpp', 'recover.cpp', 'redis_entry.cpp',
   'replay.cpp', 'restore.cpp', 'skip.cpp', 'verify.cpp')

@@ -88,15 +88,7 @@ void add_replay(Program& program) {
                   "include the entries of the log up to N. `flotilla explain` says what each did")
       ->option_text("N")
       ->transform(whole_number(1));
-  const auto set_time = [&time = words.time](const std::string& text) {
-    const auto read = detail::read_time(text);
-    if (!read) throw CLI::ValidationError("--time", fmt::format("\"{}\" is not {}", text, read.error().message()));
-    time = LogTime(read->second) + std::chrono::floor<std::chrono::microseconds>(read->fraction);
-  };
-  verb.add_option_function<std::string>(
-          "--time", set_time,
-          "include the entries up to this time, such as 2026-12-18T17:23:50.25Z. Without a zone, it is in UTC")
-      ->option_text("TIME");
+  add_last_time(verb, words.time);
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the wanted moment. Default: begin with the last "
                   "checkpoint in DIR or with the first entry of the log")

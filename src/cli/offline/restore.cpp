@@ -5,7 +5,9 @@
 #include "base/command_label.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
+#include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
 #include "flotilla/redis_time.hpp"
 #include "repair/time_reset.hpp"
@@ -16,6 +18,10 @@ namespace {
 constexpr auto restore_details =
     R"(It first checks the backup as `flotilla verify` does. Run it on one machine, or with the same
 backup on several. Members that were restored from one backup and list each other form one cluster.
+
+FILE may also be an archive, which is the directory of `serve --journal`. Without --time or --index, the result has its newest
+entry. A missing or damaged file is named, and fails the restore unless another member's file has the same entries. See
+docs/journal.md.
 
 Start each member with DIR as its data directory, and any others with empty directories. Give all the same
 --cluster list.
@@ -34,6 +40,8 @@ struct RestoreWords {
   ClusterId cluster_id;
   bool reset_time = false;
   std::string timers;
+  std::optional<LogTime> time;
+  std::optional<std::uint64_t> index;
 };
 
 int restore_at_present(const RestoreWords& words, const state::Backup& backup, std::chrono::microseconds ahead) {
@@ -60,6 +68,20 @@ int restore_at_present(const RestoreWords& words, const state::Backup& backup, s
 }
 
 int run_restore(RestoreWords& words) {
+  if (std::error_code ignored; std::filesystem::is_directory(words.file, ignored)) {
+    if (words.reset_time)
+      return refuse(Error(Errc::invalid_argument,
+                          "--reset-time needs a backup. Restore the archive, and take a backup of the result"));
+    repair::ArchiveRestore wanted{words.file, words.cluster_id};
+    if (words.index) wanted.index = Index{*words.index};
+    if (words.time) wanted.time = std::max<std::int64_t>(words.time->time_since_epoch().count(), 0);
+    return restore_archive(std::move(wanted), words.directory);
+  }
+  if (words.index || words.time) {
+    return refuse(Error(
+        Errc::invalid_argument,
+        fmt::format("--time and --index need an archive, but {} is no directory. Nothing was restored", words.file)));
+  }
   const auto input = seekable(words.file);
   if (!input) return refuse(input.error());
   words.file = *input;
@@ -88,11 +110,16 @@ int run_restore(RestoreWords& words) {
 }  // namespace
 
 void add_restore(Program& program) {
-  auto [verb, words] = program.add<RestoreWords>("restore", "make a member of a new cluster from a backup",
-                                                 restore_details, run_restore);
-  add_path(verb, "FILE", words.file, "the backup, or - for standard input");
+  auto [verb, words] = program.add<RestoreWords>(
+      "restore", "make a member of a new cluster from a backup, or from any moment of an archive", restore_details,
+      run_restore);
+  add_path(verb, "FILE", words.file, "the backup, or - for standard input; or an archive");
   add_path(verb, "DIR", words.directory, "a new or empty directory for the member");
   add_backup_cluster(verb, words.cluster_id);
+  verb.add_option("--index", words.index, "include the entries up to N")
+      ->option_text("N")
+      ->transform(whole_number(1))
+      ->excludes(add_last_time(verb, words.time));
   auto* const reset =
       verb.add_flag("--reset-time", words.reset_time, "begin at the present time, if that of the backup is ahead");
   verb.add_option("--timers", words.timers,

@@ -1,6 +1,7 @@
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
 #include "state/copies/backup.hpp"
 
@@ -13,6 +14,10 @@ JSON has the names file, sound, problem (null or a text), cluster_id, time (micr
 database, which is one page smaller than the file), and content as `flotilla doctor` has it.
 If the backup is not sound, only the first three are there.
 
+FILE may also be an archive. It then shows which moments can be restored, and names each missing or damaged file. A gap after
+which a member has begun again with a backup is shown, but counts as sound. JSON has file, sound, problem and clusters (cluster_id,
+backups, volumes, bytes, problems, and spans with first_index, first_time, last_index and last_time).
+
 Exit status: 0 sound; 1 do not use this backup; 64 wrong usage.)";
 
 struct VerifyWords {
@@ -22,6 +27,8 @@ struct VerifyWords {
 };
 
 int run_verify(const VerifyWords& words) {
+  if (std::error_code ignored; std::filesystem::is_directory(words.file, ignored))
+    return verify_archive(words.file, words.cluster_id, words.json);
   const auto input = seekable(words.file);
   const std::filesystem::path path = input.value_or(words.file);
   files::FileSystem& files = files::posix_file_system();
@@ -63,10 +70,10 @@ int run_verify(const VerifyWords& words) {
 }  // namespace
 
 void add_verify(Program& program) {
-  auto [verb, words] =
-      program.add<VerifyWords>("verify", "read a whole backup, and check its hash and every page of the database in it",
-                               verify_details, run_verify);
-  add_path(verb, "FILE", words.file, "the backup, or - for standard input");
+  auto [verb, words] = program.add<VerifyWords>(
+      "verify", "read a whole backup or archive, and check its hashes and every page of a database", verify_details,
+      run_verify);
+  add_path(verb, "FILE", words.file, "the backup, or - for standard input; or an archive");
   add_backup_cluster(verb, words.cluster_id);
   verb.add_flag("--json", words.json, "print one JSON object");
 }

@@ -53,6 +53,19 @@ const Metrics* metrics_of(const Survey::Result& survey, const MemberHealth& memb
   return member.status && found != survey.metrics.end() ? &found->second : nullptr;
 }
 
+std::string journal_table(const Survey::Result& survey) {
+  Table table({{"journal of"}, {"restores the entries"}, {"behind", true}, {"size", true}});
+  for (const MemberHealth& member : survey.health.members) {
+    if (!member.status || !member.status->journal) continue;
+    const Status::Journal& journal = *member.status->journal;
+    table.add({member.info.address,
+               journal.first_index ? fmt::format("{} to {}", journal.first_index.value, journal.last_index.value)
+                                   : "none yet",
+               journal.behind.count() == 0 ? "0" : duration_text(journal.behind), size_of(journal.bytes)});
+  }
+  return table.empty() ? "" : "\n" + table.text("  ");
+}
+
 std::string member_table(const Survey::Result& survey) {
   Table table({{"member"}, {"role"}, {"behind", true}, {"sync p99", true}, {"disk free", true}, {"database", true}});
   for (const MemberHealth& member : survey.health.members) {
@@ -67,7 +80,7 @@ std::string member_table(const Survey::Result& survey) {
       row.back() += " + " + size_of(member.status->buffered_bytes) + " buffered";
     table.add(std::move(row));
   }
-  return table.text("  ");
+  return table.text("  ") + journal_table(survey);
 }
 
 /// What the callers of all members did in the last second.

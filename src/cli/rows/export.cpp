@@ -12,6 +12,7 @@
 #include "flotilla/model/import.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/value_text.hpp"
+#include "state/values/consumer_rows.hpp"
 #include "state/values/rights.hpp"
 
 namespace flotilla::cli {
@@ -63,8 +64,8 @@ class Export {
   bool is_left_out(std::string_view table) {
     const auto has_index = [&](const model::RecordedTable& owner) { return owner.has_index_table(table); };
     has_met_redis_ = has_met_redis_ || table.starts_with("redis:k");
-    return table.starts_with("redis:") || table == state::tokens_table || table == detail::imports_table ||
-           std::ranges::any_of(kinds_.recorded, has_index);
+    return table.starts_with("redis:") || table == state::tokens_table || table == state::consumers_table ||
+           table == detail::imports_table || std::ranges::any_of(kinds_.recorded, has_index);
   }
 
   void begin_table(std::string_view table) {

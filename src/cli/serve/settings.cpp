@@ -42,6 +42,8 @@ void Settings::add_to(CLI::App& verb) {
   flag("--priority", "priority", "N", "leadership returns to the voter with the highest. Default: 0");
   flag("--write-buffer", "write_buffer_bytes", "SIZE",
        "memory that collects scattered writes, such as 64MiB; 0 means none");
+  flag("--journal", "journal_dir", "ARCHIVE",
+       "write a journal to this directory, for `restore --time` and consumers; see docs/journal.md");
   flag("--map-size", "map_size", "SIZE", "the largest size of the data, such as 500GiB; the same on all members");
   flag("--disk-reserve-bytes", "disk_reserve_bytes", "SIZE", "with less free space, a leader refuses commands");
   flag("--client-memory-bytes-max", "client_memory_bytes_max", "SIZE",

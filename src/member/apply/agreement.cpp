@@ -17,6 +17,7 @@ constexpr std::size_t entries_max = 1024;
 constexpr std::size_t untold_max = 64;
 /// A member is idle if it has applied nothing for this long.
 constexpr Duration idle_time = std::chrono::seconds(1);
+constexpr Duration short_pause = std::chrono::milliseconds(10);
 /// A disagreement without a majority is reported only after this time. Usually the digest of another voter arrives
 /// sooner and decides which data is right.
 constexpr Duration contest_patience = std::chrono::seconds(2);
@@ -46,7 +47,9 @@ void Agreement::heard(NodeId member, const DigestAt& mark) {
 std::vector<DigestAt> Agreement::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const Duration now = loop_.now();
-  if (newest_.index && now - newest_at_ >= idle_time && now - told_at_ >= idle_time) {
+  const bool is_idle = now - newest_at_ >= idle_time && now - told_at_ >= idle_time;
+  const bool has_paused = is_eager_ && now - newest_at_ >= short_pause && told_at_ <= newest_at_;
+  if (newest_.index && (is_idle || has_paused)) {
     told_at_ = now;
     add(core_.id(), newest_);
     untold_.push_back(newest_);
@@ -94,6 +97,12 @@ void Agreement::judge(Index index, const Digests& digests) {
   if (contested && !contested_.differs) contested_since_ = loop_.now();
   if (contested) contestants_ = digests;
   if (contested || majority) note(contested_, !contested);
+}
+
+Index Agreement::agreed() const {
+  if (majority_of({{core_.id(), newest_.digest}}) && core_.configuration().is_voter(core_.id())) return newest_.index;
+  const auto own = differences_.find(core_.id());
+  return own == differences_.end() ? Index() : own->second.agreed;
 }
 
 std::optional<Agreement::Difference> Agreement::own_difference() const {

@@ -18,8 +18,9 @@ namespace flotilla::member {
 /// Collects the digests that the members have at the same entries, and compares them. Thread: loop.
 class Agreement {
  public:
-  Agreement(const Loop& loop, const raft::Core& core, LogSink log_sink)
-      : loop_(loop), core_(core), log_sink_(std::move(log_sink)) {}
+  /// `is_eager`: consumers wait for agreed(), so even a short pause of the commands leads to a comparison.
+  Agreement(const Loop& loop, const raft::Core& core, LogSink log_sink, bool is_eager = false)
+      : loop_(loop), core_(core), log_sink_(std::move(log_sink)), is_eager_(is_eager) {}
 
   /// This member has applied the entries up to `newest`. `milestones` are the digests that all members compare.
   void applied(const DigestAt& newest, std::span<const DigestAt> milestones);
@@ -28,6 +29,9 @@ class Agreement {
   /// Returns what this member should tell the others now: its milestones since the last call, and once per second its
   /// newest digest while it is idle.
   std::vector<DigestAt> tick();
+
+  /// Up to this entry, this member is known to have the digests of a majority.
+  Index agreed() const;
 
   /// Where a member began to differ: after `agreed`, and at `differs` at the latest.
   struct Difference {
@@ -62,6 +66,7 @@ class Agreement {
   const Loop& loop_;
   const raft::Core& core_;
   const LogSink log_sink_;
+  const bool is_eager_;
   std::map<Index, Digests> digests_;          ///< at the newest entries that any member has named
   std::map<NodeId, Difference> differences_;  ///< from a majority; `differs` is 0 if the member agrees
   std::set<NodeId> fenced_;

@@ -17,7 +17,7 @@ Applier::Events noting_in(log::Log& log, Applier::Events events) {
 Applying::Applying(const Context& context, Driver& driver, Calls& calls, Applier::Events events)
     : context_(context),
       driver_(driver),
-      agreement_(context.platform.loop, driver.core(), context.options.log_sink),
+      agreement_(context.platform.loop, driver.core(), context.options.log_sink, context.data_dir.journal() != nullptr),
       slow_command_(context.options.log_sink),
       applier_(context.platform.loop, context.platform.apply, context.data_dir.store(), calls, context.options,
                noting_in(context.data_dir.log(), std::move(events))),

@@ -20,6 +20,8 @@ struct Platform {
   Executor& snapshot;    ///< separate from `bulk`, so that snapshots need not wait for these
   Executor& checkpoint;  ///< separate from `bulk`, so that checkpoints need not wait for copies
   Executor& feed;        ///< runs the handlers of subscriptions
+  Executor& journal;     ///< writes the archive, which may hang
+  Executor& check;       ///< separate from `bulk`, so that a transaction of the background check waits for no copy
   net::Transport& transport;
   net::Mux& mux;
   std::function<std::uint64_t()> wall_clock;  ///< microseconds since the epoch

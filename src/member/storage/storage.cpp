@@ -13,10 +13,11 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                  Snapshots::Installed installed)
     : context_(context),
       driver_(replication.driver()),
+      journaling_(context, applying.agreement(), replication.log_upkeep().syncer()),
       checkpoints_(
           context.platform.loop, context.platform.apply, context.platform.checkpoint, context.data_dir.store(),
           context.options,
-          {.sync_log = replication.log_upkeep().syncer(),
+          {.sync_log = journaling_.syncer(),
            .failed =
                [&context](const Error& error) {
                  context.fail_stop(disk_fault(error.code(), "the database cannot be made durable: " + error.message(),
@@ -31,7 +32,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                    .store = context.data_dir.store(),
                    .directory = context.data_dir.directory()},
                   context.options,
-                  {.sync_log = replication.log_upkeep().syncer(),
+                  {.sync_log = journaling_.syncer(),
                    .failed =
                        [&context](const Error& error) {
                          context.fail_stop(Error(
@@ -80,6 +81,8 @@ void Storage::compact(const Trouble& trouble, Compaction::Done done) {
 }
 
 void Storage::tick(const Trouble& trouble) {
+  journaling_.tick();
+  patrol_.tick();
   checkpoints_.tick();
   if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact(trouble, [](const Result<void>&) {});
   snapshots_.tick();
@@ -87,6 +90,8 @@ void Storage::tick(const Trouble& trouble) {
 }
 
 void Storage::stop(const Error& why) {
+  journaling_.stop();
+  patrol_.stop();
   checkpoints_.stop(why);
   compaction_.abort(Error(why.code(), "this member ended before the compaction was complete"));
 }
@@ -96,6 +101,8 @@ void Storage::report(Status& status) const {
   status.compacting = compaction_.running();
   space_.report(status);
   snapshots_.report(status);
+  journaling_.report(status);
+  patrol_.report(status);
 }
 
 }  // namespace flotilla::member

@@ -9,6 +9,8 @@
 #include "member/report/announcer.hpp"
 #include "member/storage/checkpoints.hpp"
 #include "member/storage/compaction.hpp"
+#include "member/storage/journaling.hpp"
+#include "member/storage/patrol.hpp"
 #include "member/storage/retention.hpp"
 #include "member/storage/snapshots.hpp"
 #include "member/storage/space.hpp"
@@ -36,18 +38,23 @@ class Storage {
   void compact(const Trouble& trouble, Compaction::Done done);
   void tick(const Trouble& trouble);
   void stop(const Error& why);
-  bool is_idle() const { return !checkpoints_.is_busy() && !compaction_.running() && !space_.refusal(); }
+  bool is_idle() const {
+    return !checkpoints_.is_busy() && !compaction_.running() && !space_.refusal() && journaling_.is_idle() &&
+           patrol_.is_idle();
+  }
   void report(Status& status) const;
 
  private:
   const Context& context_;
   Driver& driver_;
+  Journaling journaling_;
   Checkpoints checkpoints_;
   Compaction compaction_;
   IdleCompaction idle_compaction_;
   Space space_;
   Snapshots snapshots_;
   Retention retention_;
+  Patrol patrol_{context_};
 };
 
 }  // namespace flotilla::member

@@ -38,6 +38,8 @@ constexpr std::uint64_t written_bytes_wanted = 64u << 20;
 // All members have milestones at the same entries: every so many, and the first of each second of log time.
 constexpr std::uint64_t milestone_entries = 1024;
 constexpr std::uint64_t second = 1'000'000;
+/// Consumers get only what the members have compared, so members with a journal have further milestones.
+constexpr std::uint64_t journal_milestone_time = second / 20;
 /// Error texts of commands are cut to this length, for the caller and in the session.
 constexpr std::size_t error_text_bytes_max = 4096;
 
@@ -70,6 +72,10 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
       applied_(before) {
   if (parts.changes != nullptr) parts.changes->cut(0);
   state_.record_to(parts.changes);
+  if (parts.effects != nullptr) parts.effects->clear();
+  state_.record_effects_to(parts.effects);
+  parts.requests.record_to(parts.effects);
+  state_.checksums().follow(parts.database.passed_keys());
   state_.serve({&parts.commands, &parts.log_sink});
 }
 
@@ -103,7 +109,8 @@ Result<BatchStep> Batch::run(std::span<const raft::Entry> entries) {
     FLOTILLA_ASSERT(entry.index == applied_.index.next());
     FLOTILLA_ASSERT(entry.term >= applied_.term);
     effect_ = {};
-    const auto progress = run_entry(entry);
+    if (parts_.effects != nullptr) parts_.effects->begin_entry();
+    const auto progress = parts_.redoes ? redo(entry) : run_entry(entry);
     if (!progress || *progress != BatchStep::done) return progress;
     ran(entry);
     if (!parts_.replay_check.agrees({entry.index, applied_.digest})) return fail(Error(Errc::diverged));
@@ -121,8 +128,12 @@ void Batch::ran(const raft::Entry& entry) {
   // Members were converted at different entries of 0.1.0. They can only agree if the digest begins after the last one.
   applied_.digest = entry.is_of_0_1() ? 0 : next_digest(applied_.digest, entry.index, effect_);
   if (parts_.changes != nullptr) digests_.push_back(applied_.digest);
-  const bool new_second = applied_.time / second != before / second;
-  if (new_second || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
+  bool new_period = applied_.time / second != before / second;
+  if (parts_.effects != nullptr) {
+    parts_.effects->end_entry({entry.term, applied_.time, applied_.digest, effect_.code, entry.is_of_0_1()});
+    new_period = applied_.time / journal_milestone_time != before / journal_milestone_time;
+  }
+  if (new_period || entry.index.value % milestone_entries == 0) milestones_.push_back({entry.index, applied_.digest});
 }
 
 Result<BatchStep> Batch::run_entry(const raft::Entry& entry) {
@@ -148,6 +159,7 @@ Result<void> Batch::apply_configuration(const raft::Entry& entry) {
   applied_.configuration = std::move(*configuration);
   applied_.configuration_index = entry.index;
   configuration_changed_ = true;
+  record(Deed::Kind::configuration, {}, entry.payload.view());
   return {};
 }
 
@@ -155,6 +167,7 @@ Result<void> Batch::apply_session(const raft::Entry& entry) {
   const auto payload = decode_session(entry.payload.view());
   if (!payload) return fail(Errc::stopped, fmt::format("session entry {} is malformed", entry.index.value));
   answer({payload->session, 0}, entry, parts_.sessions.open(*payload));
+  record(Deed::Kind::session, {}, entry.payload.view());
   return {};
 }
 
@@ -197,7 +210,7 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (is_named(payload)) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
-    const int code = *before ? Requests::prolong(rows(), payload.request, time_of(entry)) : 0;
+    const int code = *before ? parts_.requests.prolong(rows(), payload.request, time_of(entry)) : 0;
     if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
     if (*before) return finish(entry, std::move(**before));
@@ -216,6 +229,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   const auto failed = failed_commands.find(entry.index.value);
   const bool skipped = failed != failed_commands.end();
   const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
+  const std::size_t effects_before = parts_.effects == nullptr ? 0 : parts_.effects->size();
   auto ending = skipped ? Result<Ending>(failed->second) : refusal ? Ending{fail(*refusal)} : call(command, entry);
   if (!ending) {
     if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
@@ -238,6 +252,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   // A command that failed has no effect, whether it was undone now or in an earlier run.
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
+  if (!ending->result && parts_.effects != nullptr) parts_.effects->cut(effects_before);
   if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
@@ -274,6 +289,7 @@ int Batch::end_timer(std::string_view id) {
     parts_.command.args = std::move(own->args);
   }
   timer_ended_ = true;
+  record(Deed::Kind::end_timer, id);
   return rows().remove(key);
 }
 
@@ -287,6 +303,7 @@ void Batch::note_version(std::string_view command, const VersionInUse& newest) {
   versions->insert_or_assign(std::string(command), newest);
   applied_.versions = std::move(versions);
   versions_changed_ = true;
+  record(Deed::Kind::version, command_label(command, newest.version));
 }
 
 /// The result of an earlier call of the same request; nullopt if there was none. Requires: the request has a name.
@@ -438,6 +455,7 @@ Result<BatchStep> Batch::commit() {
     return BatchStep::again;
   }
   refusals = 0;
+  state_.checksums().committed();
   if (state_.changed_catalog()) parts_.database.publish(state_.staged_catalog());
   return BatchStep::done;
 }

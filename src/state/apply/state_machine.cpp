@@ -102,18 +102,23 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
                                        std::vector<Outcome>& outcomes) {
   FLOTILLA_ASSERT(!entries.empty());
   database.release_idle_readers();
+  const auto schema = sink_ != nullptr ? database.catalog()->schema : nullptr;
   auto progress = BatchStep::again;
   for (int runs = 0; progress == BatchStep::again && runs < runs_max; ++runs) {
     auto txn = database.begin_batch();
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, feed_.recording() ? &changes_ : nullptr},
+                 command_, running_, safeguards_, feed_.recording() ? &changes_ : nullptr,
+                 sink_ != nullptr ? &effects_ : nullptr, redoes_},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
     if (!ran && !can_run_again(ran.error())) return fail(ran.error());
     if (ran && *ran == BatchStep::done) {
       for (Outcome& outcome : batch.outcomes()) outcomes.push_back(std::move(outcome));
+      if (const Applied& last = batch.applied(); sink_ != nullptr)
+        sink_->committed(
+            {{applied_.index, applied_.digest}, {last.index, last.digest}, last.time, schema, effects_.records()});
       committed(database.environment(), batch);
       return {};
     }

@@ -34,6 +34,10 @@ class StateMachine {
 
   /// For the text of faults.
   void set_durability(Durability durability) noexcept { durability_ = durability; }
+  /// See Store.
+  void record_effects(EffectSink* sink) noexcept { sink_ = sink; }
+  EffectSink* effect_sink() const noexcept { return sink_; }
+  void redo_effects() noexcept { redoes_ = true; }
   /// Continues with another database, which includes the log up to `applied`.
   void use(Applied applied, Sessions sessions);
   /// Continues with the database of `other`, which must not be used afterwards.
@@ -79,6 +83,8 @@ class StateMachine {
   const Commands& commands_;
   const LogSink log_sink_;
   Feed& feed_;
+  EffectSink* sink_ = nullptr;
+  bool redoes_ = false;
 
   Applied applied_;
   std::atomic<std::uint64_t> applied_time_{0};
@@ -101,6 +107,7 @@ class StateMachine {
   std::uint64_t committed_bytes_ = 0;  ///< roughly what this apply() has written so far
   CommandPayload command_;
   EventList changes_;
+  EffectRecorder effects_;
   RunningNow running_;
 };
 

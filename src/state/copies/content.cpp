@@ -77,6 +77,17 @@ class Walk {
     return std::move(content_);
   }
 
+  Result<void> check(Stretch& stretch) {
+    stretch_ = &stretch;
+    stretch.end.reset();
+    const auto done = stretch.table.empty()
+                          ? walk(TreeRecord::of(meta_.free_tree()), Kind::free_pages, "the list of free pages")
+                          : walk(TreeRecord::of(meta_.main_tree()), Kind::tables, "the list of tables");
+    stretch.bytes = pages_ * page_bytes_;
+    if (!done) return done;
+    return bad_row_ ? fail(*bad_row_) : check_checksums(content_.damaged_tables);
+  }
+
  private:
   /// The position of the walk in one tree, and what it has found there so far.
   struct Place {
@@ -105,8 +116,21 @@ class Walk {
   void take_row(std::uint64_t number, const StoredRow& row, const Place& in);
   Result<void> read_rows();
 
+  bool is_in_stretch(const Place& in) const {
+    return stretch_ != nullptr && (in.kind == Kind::plain || in.kind == Kind::sorted_duplicates);
+  }
+  /// Whether the stretch has nothing at or below this node. Ends the stretch once it is long enough.
+  bool leaves_out(const std::vector<PageNode>& nodes, std::size_t which, bool leaf) {
+    if (stretch_->end) return true;
+    if (!leaf) return which + 1 < nodes.size() && nodes[which + 1].key <= stretch_->from;
+    const std::string_view key = nodes[which].key;
+    if (key > stretch_->from && pages_ * page_bytes_ >= stretch_->bytes) stretch_->end = key;
+    return key < stretch_->from || stretch_->end;
+  }
+
   /// Takes the next pair of one of the application's tables.
   void take_pair(std::string_view key, std::string_view value) {
+    if (stretch_ != nullptr) return;
     hash_.pair(key, value);
     content_.tables.back().checksum += checksum_of({key, value});
   }
@@ -126,7 +150,7 @@ class Walk {
   /// other took ten times as long.
   void load_ahead(std::uint64_t number) {
     if (number >= reached_.size()) return;
-    neighbors_.load(file_.descriptor(), number * page_bytes_, page_bytes_);
+    if (stretch_ == nullptr) neighbors_.load(file_.descriptor(), number * page_bytes_, page_bytes_);
     // Its block may have left the cache again.
     ::posix_fadvise(file_.descriptor(), static_cast<off_t>(number * page_bytes_), page_bytes_, POSIX_FADV_WILLNEED);
   }
@@ -167,7 +191,8 @@ class Walk {
   Neighbors neighbors_;
   std::uint64_t pages_ = 0;
   std::uint64_t free_ = 0;
-  VisitRow visit_;  ///< see read_tables()
+  VisitRow visit_;              ///< see read_tables()
+  Stretch* stretch_ = nullptr;  ///< see check_stretch()
   Content content_;
   ContentHash hash_;
   bool reserved_ = false;         ///< the walk is in the reserved table
@@ -187,6 +212,7 @@ Result<void> Walk::walk(const TreeRecord& tree, Kind kind, std::string name, con
       return damage(tree.root, place, "the depth of its tree is wrong");
     if (auto done = page(tree.root, tree.depth, place); !done) return done;
   }
+  if (is_in_stretch(place) && (stretch_->end || !stretch_->from.empty())) return {};
   const TreeRecord& found = place.found;
   // Since 0.9.36, LMDB adds the pages of some trees of values to the counts of their table. Versions may have taken turns
   // on one file, so any number is possible there. Nothing depends on them.
@@ -215,13 +241,16 @@ Result<void> Walk::page(std::uint64_t number, unsigned depth, Place& in) {
   if (nodes.size() < least) return damage(number, in, "it has too few nodes");
   ++(leaf ? in.found.leaf_pages : in.found.branch_pages);
   if (depth == 2) {
-    for (const PageNode& node : nodes) load_ahead(node.child);
+    for (std::size_t which = 0; which < nodes.size(); ++which) {
+      if (!is_in_stretch(in) || !leaves_out(nodes, which, false)) load_ahead(nodes[which].child);
+    }
   }
   for (std::size_t which = 0; which < nodes.size(); ++which) {
     const PageNode& node = nodes[which];
     // The first key of a branch page has no meaning.
     const bool keyed = leaf || which > 0;
     if (keyed && !in_order(node.key, !leaf, in)) return damage(number, in, "its keys are out of order");
+    if (is_in_stretch(in) && leaves_out(nodes, which, leaf)) continue;
     if (auto done = leaf ? leaf_node(number, node, in) : page(node.child, depth - 1, in); !done) return done;
   }
   return {};
@@ -351,6 +380,7 @@ Result<void> Walk::take_table(std::uint64_t number, std::string_view name, std::
         {std::string(name), sorted ? TableKind::sorted_duplicates : TableKind::plain, tree.entries, 0, tree});
     hash_.table(name, content_.tables.back().kind, tree.entries);
   }
+  if (stretch_ != nullptr && name != stretch_->table) return {};
   return walk(tree, sorted ? Kind::sorted_duplicates : Kind::plain, fmt::format("table {}", name));
 }
 
@@ -422,6 +452,10 @@ Result<Content> read_unchecked_content(files::File& data_file, const MetaPage& m
 Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit) {
   if (auto holds = check_roots(data_file, meta); !holds) return fail(holds.error());
   return Walk(data_file, meta).run(std::move(visit));
+}
+
+Result<void> check_stretch(files::File& data_file, const MetaPage& meta, Stretch& stretch) {
+  return check_roots(data_file, meta).and_then([&] { return Walk(data_file, meta).check(stretch); });
 }
 
 Result<void> check_checksums(const std::vector<std::string>& damaged) {

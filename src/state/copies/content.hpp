@@ -73,6 +73,15 @@ struct Content {
 /// as they are stored, and returns only `txn_id`, `tables`, `pages` and `hash`.
 using VisitRow = std::function<void(std::string_view key, std::string_view bytes)>;
 [[nodiscard]] Result<Content> read_tables(files::File& data_file, const MetaPage& meta, VisitRow visit);
+/// Some neighboring pairs of one table. An empty name stands for the list of free pages, which is read whole.
+struct Stretch {
+  std::string table;
+  Bytes from = {};
+  std::uint64_t bytes = 0;        ///< it ends at the first key after so many bytes of pages
+  std::optional<Bytes> end = {};  ///< that key; nullopt at the end of the table
+};
+/// Checks their pages as read_content() does, and the rows of the reserved table. Sets `bytes` and `end`.
+[[nodiscard]] Result<void> check_stretch(files::File& data_file, const MetaPage& meta, Stretch& stretch);
 /// Returns Errc::damaged unless the list of damaged tables is empty. The message begins with `wrong_checksum`.
 [[nodiscard]] Result<void> check_checksums(const std::vector<std::string>& damaged);
 

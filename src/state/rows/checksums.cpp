@@ -9,15 +9,22 @@ namespace flotilla::state {
 
 void ChecksumChanges::remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
   read_ahead(value);
-  added_to(table) -= checksum_of({key, value});
+  add(table, key, 0 - checksum_of({key, value}));
 }
 
 void ChecksumChanges::remove_earlier(MDB_dbi table, std::string_view key, std::string_view value) noexcept {
   const std::uint64_t with_pair = added_to(table);
   remove(table, key, value);
   for (Before& before : std::span(before_).first(before_count_)) {
-    if (before.table == table) before.added += added_[table] - with_pair;
+    if (before.table == table || (before.table == passed_slot && has_passed(table, key)))
+      before.added += added_[table] - with_pair;
   }
+}
+
+void ChecksumChanges::committed() noexcept {
+  if (passed_ == nullptr) return;
+  passed_->added += added_to(passed_slot);
+  if (cleared_[passed_->table]) passed_->was_cleared = true;
 }
 
 void ChecksumChanges::clear(MDB_dbi table) noexcept {

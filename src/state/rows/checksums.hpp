@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string_view>
 
 #include <xxhash.h>
@@ -27,11 +28,24 @@ inline std::uint64_t checksum_of(const HashedPair& pair) noexcept {
   return XXH3_64bits(parts, sizeof parts);
 }
 
+/// The keys of one table that a PacedCheck has passed, and what writes have done to them since. Thread: apply.
+struct PassedKeys {
+  MDB_dbi table = 0;              ///< 0: none
+  std::optional<Bytes> end = {};  ///< nullopt: all keys
+  std::uint64_t added = 0;        ///< to the checksum
+  bool was_cleared = false;
+
+  bool contain(MDB_dbi dbi, std::string_view key) const noexcept { return dbi == table && (!end || key < *end); }
+};
+
 /// How one LMDB transaction has changed the checksums. It allocates nothing while commands run, because a command may
 /// catch std::bad_alloc and go on. Thread: apply.
 class ChecksumChanges {
  public:
-  void add(MDB_dbi table, const HashedPair& pair) noexcept { added_to(table) += checksum_of(pair); }
+  /// Also sums up the changes of these keys, and adds them there in committed().
+  void follow(PassedKeys& keys) noexcept { passed_ = keys.table == 0 ? nullptr : &keys; }
+  void committed() noexcept;
+  void add(MDB_dbi table, std::string_view key, const HashedPair& pair) noexcept { add(table, key, checksum_of(pair)); }
   /// `value` is the stored one, which may still be on the disk.
   void remove(MDB_dbi table, std::string_view key, std::string_view value) noexcept;
   /// The same for an earlier command, so undo() does not take it back.
@@ -45,7 +59,16 @@ class ChecksumChanges {
 
  private:
   std::uint64_t& added_to(MDB_dbi table) noexcept;
+  bool has_passed(MDB_dbi table, std::string_view key) const noexcept {
+    return passed_ != nullptr && passed_->contain(table, key);
+  }
+  void add(MDB_dbi table, std::string_view key, std::uint64_t sum) noexcept {
+    added_to(table) += sum;
+    if (has_passed(table, key)) added_to(passed_slot) += sum;
+  }
 
+  static constexpr MDB_dbi passed_slot = 0;  ///< no table has this handle
+  PassedKeys* passed_ = nullptr;
   std::bitset<tables_max + 3> changed_;
   std::bitset<tables_max + 3> cleared_;
   std::array<std::uint64_t, tables_max + 3> added_;  ///< only valid for changed tables

@@ -81,19 +81,24 @@ int Requests::store(const Rows& rows, const CommandPayload& command, Index index
   const std::uint64_t expires =
       std::max(command.request.memory < never - time ? time + command.request.memory : never, command.request.until);
   const Request request{expires, index, hash_of(command), StoredResult::of(0, result, replicated_text)};
-  // An expired row of the same id is replaced.
+  return put(rows, command.request.id, request);
+}
+
+int Requests::put(const Rows& rows, std::string_view id, const Request& request) {
   std::string_view bytes;
-  const std::string key = request_key(command.request.id);
+  const std::string key = request_key(id);
   int code = rows.get(key, bytes);
   if (code == 0) {
     const auto expired = decode_request(bytes);
-    FLOTILLA_ASSERT(expired && expired->expires <= time);
+    FLOTILLA_ASSERT(expired.has_value());
     code = rows.remove(expiry_key(expired->expires, expired->index));
   }
   if (code != 0 && code != MDB_NOTFOUND) return code;
-  code = rows.put(key, encode(request));
-  if (code == 0) code = rows.put(expiry_key(expires, index), command.request.id);
-  next_expiry_ = std::min(next_expiry_, expires);
+  const std::string row = encode(request);
+  code = rows.put(key, row);
+  if (code == 0) code = rows.put(expiry_key(request.expires, request.index), id);
+  next_expiry_ = std::min(next_expiry_, request.expires);
+  if (effects_ != nullptr) effects_->add(Deed::Kind::request, id, row);
   return code;
 }
 
@@ -101,13 +106,12 @@ int Requests::prolong(const Rows& rows, const RequestName& name, std::uint64_t t
   if (name.until <= time) return 0;
   const std::string key = request_key(name.id);
   StoredRow row;
-  int code = rows.get_stored(key, row);
+  const int code = rows.get_stored(key, row);
   if (code != 0 || !row.is_intact()) return code;  // a new checksum would hide the damage
   Request request = decode_request(row.value()).value();
   if (name.until <= request.expires) return 0;
-  code = rows.remove(expiry_key(std::exchange(request.expires, name.until), request.index));
-  if (code == 0) code = rows.put(key, encode(request));
-  return code == 0 ? rows.put(expiry_key(name.until, request.index), name.id) : code;
+  request.expires = name.until;
+  return put(rows, name.id, request);
 }
 
 int Requests::remove_expired(const Rows& rows, std::uint64_t time, std::size_t count) {

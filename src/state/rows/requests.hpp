@@ -21,6 +21,7 @@
 #include "flotilla/types.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/sessions.hpp"
+#include "state/values/effects.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla::state {
@@ -49,10 +50,14 @@ class Requests {
   Result<std::optional<Result<Bytes>>> find(const Rows& rows, const CommandPayload& command, std::uint64_t time);
   /// Remembers an earlier call for as long as other copies of this retry may arrive. Returns LMDB's code. Requires: find()
   /// returned a result.
-  static int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);
+  int prolong(const Rows& rows, const RequestName& name, std::uint64_t time);
   /// Remembers the result of the command. Returns LMDB's code. Requires: find() returned nullopt.
   int store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,
             const Result<Bytes>& result, bool replicated_text);
+  /// Stores a request in place of any other with this id. Returns LMDB's code.
+  int put(const Rows& rows, std::string_view id, const Request& request);
+  /// Where put() records what it stores; nullptr: nowhere.
+  void record_to(EffectRecorder* effects) noexcept { effects_ = effects; }
   /// Removes at most `count` expired requests. Returns LMDB's code.
   int remove_expired(const Rows& rows, std::uint64_t time, std::size_t count);
   /// No request expires before this log time; 0 if unknown.
@@ -63,6 +68,7 @@ class Requests {
  private:
   std::uint64_t next_expiry_ = 0;
   bool found_damage_ = false;
+  EffectRecorder* effects_ = nullptr;
 };
 
 }  // namespace flotilla::state

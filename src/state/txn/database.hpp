@@ -21,6 +21,7 @@
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/freed_pages.hpp"
 #include "state/pairs/direct_txn.hpp"
+#include "state/rows/checksums.hpp"
 #include "state/txn/environment.hpp"
 #include "state/txn/txn_state.hpp"
 
@@ -49,6 +50,8 @@ class Database {
   [[nodiscard]] Result<BatchTxn::Open> begin_batch();
   /// Makes `pairs` show what is applied, for as long as the result lives. This does not count as a reader of the application.
   [[nodiscard]] Result<lmdb::Txn> read_applied(buffer::MergedPairs& pairs) const;
+  /// Thread: apply, between two batches.
+  PassedKeys& passed_keys() noexcept { return passed_keys_; }
 
   /// Begins a read transaction on the newest committed one. It keeps `database` open. Errors: too_many_readers, forked,
   /// or an error of LMDB.
@@ -101,6 +104,7 @@ class Database {
   mutable FreedPages freed_;
   std::unique_ptr<DirectTxn> direct_;
   std::unique_ptr<buffer::BufferedTxn> buffered_;
+  PassedKeys passed_keys_;
 };
 
 }  // namespace flotilla::state

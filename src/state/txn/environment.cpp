@@ -25,7 +25,7 @@ namespace {
 
 /// Slots of the reader table beyond those of the application. The member itself needs some, tools need some, and idle
 /// read transactions keep theirs.
-constexpr unsigned reserved_readers = 11 + idle_readers_max;
+constexpr unsigned reserved_readers = 13 + idle_readers_max;
 constexpr mode_t file_mode = 0600;
 /// A commit takes several times as long as one attempt of pin_with_meta().
 constexpr int pin_attempts = 10'000;

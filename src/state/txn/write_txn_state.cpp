@@ -133,7 +133,15 @@ void WriteTxnState::changed(Operation operation, MDB_dbi dbi, std::string_view k
                             const state::HashedPair& hashed) {
   kept_.changed(dbi, key, operation == Operation::put ? value.size() : 0);
   written_.add(operation, table_hashes_[dbi], hashed);
-  if (recorder_ != nullptr) recorder_->add(index_, time_, operation, name_of(dbi), key, value);
+  record_effect(static_cast<state::Deed::Kind>(operation), dbi, key, value);
+  if (recorder_ != nullptr) recorder_->add(index_, time_, operation, opened_[dbi]->first, key, value);
+}
+
+void WriteTxnState::record_effect(state::Deed::Kind kind, MDB_dbi dbi, std::string_view key,
+                                  std::string_view value) noexcept {
+  if (effects_ == nullptr) return;
+  effects_->select(opened_[dbi]->first, opened_[dbi]->second.kind);
+  effects_->add(kind, key, value);
 }
 
 int WriteTxnState::write_checksums() const {
@@ -144,6 +152,10 @@ int WriteTxnState::write_checksums() const {
 void WriteTxnState::notify(std::string_view topic, std::string_view message) {
   count_write(topic.size() + message.size());
   written_.add(Operation::notify, state::WrittenHash::table(topic, TableKind::plain), {{}, message});
+  if (effects_ != nullptr) {
+    effects_->select(topic, TableKind::plain);
+    effects_->add(state::Deed::Kind::notify, {}, message);
+  }
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::notify, topic, {}, message);
 }
 
@@ -167,15 +179,22 @@ Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view comman
     return refuse("its name and arguments, with their lengths, have at most", timer_bytes_max, "bytes", content.size());
   const std::string key = state::timer_key(due, index_, timers_++);
   const std::string_view id = std::string_view(key).substr(state::timer_prefix.size());
-  before_write();
-  wrote_ = timers_changed_ = true;
-  if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
-  written_.add(Operation::schedule, 0, {id, content});
+  if (auto stored = store_timer(id, content); !stored) return fail(stored.error());
   if (recorder_ != nullptr) {  // the hash is for CommandRun::timer_arguments
     recorder_->add(index_, time_, Operation::schedule, command, id,
                    std::to_string(XXH3_64bits(content.data(), content.size())));
   }
   return Bytes(id);
+}
+
+Result<void> WriteTxnState::store_timer(std::string_view id, std::string_view content) {
+  const std::string key = state::timer_key(id);
+  before_write();
+  wrote_ = timers_changed_ = true;
+  if (const int code = state::Rows(txn_, reserved_).put(key, content); code != 0) return failed(code, "start a timer");
+  written_.add(Operation::schedule, 0, {id, content});
+  if (effects_ != nullptr) effects_->add(state::Deed::Kind::schedule, id, content);
+  return {};
 }
 
 Result<bool> WriteTxnState::cancel(std::string_view id) {
@@ -192,6 +211,7 @@ Result<bool> WriteTxnState::cancel(std::string_view id) {
   if (code == 0) code = rows.remove(key);
   if (code != 0) return failed(code, "cancel a timer");
   written_.add(Operation::cancel, 0, {id});
+  if (effects_ != nullptr) effects_->add(state::Deed::Kind::cancel, id);
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::cancel, {}, id, {});
   return true;
 }
@@ -266,6 +286,7 @@ Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredT
   if (code == 0) code = rows.put(key, row);
   if (code != 0) return failed(code, "store the schema");
   written_.add(Operation::put, 0, {key, row});
+  if (effects_ != nullptr) effects_->add(state::Deed::Kind::schema, name, row);
   const state::KnownTable* const known = before == nullptr ? nullptr : before->find(name);
   if (known == nullptr || !known->stored.is_like(table)) readers_need_catalog_ = true;
   auto schema = std::make_shared<state::StoredSchema>(before == nullptr ? state::StoredSchema() : *before);
@@ -278,6 +299,7 @@ unsigned WriteTxnState::open_any_table(std::string_view name, TableKind kind) {
   if (const auto at = catalog_->find(name); at != catalog_->end()) {
     if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
     table_hashes_.at(at->second.dbi) = state::WrittenHash::table(name, kind);
+    opened_.at(at->second.dbi) = &*at;
     return at->second.dbi;
   }
   if (!state::is_table_name(name)) {
@@ -367,7 +389,8 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
     return failed(code, "record a table");
   }
   readers_need_catalog_ = true;
-  staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn)});
+  opened_.at(dbi) = &*staged().emplace(missing.name, state::TableEntry{dbi, missing.kind, mdb_txn_id(txn)}).first;
+  record_effect(state::Deed::Kind::create, dbi, {}, {});
   missing.dbi = dbi;
   table_hashes_.at(dbi) = state::WrittenHash::table(missing.name, missing.kind);
   return dbi;
@@ -395,7 +418,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   if (const int code = txn_.write(*dbi, kind, {false, key, value}, this); code != 0) return failed(code, "put");
   if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
   const state::HashedPair hashed(key, value);
-  checksums_.add(*dbi, hashed);
+  checksums_.add(*dbi, key, hashed);
   changed(Operation::put, *dbi, key, value, hashed);
   return {};
 }

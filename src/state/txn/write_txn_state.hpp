@@ -28,6 +28,7 @@
 #include "state/txn/kept_views.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/digest.hpp"
+#include "state/values/effects.hpp"
 #include "state/values/event_list.hpp"
 #include "state/values/payload.hpp"
 #include "state/values/rights.hpp"
@@ -79,6 +80,9 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Where the changes of commands are recorded, also if they are undone later; nullptr: nowhere.
   state::EventList* recorder() const noexcept { return recorder_; }
   void record_to(state::EventList* recorder) noexcept { recorder_ = recorder; }
+  /// The same for the journal.
+  void record_effects_to(state::EffectRecorder* effects) noexcept { effects_ = effects; }
+  state::ChecksumChanges& checksums() noexcept { return checksums_; }
 
   /// To be called before each write of the command, also if that changes nothing. Throws if the command has written too
   /// much. That depends only on what the command did, so all members agree.
@@ -101,6 +105,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   void notify(std::string_view topic, std::string_view message);
   /// Returns the id of the timer. `due` is in log time.
   Result<Bytes> schedule(std::uint64_t due, std::string_view command, std::span<const std::string_view> args);
+  /// The part of schedule() that writes. `content` is the row.
+  Result<void> store_timer(std::string_view id, std::string_view content);
   /// Returns whether the timer existed.
   Result<bool> cancel(std::string_view id);
   /// Whether this transaction may have changed when the first timer is due.
@@ -142,6 +148,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// To be called after each write that has changed something.
   void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
                const state::HashedPair& hashed);
+  void record_effect(state::Deed::Kind kind, MDB_dbi dbi, std::string_view key, std::string_view value) noexcept;
   void replaces(MDB_dbi dbi, std::string_view key, std::string_view value) override;
   void replaced_earlier(MDB_dbi dbi, std::string_view key, std::string_view value) override;
   void detoured(MDB_dbi dbi, std::string_view key, std::size_t value_bytes) override;
@@ -156,6 +163,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   state::BatchTxn& txn_;
   const MDB_dbi reserved_;
   state::EventList* recorder_ = nullptr;
+  state::EffectRecorder* effects_ = nullptr;
   state::KeptViews kept_;
   state::ChecksumChanges checksums_;
   std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has changed it
@@ -164,6 +172,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   bool timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;
   std::array<std::uint64_t, tables_max + 3> table_hashes_;  ///< of the tables that commands have opened, by handle
+  /// The same tables. They point into `staged_`, or into the catalog that the database has until the commit.
+  std::array<const state::Catalog::value_type*, tables_max + 3> opened_;
   // All of the running command:
   std::vector<Missing> missing_;
   std::map<std::string, unsigned, std::less<>> missing_positions_;

@@ -11,6 +11,7 @@
 #include "flotilla/cause.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/encoding.hpp"
+#include "state/values/consumer_rows.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -109,6 +110,8 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
     case Kind::write:
       if (wanted.name == tokens_table)
         return unless(false, "write directly to", "administer`, and the verb `flotilla token");
+      if (wanted.name == consumers_table)
+        return unless(false, "write directly to", "administer`, and the verb `flotilla consumer");
       return unless(is_granted(rights.write, wanted.name), "write to", "write");
     case Kind::administer: break;
   }

@@ -1,0 +1,15 @@
+// What `restore` and `verify` do if they get an archive instead of a backup. Both return the exit status.
+#pragma once
+
+#include <string>
+
+#include "repair/archive_restore.hpp"
+
+namespace flotilla::cli {
+
+/// Without a cluster in `wanted`, the archive must have only one.
+int restore_archive(repair::ArchiveRestore wanted, const std::string& directory);
+/// Without a cluster, it checks all of them.
+int verify_archive(const std::string& archive, const ClusterId& cluster, bool as_json);
+
+}  // namespace flotilla::cli

@@ -1,0 +1,45 @@
+// Makes the answer to a consumer's read from the records of the journal. net/PROTOCOL.md#consumers
+#pragma once
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <string_view>
+
+#include "flotilla/model/consumers.hpp"
+#include "journal/volume.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::db {
+
+/// Reads an EventPage::position of this cluster. Errors: invalid_argument, wrong_cluster.
+Result<Index> index_of_position(std::string_view position, const ClusterId& cluster);
+std::string position_text(const ClusterId& cluster, Index index);
+
+class EventPageWriter {
+ public:
+  /// Requires: the names in `interest` are sorted.
+  EventPageWriter(model::Interest interest, Index position, std::uint64_t events_max);
+
+  /// Takes the entries after position() up to `through`, until the page is full.
+  void add(const journal::Volume& volume, Index through);
+  Index position() const { return position_; }
+  bool empty() const { return events_ == 0; }
+  bool is_full() const;
+  Bytes finish(const ClusterId& cluster, bool is_last);
+
+ private:
+  bool wants(const state::Deed& deed) const;
+  void add_event(Index index, const state::EffectRecord& record, std::uint32_t number, const state::Deed& deed);
+
+  const model::Interest interest_;
+  Index position_;
+  const std::uint64_t events_max_;
+  std::uint64_t events_ = 0;
+  state::StoredSchema schema_;
+  std::map<std::shared_ptr<const state::KnownTable>, std::uint32_t> sent_tables_;
+  Bytes bytes_;
+};
+
+}  // namespace flotilla::db

@@ -1,0 +1,25 @@
+// How a member asks another one as a client does.
+#pragma once
+
+#include <chrono>
+#include <utility>
+
+#include "flotilla/client.hpp"
+
+namespace flotilla::db {
+
+/// An empty `cluster` stands for any.
+inline Result<Client> open_peer(const Options& options, Address address, const ClusterId& cluster) {
+  return Client::open({.addresses = {std::move(address)},
+                       .only_these = true,
+                       .secret_file = options.secret_file,
+                       .certificate_file = options.authority_file.empty() ? "" : options.certificate_file,
+                       .key_file = options.authority_file.empty() ? "" : options.key_file,
+                       .authority_file = options.authority_file,
+                       .timeout = std::chrono::seconds(3),
+                       .dial = options.dial,
+                       .log_sink = options.log_sink,
+                       .cluster_id = cluster});
+}
+
+}  // namespace flotilla::db

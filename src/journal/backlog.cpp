@@ -1,0 +1,126 @@
+#include "journal/backlog.hpp"
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+namespace flotilla::journal {
+namespace {
+
+/// A reader takes a whole volume into memory.
+constexpr std::size_t volume_bytes = 4U << 20;
+
+}  // namespace
+
+void Backlog::committed(const Commit& commit) {
+  const std::lock_guard lock(mutex_);
+  const std::string_view records = commit.records.value_or("");
+  if (records.size() > room_.size()) {
+    seal_newest();
+    try {
+      const std::size_t bytes = std::max(records.size(), std::min(volume_bytes, bytes_max_ / 8));
+      memory_ = SharedBytes::of(bytes, [&](char* begin) { room_ = {begin, bytes}; });
+    } catch (const std::bad_alloc&) {
+      room_ = {};
+    }
+  }
+  if (!commit.records || records.size() > room_.size()) {
+    push({.volume = {commit.last, commit.last, commit.time}, .break_before = "there was no memory for them"});
+    return seal_newest();
+  }
+  if (state_.sealed == state_.newest)
+    push({{.before = commit.before, .schema = commit.schema, .records = {memory_.owner(), {room_.data(), 0}}}});
+  room_ = room_.subspan(records.copy(room_.data(), records.size()));
+  Volume& volume = waiting_.back().volume;
+  volume.last = commit.last;
+  volume.time = commit.time;
+  volume.records = {memory_.owner(), {volume.records.data(), volume.records.size() + records.size()}};
+}
+
+void Backlog::replaced(const DigestAt& last, std::uint64_t time) {
+  const std::lock_guard lock(mutex_);
+  push({.volume = {last, last, time}, .break_before = "this member has received a copy of the database instead"});
+  seal_newest();
+}
+
+void Backlog::disowned() {
+  const std::lock_guard lock(mutex_);
+  push({.wrong_after = agreed_, .is_warning = true});
+  seal_newest();
+}
+
+void Backlog::push(Waiting waiting) {
+  seal_newest();
+  waiting.number = state_.newest + 1;
+  waiting_.push_back(std::move(waiting));
+  ++state_.newest;
+  if (bytes_ <= bytes_max_) return;
+  while (bytes_ > bytes_max_ / 2) {
+    const Waiting lost = pop();
+    state_.lost_through = std::max(state_.lost_through, lost.volume.last.index);
+    if (lost.wrong_after) waiting_.front().wrong_after = lost.wrong_after;
+  }
+  waiting_.front().break_before = "they had to wait for the archive, and exceeded Options::journal_memory_bytes_max";
+}
+
+void Backlog::seal_newest() {
+  if (std::exchange(state_.sealed, state_.newest) == state_.newest) return;
+  waiting_.back().volume.agreed = agreed_;
+  bytes_ += weight_of(waiting_.back());
+}
+
+/// A single command may write more than the limit, and must not cause a gap.
+std::size_t Backlog::weight_of(const Waiting& waiting) const {
+  return std::min(sizeof waiting + waiting.volume.records.size(), bytes_max_ / 4);
+}
+
+Backlog::Waiting Backlog::pop() {
+  bytes_ -= weight_of(waiting_.front());
+  Waiting oldest = std::move(waiting_.front());
+  waiting_.pop_front();
+  state_.gone = oldest.number;
+  return oldest;
+}
+
+void Backlog::confirm(Index agreed) {
+  const std::lock_guard lock(mutex_);
+  agreed_ = std::max(agreed_, agreed);
+}
+
+Index Backlog::readable() const {
+  const std::lock_guard lock(mutex_);
+  Index last = agreed_;
+  for (const Waiting& one : waiting_) last = std::min(last, one.wrong_after.value_or(last));
+  return last;
+}
+
+std::uint64_t Backlog::seal() {
+  const std::lock_guard lock(mutex_);
+  seal_newest();
+  return state_.newest;
+}
+
+Backlog::State Backlog::state() const {
+  const std::lock_guard lock(mutex_);
+  return state_;
+}
+
+std::optional<Backlog::Waiting> Backlog::oldest(std::uint64_t newest) const {
+  const std::lock_guard lock(mutex_);
+  return state_.gone < std::min(newest, state_.sealed) ? std::optional(waiting_.front()) : std::nullopt;
+}
+
+void Backlog::written(std::uint64_t number) {
+  const std::lock_guard lock(mutex_);
+  if (state_.gone < number) pop();
+}
+
+std::optional<Volume> Backlog::find(Index index) const {
+  const std::lock_guard lock(mutex_);
+  for (const Waiting& one : waiting_) {
+    if (one.volume.before.index < index && index <= one.volume.last.index) return one.volume;
+  }
+  return std::nullopt;
+}
+
+}  // namespace flotilla::journal

@@ -1,0 +1,5 @@
+journal_sources = files('archive.cpp', 'backlog.cpp', 'journal.cpp', 'reading.cpp', 'retention.cpp', 'volume.cpp')
+journal_lib = static_library('journal', journal_sources, override_options: large_units[journal_sources.length()],
+  dependencies: state_dep)
+journal_dep = declare_dependency(link_with: journal_lib, dependencies: state_dep)
+flotilla_parts += journal_lib

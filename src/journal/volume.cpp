@@ -1,0 +1,131 @@
+#include "journal/volume.hpp"
+
+#include <set>
+#include <utility>
+
+#include <fmt/format.h>
+#include <xxhash.h>
+
+#include "base/codec.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::journal {
+namespace {
+
+constexpr std::string_view volume_magic = "FLOTJRNL";
+constexpr std::uint32_t volume_version = 1;
+
+std::uint64_t hash_of(std::string_view bytes) {
+  return XXH3_64bits(bytes.data(), bytes.size());
+}
+
+std::string used_schema_rows(const Volume& volume) {
+  if (!volume.schema) return {};
+  std::set<std::string_view> used;
+  volume.each([&](Index, state::EffectRecord record, std::string_view) {
+    for (state::Deed deed; state::take_deed(record.deeds, deed);) {
+      if (deed.kind == state::Deed::Kind::select) used.insert(deed.table);
+    }
+    return true;
+  });
+  std::set<std::string_view> owners;
+  for (const std::string_view table : used) {
+    if (const std::string* const owner = volume.schema->owner_of(table)) owners.insert(*owner);
+  }
+  std::string rows;
+  for (const std::string_view name : owners) Encoder(rows).bytes(name).bytes(encode(volume.schema->find(name)->stored));
+  return rows;
+}
+
+bool decode_schema_rows(Decoder in, Volume& volume) {
+  if (in.done()) return true;
+  const auto schema = std::make_shared<state::StoredSchema>();
+  while (!in.done()) {
+    const std::string name(in.bytes());
+    auto table = state::decode_stored_table(in.bytes());
+    if (!table || !in.ok()) return false;
+    schema->set(name, std::move(*table));
+  }
+  volume.schema = schema;
+  return true;
+}
+
+bool has_sound_records(const Volume& volume) {
+  DigestAt reached = volume.before;
+  state::EffectRecord previous;
+  std::size_t bytes = 0;
+  volume.each([&](Index index, state::EffectRecord record, std::string_view whole) {
+    state::Deed deed;
+    while (state::take_deed(record.deeds, deed)) {
+    }
+    if (!record.deeds.empty() || record.term < previous.term || record.time < previous.time) return false;
+    previous = record;
+    reached = {index, record.digest};
+    bytes += whole.size();
+    return true;
+  });
+  return bytes == volume.records.size() && reached == volume.last && volume.before.index <= volume.last.index &&
+         (bytes == 0 || previous.time == volume.time);
+}
+
+}  // namespace
+
+bool Volume::passes(const DigestAt& mark) const {
+  if (mark.index <= before.index || mark.index >= last.index) return mark == before || mark == last;
+  std::uint64_t digest = 0;
+  each([&](Index index, const state::EffectRecord& record, std::string_view) {
+    digest = record.digest;
+    return index < mark.index;
+  });
+  return digest == mark.digest;
+}
+
+Result<std::uint64_t> write_volume(files::FileSystem& files, const std::string& path, const Volume& volume) {
+  std::string fields;
+  Encoder(fields)
+      .u32(volume_version)
+      .u64(volume.before.index.value)
+      .u64(volume.before.digest)
+      .u64(volume.last.index.value)
+      .u64(volume.last.digest)
+      .u64(volume.time)
+      .u64(volume.agreed.value)
+      .u64(hash_of(volume.records.view()))
+      .raw(used_schema_rows(volume));
+  std::string head;
+  Encoder(head).raw(volume_magic).u64(hash_of(fields)).bytes(fields);
+  const std::uint64_t bytes = head.size() + volume.records.size();
+  const std::string directory = files::directory_of(path);
+  const std::string temporary = directory + "/volume.tmp";
+  const auto file = files::remove_if_exists(files, temporary).and_then([&] {
+    return files.open(temporary, files::FileSystem::Mode::create);
+  });
+  if (!file) return fail(file.error());
+  Result<void> done = (*file)->write_at(0, head);
+  if (done && !volume.records.empty()) done = (*file)->write_at(head.size(), volume.records.view());
+  if (done) done = (*file)->sync();
+  if (done) done = files.rename(temporary, path);
+  if (done) done = files.sync_directory(directory);
+  if (done) files::release_cache(**file, bytes);
+  return done.map([&] { return bytes; });
+}
+
+Result<Volume> decode_volume(const SharedBytes& file) {
+  Decoder in(file.view());
+  if (in.raw(volume_magic.size()) != volume_magic) return fail(Errc::damaged, "it does not begin as a journal does");
+  const std::uint64_t head_hash = in.u64();
+  Decoder head(in.bytes());
+  if (!in.ok() || hash_of(head.rest()) != head_hash) return fail(Errc::damaged, "its head has a wrong checksum");
+  if (const std::uint32_t version = head.u32(); version != volume_version) {
+    return fail(Errc::version_unsupported,
+                fmt::format("it has format version {}, but this program supports only {}", version, volume_version));
+  }
+  Volume volume{{Index{head.u64()}, head.u64()}, {Index{head.u64()}, head.u64()}, head.u64(), Index{head.u64()}};
+  volume.records = {file.owner(), in.rest()};
+  if (head.u64() != hash_of(in.rest()))
+    return fail(Errc::damaged, "its records are incomplete, or have a wrong checksum");
+  if (!decode_schema_rows(head, volume) || !has_sound_records(volume)) return fail(Errc::damaged, "it is malformed");
+  return volume;
+}
+
+}  // namespace flotilla::journal

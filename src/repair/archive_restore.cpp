@@ -1,0 +1,193 @@
+#include "repair/archive_restore.hpp"
+
+#include <algorithm>
+#include <span>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "journal/archive.hpp"
+#include "repair/restore.hpp"
+#include "state/store.hpp"
+#include "state/values/digest.hpp"
+
+namespace flotilla::repair {
+namespace {
+
+using journal::Chain;
+using journal::Item;
+
+constexpr std::size_t restore_buffer_bytes = 64U << 20;
+
+class Rebuilding {
+ public:
+  Rebuilding(files::FileSystem& files, const ArchiveRestore& wanted, std::vector<Chain> chains)
+      : files_(files), wanted_(wanted), chains_(std::move(chains)) {
+    // A member whose data was wrong may have ended before it noticed that. The others have then come further.
+    std::ranges::stable_sort(
+        chains_, [](const Chain& left, const Chain& right) { return end_of(right).is_older_than(end_of(left)); });
+    for (const Chain& chain : chains_) {
+      if (!chain.wrong_after && newest_.is_older_than(end_of(chain))) newest_ = end_of(chain);
+    }
+    for (const Chain& chain : chains_) {
+      if (chain.wrong_after && newest_.last < end_of(chain).last) newest_ = end_of(chain);
+    }
+    goal_ = {
+        {}, wanted.index.value_or(wanted.time ? Index{UINT64_MAX} : newest_.last), wanted.time.value_or(UINT64_MAX)};
+  }
+
+  Result<RestoredMoment> run(const std::filesystem::path& directory) {
+    if (std::ranges::none_of(chains_, [&](const Chain& chain) { return reaches_goal(chain); })) {
+      return fail(
+          Errc::not_found,
+          fmt::format("the archive ends before that moment, with entry {}. Either no command came later, or its "
+                      "file is not here. To restore the newest entry, name no moment",
+                      newest_.last.value));
+    }
+    const auto backup = unpack_newest(directory);
+    if (!backup) return fail(backup.error());
+    const auto store = state::Store::open({.directory = directory,
+                                           .map_size = std::max<std::size_t>(wanted_.map_bytes, 8 * backup->bytes),
+                                           .verify_bytes_max = 0,
+                                           .log_sink = {},
+                                           .files = &files_,
+                                           .may_map_less = true,
+                                           .buffer = {std::min(restore_buffer_bytes, wanted_.map_bytes / 16)}},
+                                          {});
+    if (!store) return fail(store.error());
+    (*store)->redo_effects();
+    const state::Applied& applied = (*store)->applied();
+    while (applied.index < goal_.last && (applied.time < goal_.time || applied.index < newest_.last)) {
+      const auto redone =
+          next_volume(applied).and_then([&](const journal::Volume& volume) { return redo(**store, volume); });
+      if (!redone) return fail(redone.error());
+    }
+    const RestoredMoment moment{{applied.index, applied.digest}, applied.time, backup->index};
+    if (auto taken = (*store)->checkpoint(); !taken) return fail(taken.error());
+    state::Checkpoint checkpoint = (*store)->last_checkpoint();
+    (*store)->close();
+    checkpoint.installed = true;  // the log begins after it
+    return state::write_checkpoint(directory, checkpoint, true, files_).map([&] { return moment; });
+  }
+
+ private:
+  static Item end_of(const Chain& chain) {
+    Item end = chain.volumes.empty() ? Item() : chain.volumes.back();
+    if (!chain.backups.empty() && end.last < chain.backups.back().last) end = chain.backups.back();
+    end.last = chain.usable(end.last);
+    return end;
+  }
+  bool reaches_goal(const Chain& chain) const {
+    return end_of(chain).last >= goal_.last || end_of(chain).time >= goal_.time;
+  }
+
+  Result<state::Backup> unpack_newest(const std::filesystem::path& directory) {
+    std::vector<std::pair<Item, const Chain*>> backups;
+    for (const Chain& chain : chains_) {
+      for (const Item& backup : chain.backups) {
+        if (backup.last <= chain.usable(goal_.last) && backup.time <= goal_.time) backups.emplace_back(backup, &chain);
+      }
+    }
+    std::ranges::stable_sort(backups,
+                             [](const auto& left, const auto& right) { return right.first.is_older_than(left.first); });
+    for (const auto& [item, chain] : backups) {
+      const std::string path = chain->backup_path(item);
+      auto backup = state::read_backup(files_, path);
+      if (backup && (backup->index != item.last || backup->cluster_id != wanted_.cluster))
+        backup = fail(state::damaged_backup(path, "it has other data than its name says"));
+      const auto unpacked =
+          backup ? unpack(files_, path, *backup, directory, [](std::uint64_t) {}) : fail(backup.error());
+      chain_ = chain;
+      if (unpacked) return backup;
+      if (unpacked.error() != Errc::damaged) return fail(unpacked.error());
+      wanted_.on_unusable(unpacked.error());
+      const auto emptied =
+          files::remove_if_exists(files_, directory).and_then([&] { return files_.make_directory(directory); });
+      if (!emptied) return fail(emptied.error());
+    }
+    return fail(backups.empty() ? Errc::not_found : Errc::damaged,
+                "the archive has no sound backup from that moment or before it");
+  }
+
+  Result<journal::Volume> next_volume(const state::Applied& applied) {
+    const Index next = applied.index.next();
+    std::vector<const Chain*> order;
+    for (const Chain& chain : chains_)
+      order.insert(&chain == chain_ && reaches_goal(chain) ? order.begin() : order.end(), &chain);
+    for (const Chain* const chain : order) {
+      const Item* const item = chain->find(next);
+      if (item == nullptr) {
+        if (chain == chain_ && next <= end_of(*chain).last)
+          wanted_.on_unusable(
+              {Errc::damaged, fmt::format("the file with entry {} is missing in {}", next.value, chain->path)});
+        continue;
+      }
+      auto volume = read_volume(files_, chain->volume_path(*item), *item);
+      if (volume && !volume->passes({applied.index, applied.digest}))
+        volume = fail(Errc::damaged,
+                      fmt::format("{} continues other data than the files before it", chain->volume_path(*item)));
+      if (volume) {
+        chain_ = chain;
+        return volume;
+      }
+      wanted_.on_unusable(volume.error());
+    }
+    return fail(
+        Errc::damaged,
+        fmt::format("no sound file of the archive has entry {}. Copy the archives of the other members into this "
+                    "one, or restore entry {}",
+                    next.value, applied.index.value));
+  }
+
+  Result<void> redo(state::Store& store, const journal::Volume& volume) {
+    std::vector<raft::Entry> entries;
+    volume.each([&](Index index, const state::EffectRecord& record, std::string_view bytes) {
+      if (index <= store.applied().index) return true;
+      if (record.time > goal_.time) goal_.last = Index{index.value - 1};
+      if (index > chain_->usable(goal_.last)) return false;
+      entries.push_back({.term = std::max(record.term, store.applied().term),
+                         .index = index,
+                         .type = raft::EntryType::command,
+                         .time = record.time,
+                         .payload = {nullptr, bytes},
+                         .revision = record.is_of_0_1 ? raft::Entry::revision_of_0_1 : std::uint16_t{0}});
+      return index < chain_->usable(goal_.last);
+    });
+    for (std::span<const raft::Entry> rest(entries); !rest.empty();
+         rest = rest.last(rest.back().index - store.applied().index)) {
+      auto done = store.apply(rest.first(std::min<std::size_t>(rest.size(), 4096))).map([](const auto&) {});
+      if (done && store.buffer_usage().has_sealed) done = store.flush();
+      if (!done)
+        return fail(done.error().errc(), fmt::format("{}, while it read {}", done.error().message(), chain_->path));
+    }
+    return {};
+  }
+
+  files::FileSystem& files_;
+  const ArchiveRestore& wanted_;
+  std::vector<Chain> chains_;
+  Item newest_;
+  Item goal_;
+  const Chain* chain_ = nullptr;  ///< of the last file
+};
+
+}  // namespace
+
+Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings, const ArchiveRestore& wanted,
+                                      const std::filesystem::path& data_dir) {
+  auto chains = journal::list_chains(surroundings.files, wanted.archive, wanted.cluster);
+  if (!chains) return fail(chains.error());
+  Rebuilding rebuilding(surroundings.files, wanted, std::move(*chains));
+  RestoredMoment moment;
+  const auto make_database = [&](const std::filesystem::path& directory) {
+    return rebuilding.run(directory).map([&](const RestoredMoment& reached) { return (moment = reached).time; });
+  };
+  // Members that restore the same entry form one cluster, from whichever files they have begun.
+  const auto origin = [&] {
+    return state::next_digest(moment.last.digest ^ wanted.cluster.high, moment.last.index, {0, wanted.cluster.low});
+  };
+  return make_cluster(surroundings, data_dir, "restore", make_database, origin).map([&] { return moment; });
+}
+
+}  // namespace flotilla::repair

@@ -1,0 +1,31 @@
+// The rows of durable consumers, and the command that changes them. FORMAT.md#consumers
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/command.hpp"
+#include "flotilla/model/consumers.hpp"
+
+namespace flotilla::state {
+
+inline constexpr std::string_view consumers_table = "flotilla:consumers";
+
+struct StoredConsumer {
+  model::Interest interest;
+  std::uint64_t position = 0;
+  LogTime acknowledged;
+};
+std::optional<StoredConsumer> decode_consumer(std::string_view row);
+/// Error: not_found.
+Result<StoredConsumer> consumer_in(std::optional<std::string_view> row, std::string_view name);
+
+std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest);
+std::vector<std::string> consumer_removal_args(std::string_view name);
+std::vector<std::string> acknowledgement_args(std::string_view name, Index position);
+Result<Bytes> change_consumers(WriteTxn& txn, const Args& args);
+
+}  // namespace flotilla::state

@@ -1,0 +1,111 @@
+#include "state/values/effects.hpp"
+
+#include <algorithm>
+#include <new>
+
+#include "base/codec.hpp"
+
+namespace flotilla::state {
+namespace {
+
+constexpr std::size_t record_head_bytes = 4 + 8 + 8 + 8 + 2 + 1;
+constexpr std::size_t deed_head_bytes = 1 + 2 + 4;
+constexpr std::size_t reused_record_bytes_max = 16U << 20;
+
+}  // namespace
+
+bool take_record(std::string_view& bytes, EffectRecord& record) {
+  Decoder in(bytes);
+  const std::uint32_t size = in.u32();
+  const EffectRecord read{Term{in.u64()}, in.u64(), in.u64(), in.u16(), in.u8() != 0, in.raw(size)};
+  if (!in.ok()) return false;
+  record = read;
+  bytes = in.rest();
+  return true;
+}
+
+bool take_deed(std::string_view& bytes, Deed& deed) {
+  Decoder in(bytes);
+  deed.kind = static_cast<Deed::Kind>(in.u8());
+  const std::uint16_t key_bytes = in.u16();
+  const std::uint32_t value_bytes = in.u32();
+  deed.key = in.raw(key_bytes);
+  deed.value = in.raw(value_bytes);
+  if (!in.ok() || deed.kind < Deed::Kind::put || deed.kind > Deed::Kind::session) return false;
+  if (deed.kind == Deed::Kind::select) {
+    if (deed.key.size() != 1 || static_cast<unsigned char>(deed.key[0]) > 1) return false;
+    deed.table = deed.value;
+    deed.table_kind = static_cast<TableKind>(deed.key[0]);
+  }
+  bytes = in.rest();
+  return true;
+}
+
+void EffectRecorder::clear() noexcept {
+  if (memory_.size() > reused_record_bytes_max) std::string().swap(memory_);
+  size_ = 0;
+  is_complete_ = true;
+}
+
+char* EffectRecorder::extend(std::size_t bytes) noexcept {
+  try {
+    if (is_complete_ && size_ + bytes > memory_.size()) memory_.resize(size_ + bytes + 4096);
+  } catch (const std::bad_alloc&) {
+    is_complete_ = false;
+  }
+  if (!is_complete_) return nullptr;
+  size_ += bytes;
+  return memory_.data() + size_ - bytes;
+}
+
+void EffectRecorder::begin_entry() noexcept {
+  entry_at_ = size_;
+  selected_at_ = 0;
+  extend(record_head_bytes);
+}
+
+void EffectRecorder::add(Deed::Kind kind, std::string_view key, std::string_view value) noexcept {
+  char* const to = extend(deed_head_bytes + key.size() + value.size());
+  if (to == nullptr) return;
+  Memory memory(to);
+  BasicEncoder(memory)
+      .u8(static_cast<std::uint8_t>(kind))
+      .u16(static_cast<std::uint16_t>(key.size()))
+      .u32(static_cast<std::uint32_t>(value.size()))
+      .raw(key)
+      .raw(value);
+}
+
+void EffectRecorder::select(std::string_view table, TableKind kind) noexcept {
+  const auto byte = static_cast<char>(kind);
+  if (selected_at_ != 0 && memory_[selected_at_ - 1] == byte &&
+      std::string_view(memory_.data() + selected_at_, selected_bytes_) == table)
+    return;
+  add(Deed::Kind::select, {&byte, 1}, table);
+  selected_at_ = is_complete_ ? size_ - table.size() : 0;
+  selected_bytes_ = table.size();
+}
+
+void EffectRecorder::cut(std::size_t size) noexcept {
+  size_ = size;
+  selected_at_ = 0;
+}
+
+void EffectRecorder::end_entry(const EffectRecord& head) noexcept {
+  if (size_ - entry_at_ > UINT32_MAX) is_complete_ = false;  // the rules of 0.1.0 do not limit a command's writes
+  if (!is_complete_) return;
+  Memory memory(memory_.data() + entry_at_);
+  BasicEncoder(memory)
+      .u32(static_cast<std::uint32_t>(size_ - entry_at_ - record_head_bytes))
+      .u64(head.term.value)
+      .u64(head.time)
+      .u64(head.digest)
+      .u16(head.code)
+      .u8(head.is_of_0_1 ? 1 : 0);
+}
+
+std::optional<std::string_view> EffectRecorder::records() const noexcept {
+  return is_complete_ ? std::optional(std::string_view(memory_.data(), size_)) : std::nullopt;
+}
+
+}  // namespace flotilla::state
