@@ -33,15 +33,15 @@ byte commands = COMMANDS, upsets = UPSETS, losses = LOSSES, copies = COPIES;
 #define IS_EMPTY (mem[me].up && !SHOWS_DATA(me))
 #define ALL_ANSWER (BUG_MAJORITY_FORMS -> !BOTH(IS_SILENT) : !EITHER(IS_SILENT))
 #define MAY_FORM (IS_EMPTY && !EITHER(HAS_DATA) && ALL_ANSWER)
-#define NEEDS_ID (!dir[me].cluster || NEWEST > dir[me].cluster || (DRAWN_ID_ONLY && !mem[me].drew))
-#define MAY_DRAW (!DRAWN_ID_ONLY || highest_id < 32) /* in that variant, draws and admissions can alternate without end */
+#define NEEDS_ID (!dir[me].cluster || NEWEST > dir[me].cluster || (!BUG_ANY_ID_FORMS && !mem[me].drew))
+#define MAY_DRAW (!OVERLAP || highest_id < 32) /* while answers stay old, draws and admissions can alternate without end */
 #define SEARCHES_RESTORED (mem[me].up && IS_RESTORED(me) && !mem[me].joins)
 #define WILL_ANSWER(b) (IS_SILENT(b) && mem[b].up && !TIMEOUTS)
 #define WAITS_FOR_SILENT (EITHER(IS_SILENT) && (EITHER(WILL_ANSWER) || EITHER(IS_UNFORMED)))
 
 /* ClusterSearch::admitted() */
 #define GET_READY(id) dir[me].cluster = id; printf("%d is ready for cluster %d\n", me, dir[me].cluster)
-#define DRAW(id) GET_READY(id); mem[me].drew = DRAWN_ID_ONLY; CHECK(within_bounds, highest_id < UNFORMED)
+#define DRAW(id) GET_READY(id); mem[me].drew = !BUG_ANY_ID_FORMS; CHECK(within_bounds, highest_id < UNFORMED)
 
 /* Core::bootstrap(). The member shows the entry to others before it is durable. */
 inline bootstrap() {

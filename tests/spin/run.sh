@@ -9,7 +9,7 @@
 set -euo pipefail
 
 parameters=(COMMANDS UPSETS LOSSES COPIES RESTORE UNSYNCED LATE_APPEND OVERLAP TIMEOUTS UNRECORDED MAY_STALL GOAL
-  DRAWN_ID_ONLY BUG_MAJORITY_FORMS BUG_KEEPS_ID BUG_SPEAKS_AT_ONCE BUG_ANY_RESTORED_FORMS)
+  BUG_ANY_ID_FORMS BUG_MAJORITY_FORMS BUG_KEEPS_ID BUG_SPEAKS_AT_ONCE BUG_ANY_RESTORED_FORMS)
 
 if ! command -v spin > /dev/null; then
   echo 'spin is missing, so the model was not checked. On Debian, run: apt-get install spin' >&2
@@ -81,19 +81,19 @@ small() {
   check 'bug: an empty directory keeps the id' nothing_lost LOSSES=1 UPSETS=1 MAY_STALL=1 BUG_KEEPS_ID=1
   check 'bug: a run speaks before it is confirmed' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 BUG_SPEAKS_AT_ONCE=1
   check 'bug: restored members do not wait' one_cluster RESTORE=1 MAY_STALL=1 BUG_ANY_RESTORED_FORMS=1
+  check 'bug: an admitted member forms its cluster again' one_cluster LOSSES=2 OVERLAP=1 COMMANDS=0 UPSETS=1 MAY_STALL=1 BUG_ANY_ID_FORMS=1
 
   check 'limit: an old copy gets no answer in time' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 TIMEOUTS=1
   check 'limit: the later run was never recorded' nothing_lost COPIES=1 UPSETS=1 MAY_STALL=1 UNRECORDED=1
   check 'limit: a restored member gets no answer in time' one_cluster RESTORE=1 MAY_STALL=1 TIMEOUTS=1
   check 'limit: the first append outlives the disk of its sender' not_locked_out LOSSES=1 LATE_APPEND=1
   check 'limit: a restored member loses its first entry' not_locked_out RESTORE=1 UPSETS=1 UNSYNCED=1
-  check 'limit: an admitted member forms its cluster again' one_cluster LOSSES=2 OVERLAP=1 COMMANDS=0 UPSETS=1 MAY_STALL=1
 }
 
 large() {
   check 'two lost disks, one after the other' none LOSSES=2 UPSETS=2 COMMANDS=2 UNSYNCED=1
   check 'a lost disk and a late append' none LOSSES=1 UPSETS=2 UNSYNCED=1 LATE_APPEND=1 MAY_STALL=1
-  check 'variant: only a drawn id begins a cluster' none LOSSES=2 OVERLAP=1 UPSETS=1 MAY_STALL=1 DRAWN_ID_ONLY=1
+  check 'two lost disks at any time' none LOSSES=2 OVERLAP=1 UPSETS=1 MAY_STALL=1
   check 'an old copy' none COPIES=1 UPSETS=2 COMMANDS=2
   check 'an old copy and a lost disk' none COPIES=1 LOSSES=1 UPSETS=1
   check 'a restore and a lost disk' none RESTORE=1 LOSSES=1 UPSETS=2 COMMANDS=2

@@ -46,7 +46,7 @@ typedef Memory {
   unsigned unasked : 3;   /* the addresses for which Consensus::may_speak() waits */
   bit up;
   bit joins;
-  bit drew;     /* this run has drawn its cluster id; only for DRAWN_ID_ONLY */
+  bit drew;     /* this run has drawn its cluster id */
   bit unsynced; /* the first entry is not durable yet */
   bit leads;
   bit settled; /* the leader has committed its configuration and an entry of its term */

@@ -123,10 +123,10 @@ FormationStep next_step(const Presence& self, const Address& address, const Roll
   }
   ClusterId newest;
   for (const auto& [at, answer] : others) newest = std::max(newest, answer.presence->cluster_id);
-  // An earlier run of a member that is alone now may have been admitted to a cluster, whose id it must not use.
-  const bool may_be_taken = others.empty() && self.cluster_id.low != random;
+  // An id that this run has not drawn may be that of a cluster which has admitted this member, and whose answers are old.
+  const bool may_be_taken = self.cluster_id.low != random;
   if (!self.cluster_id || newest > self.cluster_id || may_be_taken) {
-    return get_ready({newest.high + 1 + (random >> 16), random});
+    return get_ready({std::max(newest, self.cluster_id).high + 1 + (random >> 16), random});
   }
   FormationStep step;
   step.kind = FormationStep::Kind::bootstrap;

@@ -62,6 +62,11 @@ TEST_CASE("a member without data joins a listed member that has data, and bootst
     CHECK(last.configuration.members ==
           std::vector<MemberInfo>{{NodeId{1}, list[0], true}, {NodeId{2}, list[1], true}, {NodeId{3}, list[2], true}});
   }
+  SUBCASE("it never begins the cluster that has admitted it, even if old answers say that all are empty") {
+    for (auto& [address, answer] : others) answer.presence->cluster_id = old_cluster;
+    CHECK(step(old_cluster).kind == FormationStep::Kind::get_ready);
+    CHECK(step(old_cluster).cluster_id > old_cluster);
+  }
   SUBCASE("the first member chooses a greater id than that of an earlier attempt") {
     others[list[1]].presence->cluster_id = old_cluster;
     CHECK(step().cluster_id > old_cluster);
