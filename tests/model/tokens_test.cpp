@@ -8,6 +8,7 @@
 
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "model/remote.hpp"
@@ -120,6 +121,11 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::schema, local + body("users"), {"reader", "wild"}},
       {Ask::functions, "", all},
       {Ask::duplicates, "", all},
+      {Ask::events, encode_value(detail::ConsumerRequest()), admin},
+      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::remove, "c"}), admin},
+      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::read, "c"}), {"wild"}},
+      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::acknowledge, "c"}), {"wild"}},
+      {Ask::command, command("put", {"flotilla:consumers", "k", "v"}), {}},
       {Ask::query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::query, client::encode("__tokens", {""}, {}), admin},
       {Ask::live_query, client::encode("who_asks", {}, {}), {"asker", "wild"}},

@@ -7,6 +7,9 @@
 
 #include "base/command_label.hpp"
 #include "state/schema/steps.hpp"
+#include "state/txn/database.hpp"
+#include "state/values/consumer_rows.hpp"
+#include "state/values/rights.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -193,7 +196,16 @@ Result<unsigned> CommandSets::version(std::string_view command) const {
 }
 
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Nodes& nodes) {
+                                          const state::Store& store) {
+  const auto catalog = store.database()->catalog();
+  std::vector<std::string_view> unused;
+  if (!catalog->contains(state::tokens_table)) unused.push_back(tokens_command);
+  if (!catalog->contains(state::consumers_table)) unused.push_back(consumers_command);
+  return lacks_commands(id, configuration, *store.nodes(), unused);
+}
+
+std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
+                                          const state::Nodes& nodes, const std::vector<std::string_view>& unused) {
   const Labels* commands = commands_of(id, nodes);
   if (commands == nullptr) return fmt::format("member {:016x} has not recorded its commands yet", id.value);
   std::set<std::string, std::less<>> wanted;
@@ -209,7 +221,7 @@ std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& 
     if (has(*commands, label)) found.emplace(name);
   }
   for (const std::string& name : wanted) {
-    if (found.contains(name)) continue;
+    if (found.contains(name) || std::ranges::count(unused, name) > 0) continue;
     return fmt::format("all voters have the command '{}', but member {:016x} lacks it or has only other versions", name,
                        id.value);
   }

@@ -78,6 +78,10 @@ class CommandSets {
 /// Returns why this member may not become a voter, or nullopt. It must have recorded its commands, and must have every
 /// command that all voters have, in a version that all voters have.
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
-                                          const state::Nodes& nodes);
+                                          const state::Nodes& nodes, const std::vector<std::string_view>& unused = {});
+/// The same, but it needs no command of tokens or consumers while the database has never had one. `flotilla serve` has these, and must
+/// still admit the programs that it did in release 1.0.0.
+std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
+                                          const state::Store& store);
 
 }  // namespace flotilla::member

@@ -167,7 +167,7 @@ std::string Leadership::lacks(NodeId member) const {
   const raft::Configuration& members = parts_.driver.core().configuration();
   if (members.is_voter(member)) return {};
   const auto nodes = parts_.store.nodes();
-  return nodes->commands.contains(member) ? lacks_commands(member, members, *nodes).value_or("") : "";
+  return nodes->commands.contains(member) ? lacks_commands(member, members, parts_.store).value_or("") : "";
 }
 
 /// Appends an empty entry, which removes expired request ids. A database that is full of them refuses commands.

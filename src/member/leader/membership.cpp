@@ -190,7 +190,7 @@ struct Preparation {
   std::vector<MemberInfo> members;
   std::string waits_for;
 };
-Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view, const state::Nodes& nodes) {
+Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view) {
   const raft::Core& core = view.core;
   Preparation preparation{core.configuration().members, {}};
   for (const MemberInfo& line : goal) {
@@ -198,7 +198,7 @@ Preparation prepare(const std::vector<MemberInfo>& goal, const LeaderView& view,
     if (!line.voter || (now != nullptr && now->voter)) continue;
     if (!core.caught_up(line.id)) {
       preparation.waits_for = how_far_behind(view, line.id);
-    } else if (auto lacks = lacks_commands(line.id, core.configuration(), nodes)) {
+    } else if (auto lacks = lacks_commands(line.id, core.configuration(), view.store)) {
       preparation.waits_for = std::move(*lacks);
     } else if (view.agreement != nullptr && view.agreement->needs_repair(line.id)) {
       preparation.waits_for = name_of(line.id) + " has other data than the voters, and must be repaired first";
@@ -320,7 +320,7 @@ ChangeAnswer carry_out(const Change& change, const LeaderView& view) {
     return one.voter && (view.agreement == nullptr || !view.agreement->needs_repair(one.id));
   };
   if (std::ranges::none_of(goal, has_right_data)) return later("all wanted voters wait for a repair of their data");
-  Preparation preparation = prepare(goal, view, *view.store.nodes());
+  Preparation preparation = prepare(goal, view);
   if (preparation.waits_for.empty()) return propose(view, std::move(goal));
   if (preparation.members == now.members) return later(std::move(preparation.waits_for));
   if (auto clash = refuse_goal(preparation.members)) {
@@ -348,7 +348,7 @@ std::optional<raft::Configuration> upkeep(const raft::Core& core, const state::S
       return wanted;
     }
     if (!line.joining || !core.caught_up(line.id)) continue;
-    if (lacks_commands(line.id, now, *store.nodes())) continue;
+    if (lacks_commands(line.id, now, store)) continue;
     if (agreement != nullptr && agreement->needs_repair(line.id)) continue;
     raft::Configuration wanted = now;
     put(wanted.members, {line.id, line.address, true});

@@ -3,6 +3,8 @@
 
 #include <doctest/doctest.h>
 
+#include "flotilla/model/consumers.hpp"
+#include "flotilla/model/tokens.hpp"
 #include "flotilla/typed.hpp"
 #include "support/db_fixture.hpp"
 
@@ -372,3 +374,17 @@ TEST_CASE("a learner that lacks commands is not promoted, and a command that a v
 }
 
 TEST_SUITE_END();
+
+TEST_CASE("a program without tokens and consumers becomes a voter as long as the cluster uses neither") {
+  for (const bool has_token : {false, true}) {
+    const test::TempDir directory;
+    DB first = open_member(directory / "first", "", only_put().add(model::tokens).add(model::consumers));
+    if (has_token) REQUIRE(model::create_token(first, "alice", {}));
+    DB second = open_member(directory / "second", first.status().listen, only_put());
+    const auto is_refused = [&] {
+      return std::ranges::any_of(first.status().progress, [](const auto& one) { return !one.lacks.empty(); });
+    };
+    eventually([&] { return is_refused() || std::ranges::count_if(first.status().members, &MemberInfo::voter) == 2; });
+    CHECK(is_refused() == has_token);
+  }
+}
