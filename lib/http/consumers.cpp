@@ -79,6 +79,7 @@ Reply consumer_refusal(const Error& error) {
   Reply reply = make_reply(error);
   if (error == Errc::damaged) reply.result(beast::status::gone);
   if (error == Errc::wrong_cluster) reply.result(beast::status::conflict);
+  if (error == Errc::unknown_command) reply.result(beast::status::not_implemented);
   return reply;
 }
 

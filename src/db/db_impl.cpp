@@ -131,7 +131,8 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
     });
   };
   auto member = open_member();
-  if (!member && member.error() == Errc::damaged && options.rejoin_if_damaged)
+  // Damage at the end of a log can look like a torn write. The others then refuse the directory as an older copy.
+  if (!member && (member.error() == Errc::damaged || member.error() == Errc::rolled_back) && options.rejoin_if_damaged)
     member = db::prepare_rejoin(options, member.error()).and_then(open_member);
   probes.reset();
   if (!member) return fail(cancellation->has_happened() ? db::Cancellation::error() : member.error());

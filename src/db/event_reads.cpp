@@ -113,7 +113,7 @@ void EventReads::collect(const Shared& read) {
   const bool is_last = read->position >= read->committed;
   if (page.empty() && !has_more) {
     if (!read->is_over()) return wait(read);
-    if (!is_last) {
+    if (!is_last && db_.options().durability == Durability::every_commit) {
       return end(read, fail(Errc::timeout,
                             fmt::format(
                                 "no majority of the voters has confirmed yet that it has the same data after entry {}. "

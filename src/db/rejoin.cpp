@@ -71,7 +71,7 @@ Result<void> prepare_rejoin(const Options& options, const Error& damage) {
     }
   };
   if (const auto moved = datadir::set_aside(options.data_dir, confirm); !moved) {
-    return fail(Errc::damaged, fmt::format("{}. The member does not rejoin by itself now, because {}", damage.message(),
+    return fail(damage.errc(), fmt::format("{}. The member does not rejoin by itself now, because {}", damage.message(),
                                            moved.error().message()));
   }
   log_line(options.log_sink, LogLevel::error,

@@ -101,4 +101,12 @@ Result<Volume> read_volume(files::FileSystem& files, const std::string& path, co
                           volume.error().message()));
 }
 
+Result<state::Backup> read_backup(files::FileSystem& files, const std::string& path, const Item& item,
+                                  const ClusterId& cluster) {
+  auto backup = state::read_backup(files, path);
+  if (backup && (backup->index != item.last || backup->time != item.time || backup->cluster_id != cluster))
+    return fail(state::damaged_backup(path, "it has other data than its name says"));
+  return backup;
+}
+
 }  // namespace flotilla::journal

@@ -11,6 +11,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/types.hpp"
 #include "journal/volume.hpp"
+#include "state/copies/backup.hpp"
 
 namespace flotilla::journal {
 
@@ -51,7 +52,9 @@ struct Chain {
 [[nodiscard]] Result<std::vector<Chain>> list_chains(files::FileSystem& files, const std::string& archive,
                                                      const ClusterId& cluster);
 
-/// Also checks that the file is what its name says. Errors name the file.
+/// These also check that the file is what its name says. Errors name the file.
 [[nodiscard]] Result<Volume> read_volume(files::FileSystem& files, const std::string& path, const Item& item);
+[[nodiscard]] Result<state::Backup> read_backup(files::FileSystem& files, const std::string& path, const Item& item,
+                                                const ClusterId& cluster);
 
 }  // namespace flotilla::journal

@@ -72,10 +72,8 @@ class ArchiveCheck {
   Result<void> check_backup(const journal::Chain& chain, const journal::Item& item) {
     if (chain.usable(item.last) != item.last) return {};
     const std::string path = chain.backup_path(item);
-    const auto backup = state::read_backup(files_, path);
+    const auto backup = read_backup(files_, path, item, cluster_);
     if (!backup) return fail(backup.error());
-    if (backup->index != item.last || backup->cluster_id != cluster_)
-      return fail(state::damaged_backup(path, "it has other data than its name says"));
     const auto content = state::verify_backup(files_, path, *backup, [](std::uint64_t) {});
     if (!content) return fail(content.error());
     compare(chain, path, {item.last, content->applied.digest});

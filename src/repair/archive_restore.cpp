@@ -93,9 +93,7 @@ class Rebuilding {
                              [](const auto& left, const auto& right) { return right.first.is_older_than(left.first); });
     for (const auto& [item, chain] : backups) {
       const std::string path = chain->backup_path(item);
-      auto backup = state::read_backup(files_, path);
-      if (backup && (backup->index != item.last || backup->cluster_id != wanted_.cluster))
-        backup = fail(state::damaged_backup(path, "it has other data than its name says"));
+      auto backup = read_backup(files_, path, item, wanted_.cluster);
       const auto unpacked =
           backup ? unpack(files_, path, *backup, directory, [](std::uint64_t) {}) : fail(backup.error());
       chain_ = chain;

@@ -3,10 +3,10 @@
 //
 //   commands.add(model::consumers);
 //   model::Consumer mailer(db, "mailer");
-//   mailer.create({.topics = {"mail"}}).value();
+//   if (auto created = mailer.create({.topics = {"mail"}}); !created) return created;
 //   const model::EventPage page = mailer.read({.wait = std::chrono::seconds(10)}).value();
 //   for (const model::DurableEvent& event : page.events) send(event.id(), event.value);
-//   mailer.acknowledge(page.position).value();
+//   return mailer.acknowledge(page.position);
 #pragma once
 
 #include <chrono>
