@@ -1,8 +1,6 @@
 // Compares `flotilla import` of a million rows with batched puts from a Client that has them in memory.
 //
 //   import FLOTILLA [ROUNDS]
-#include <spawn.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -16,6 +14,8 @@
 
 #include <flotilla/client.hpp>
 #include <flotilla/standard.hpp>
+
+#include "run_program.hpp"
 
 namespace {
 
@@ -33,16 +33,6 @@ void put_batches(const std::string& address, const std::vector<flotilla::Batch>&
     for (; batch != batches.end() && calls.size() < 8; ++batch) calls.push_back(client.command("batch", batch->args()));
     calls.front().get().value();
   }
-}
-
-void run_program(std::vector<std::string> words) {
-  std::vector<char*> pointers(words.size() + 1);
-  std::ranges::transform(words, pointers.begin(), [](std::string& word) { return word.data(); });
-  pid_t child = 0;
-  int status = 1;
-  if (::posix_spawn(&child, words[0].c_str(), nullptr, nullptr, pointers.data(), environ) == 0)
-    ::waitpid(child, &status, 0);
-  if (status != 0) throw std::runtime_error("the import has failed");
 }
 
 /// Writes the files, and returns the same rows.
@@ -78,8 +68,9 @@ int main(int count, char** words) {
                     .value();
       db.barrier().get().value();
       const auto begin = std::chrono::steady_clock::now();
-      way == "batches" ? put_batches(db.status().listen, batches)
-                       : run_program({words[1], "import", "t", directory / way, "-c", db.status().listen});
+      way == "batches"
+          ? put_batches(db.status().listen, batches)
+          : flotilla::bench::run_program({words[1], "import", "t", directory / way, "-c", db.status().listen});
       rates[way].push_back(row_count / std::chrono::duration<double>(std::chrono::steady_clock::now() - begin).count());
     }
   }

@@ -76,6 +76,7 @@ class Member:
                    "--listen", self.address, "--control", self.control, "--version", str(self.cluster.version),
                    *arguments, *self.cluster.arguments, *(["--proxy"] if self.host % 2 else [])]
         command += ["--write-buffer", str(self.cluster.buffers.choice([0, 0, 4 << 10, 16 << 10, 100_000, 1 << 20]))]
+        command += ["--journal", self.cluster.directory / "archive"]
         for one in self.cluster.members:
             if not self.has_joined:
                 command += ["--cluster", one.address]
@@ -175,6 +176,9 @@ class Cluster:
         if not condition:
             self.problems.append(problem)
 
+    def count_lines(self, text):
+        return sum(log.read_text(errors="replace").count(text) for log in self.directory.glob("member*.log"))
+
     def each(self, what, members=None):
         """Does it with all members at the same time."""
         threads = [threading.Thread(target=what, args=(one,)) for one in members or self.members]
@@ -246,6 +250,7 @@ class Cluster:
         self.each(lambda member: self.expect(member.stop(), f"member {member.host} did not close"))
         for member in self.members:
             self.examine("doctor", member.data)
+        self.examine("verify", self.directory / "archive")
 
     def examine(self, verb, path):
         done = subprocess.run([self.flotilla, verb, path], capture_output=True, text=True)

@@ -199,6 +199,8 @@ int main(int count, char** words) {
   options.checkpoint_interval = std::chrono::milliseconds(200);
   options.log_cache_bytes = 64u << 10;
   options.segment_bytes = 128u << 10;
+  options.check_interval = std::chrono::milliseconds(500);
+  options.journal_bytes_max = 256u << 20;
   std::string control;
   unsigned version = 1;
   bool is_weakened = false;
@@ -209,12 +211,16 @@ int main(int count, char** words) {
       options.join_as_learner = true;
     } else if (word == "--proxy") {
       options.dial = chaos::dial;
+    } else if (word == "--rejoin") {
+      options.rejoin_if_damaged = true;
     } else if (word == "--weakened") {
       is_weakened = true;
     } else if (++at == arguments.end()) {
       return 2;
     } else if (word == "--data") {
       options.data_dir = *at;
+    } else if (word == "--journal") {
+      options.journal_dir = *at;
     } else if (word == "--listen") {
       options.listen = *at;
     } else if (word == "--control") {

@@ -12,6 +12,8 @@ chaos_programs = [chaos_member, chaos_clients, chaos_clock, flotilla_program]
 chaos = find_program('run.py')
 test('chaos', chaos, args: [meson.project_build_root(), '--minutes', '0.4', '--nemesis',
   'kill-leader,isolate-leader,pause-leader,kill-all,wipe,transfer'], depends: chaos_programs, suite: 'release', timeout: 120, priority: 1)
+test('chaos_damage', chaos, args: [meson.project_build_root(), '--minutes', '0.25', '--nemesis', 'flip-bits,rot,kill-leader'],
+  depends: chaos_programs, suite: 'release', timeout: 120, priority: 1)
 # Stale reads that a member gives on purpose must be found.
 test('chaos_weakened', chaos, args: [meson.project_build_root(), '--weakened'], depends: chaos_programs, suite: 'release',
   timeout: 60, priority: 1)

@@ -4,6 +4,8 @@ Each nemesis disturbs for some seconds. Cluster.recover() then ends all that is 
 """
 
 import os
+import random
+import re
 import resource
 import shutil
 import time
@@ -230,6 +232,54 @@ def roll_back(cluster):
     member.wipe()
 
 
+def minority(cluster):
+    return cluster.random.sample(cluster.members, len(cluster.members) // 2)
+
+
+def flip_bits(cluster):
+    """kill a minority, flip bits in any of its files, and restart it whenever it stops, as systemd would"""
+    damaged = minority(cluster)
+    dice = random.Random(cluster.random.random())  # apart, because the files depend on timing
+    for member in damaged:
+        member.kill()
+        pattern = dice.choice(("log/*.seg", "log/*.seg", "log/synced", "state/*.mdb", "state/*.mdb", "state/checkpoint", "node"))
+        for path in member.data.glob(pattern):
+            content = bytearray(path.read_bytes())
+            for _ in range(dice.choice((1, 1, 20))):
+                content[dice.randrange(len(content.rstrip(b"\0")) or 1)] ^= 1 << dice.randrange(8)
+            path.write_bytes(content)
+    end, why = time.monotonic() + 60, None
+    while time.monotonic() < end:
+        for member in damaged:
+            if (member.status(20) or {}).get("fault") != "0":
+                member.kill()
+                why = member.start("--rejoin")
+        if all(member.ask("command 1000 - write unread 1") is not None for member in damaged):
+            return
+        time.sleep(0.1)
+    cluster.problems.append(f"a member with flipped bits did not come back: {why}")
+
+
+def rot(cluster):
+    """flip a bit of a value that nobody reads, in a minority that runs, whose background check must find it"""
+    value = f"rotting-{cluster.random.getrandbits(64):x}"
+    change(cluster, None, f"command 20000 - write {value[8:]} {value}")
+    damaged = minority(cluster)
+    for member in damaged:
+        member.ask("read linearizable register unread")
+        member.ask("checkpoint", 30)  # empties the write buffer
+        member.pause()
+        with open(member.data / "state/data.mdb", "r+b") as file:
+            for place in re.finditer(value.encode(), file.read()):
+                os.pwrite(file.fileno(), b"s", place.start())
+        member.go_on()
+    end = time.monotonic() + 60
+    for member in damaged:
+        while member.ask(f"read local register {value[8:]}") != [value] and time.monotonic() < end:
+            time.sleep(0.1)
+    cluster.expect(time.monotonic() < end, "a flipped bit was not repaired")
+
+
 def lag(cluster):
     """kill a follower until the leader's log no longer has what it needs, so that it gets a snapshot"""
     member = cluster.follower()
@@ -306,5 +356,5 @@ nemeses = {
     for function in (kill_leader, kill_follower, kill_majority, kill_all, stop_leader, pause_leader, pause_followers,
                      isolate_leader, deafen_leader, mute_leader, split, bridge, cut_some, lose_packets, delay, stall,
                      dribble, fill_disk, take_files, transfer, remove, replace, wipe, roll_back, lag, step_clocks,
-                     change_speed, compact, checkpoint, backup, upgrade)
+                     change_speed, compact, checkpoint, backup, upgrade, flip_bits, rot)
 }

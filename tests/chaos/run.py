@@ -100,8 +100,11 @@ def disturb(cluster, clients, arguments):
         name = names.pop()
         with open(cluster.directory / "nemeses.log", "a", encoding="utf-8") as log:
             print(f"{time.monotonic():.3f} {name}", file=log)
+        fences = cluster.count_lines("This member serves no reads")
         nemeses[name](cluster)
         cluster.recover(name)
+        if name not in ("flip-bits", "rot"):
+            cluster.expect(cluster.count_lines("This member serves no reads") == fences, f"{name} has fenced a member")
         cluster.sleep(0, 0.5)
         after = clients.report()
         table.add(name, before, after)
@@ -144,6 +147,8 @@ def run(arguments):
         table = disturb(cluster, clients, arguments)
     totals = clients.report("end")
     cluster.check_contents()
+    cluster.expect(cluster.count_lines("has differed from") == 0, "members had different data")
+    print(f"\nrepairs: {cluster.count_lines('this member serves again')} databases, {cluster.count_lines('joins as a new one. Check')} directories")
     if not arguments.failover:
         table.show()
     print(f"\n{totals['ok']:,} calls succeeded, {totals['refused']:,} were refused, and {totals['unknown']:,} have an "

@@ -16,6 +16,7 @@
 
 #include <fmt/format.h>
 
+#include "journal_judge.hpp"
 #include "member.hpp"
 #include "workload.hpp"
 
@@ -242,11 +243,14 @@ void Campaign::live(const Path& path, const Point& point, const Crash& crash, Ex
   crash.image.write_to(root);
   Expectation begun = expected;
   Recorder::begin(root, crash.disk);
-  CrashMember member({.data_dir = data_dir}, truth);
+  CrashMember member({.data_dir = data_dir, .has_journal = recording_->sole}, truth);
   const auto started = member.start();
   std::optional<flotilla::Error> failure;
   if (!started) failure = started.error();
   Verdict verdict = judge(member, failure, crash.image, crash.damage, expected, truth, data_dir);
+  // Only the recorded database has kept its checkpoints behind its journal, and damage may shorten the log.
+  if (started && verdict.wrong.empty() && recording_->sole && path.size() == 1 && !crash.damage)
+    verdict.wrong = judge_journal(member, truth, root / "archive", place / "restored", point.seed);
   const bool goes_on = verdict.wrong.empty() && verdict.ending != Ending::refused;
   if (goes_on) verdict.wrong = go_on(member, truth, point.seed);
   if (goes_on) member.flush();

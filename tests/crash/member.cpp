@@ -43,6 +43,7 @@ flotilla::Options start_options(const MemberOptions& options) {
   start.batch_entries_max = 16;
   start.batch_bytes_max = 64u << 10;
   start.log_sink = [](flotilla::LogLevel, std::string_view) {};
+  if (options.has_journal) start.journal_dir = options.data_dir.parent_path() / "archive";
   return start;
 }
 

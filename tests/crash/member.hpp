@@ -42,6 +42,7 @@ struct MemberOptions {
   std::size_t segment_bytes = 8192;
   bool prepare_ahead = false;
   bool state_first = false;  ///< a planted fault: a checkpoint contains entries before the log does
+  bool has_journal = false;
 };
 
 class CrashMember {

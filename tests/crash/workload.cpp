@@ -289,6 +289,9 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
   options.segment_bytes = 64u << 10;
   options.map_size = 64u << 20;
   options.trailing_entries = 20;
+  options.journal_dir = data_dir.parent_path() / "archive";
+  options.journal_interval = std::chrono::milliseconds(seed % 2 == 0 ? 5 : 10'000);
+  options.journal_bytes_max = 100u << 10;
   options.checkpoint_log_bytes = 20u << 10;
   options.checkpoint_interval = std::chrono::milliseconds(30);
   options.heartbeat_interval = std::chrono::milliseconds(2);

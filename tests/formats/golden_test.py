@@ -17,7 +17,7 @@ import contents
 import wire
 import workload
 from program import Member, Program, wait_until
-from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key
+from record import BEGIN, FOLLOWER_OPTIONS, LEADER_OPTIONS, SETS, SOON, has_key, unread_events
 from wire import ADMINISTRATION, CLIENTS, CONSENSUS, FOLLOWER, FORWARDING, HELLO, LEADER, SNAPSHOTS, number
 
 DIRECTORIES = ('closed', 'killed', 'killed_with_copy')
@@ -141,6 +141,18 @@ class Golden:
             member.wait()
             self.check_contents(contents.of_member(member), 'closed', 'tables', 'redis')
 
+    def test_an_archive_gives_the_same_data_digest_and_events(self):
+        if 'events' not in self.expected:
+            self.skipTest('this version had no journal')
+        self.program.run('verify', self.files / 'archive')
+        self.program.run('restore', self.files / 'archive', self.files / 'restored', '--index', self.expected['closed']['index'])
+        self.check_contents(contents.of_file(self.files / 'restored/state/data.mdb'), 'closed', 'index', 'tables', 'timers', 'digest')
+        with self.member('closed', '--journal', self.files / 'archive') as member:
+            member.wait()
+            wait_until('the journal goes on', lambda: member.status()['journal']['last_index'] > self.expected['closed']['index'])
+            self.assertEqual(member.status()['journal']['gaps'], 0)
+            self.assertEqual(unread_events(member)[:len(self.expected['events'])], self.expected['events'])
+
     def test_request_ids_scripts_and_passwords_still_work(self):
         with self.member('killed') as member:
             member.wait()
@@ -225,7 +237,7 @@ class Newest(Golden):
                 writing = set(workload.as_text(client.ask('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'write')))
         registered = set(re.findall(r'/commands/(\w+)', ' '.join(paths)))
         logged = set(re.findall(r'UTC  (\w+)', self.program.run('log', '--last', 100_000, self.files / 'closed')))
-        self.assertEqual(registered, logged)
+        self.assertEqual(registered | {'__consumers'}, logged)
         called = {'|'.join(step['words'][:count]).lower() for step in self.expected['steps'] for count in (1, 2)}
         self.assertEqual(writing - called, {'migrate'})  # it is always refused
 

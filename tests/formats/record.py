@@ -52,18 +52,26 @@ def keep_killed(member, target):
     return found
 
 
+def unread_events(member):
+    return json.loads(member.http('GET', '/consumers/unread/events?limit=100000')[1])['events']
+
+
 def record_files(program, scratch, out):
     expected = {}
-    with Member(program, scratch / 'data') as member:
+    with Member(program, scratch / 'data', '--journal', scratch / 'archive') as member:
         member.wait()
+        wait_until('the archive has a backup', lambda: member.status()['journal']['backup_index'])
+        member.run('consumer', 'create', 'unread')
         expected['steps'] = workload.run(member, workload.steps())
         workload.check_outcomes(expected['steps'])
         wait_until('a timer has removed the expired key', lambda: is_swept(member))
         expected['identity'] = {name: member.status()[name] for name in ('cluster_id', 'node_id')}
         expected['closed'] = contents.of_member(member)
         member.run('backup', out / 'backup')
+        expected['events'] = unread_events(member)
         member.close()
         copy(member.directory, out / 'closed')
+        copy(scratch / 'archive', out / 'archive')
 
         member.start(program)
         member.wait()
@@ -143,7 +151,7 @@ def record_clients(program, scratch, out):
         for verb, *words in (['call', 'cas', 'accounts', 'alice', '70', '60'], ['call', 'put', 'too few'],
                              ['get', 'accounts', 'alice'], ['get', '--local', 'accounts', 'missing'], ['ls'],
                              ['ls', '--count', '2', 'files'], ['ls', 'accounts', 'a'], ['status'],
-                             ['transfer', LEADER], ['checkpoint'], ['compact'], ['backup', scratch / 'sent']):
+                             ['consumer', 'list'], ['transfer', LEADER], ['checkpoint'], ['compact'], ['backup', scratch / 'sent']):
             program.attempt(verb, '-c', LEADER, *words)
         provoke(LEADER, CLIENTS, wire.frame(13, struct.pack('<QIQ', 1, 60_000, 0)))  # `compare` asks no single member
         words = [program.path, 'watch', '-c', LEADER, 'accounts']

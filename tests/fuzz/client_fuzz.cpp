@@ -15,8 +15,10 @@
 #include "client/protocol.hpp"
 #include "client/record.hpp"
 #include "flotilla/db.hpp"
+#include "flotilla/encoding.hpp"
 #include "flotilla/health.hpp"
 #include "flotilla/json.hpp"
+#include "flotilla/model/consumers.hpp"
 #include "flotilla/standard.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
@@ -158,6 +160,8 @@ extern "C" int LLVMFuzzerInitialize(int* count, char*** words) {
   Encoder(change).bytes(services::encode(services::Change::promote(NodeId{7})));
   add(Ask::command, command);
   add(Ask::get, get);
+  add(Ask::events,
+      encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::read, "c", {{"t"}, {"topic"}}}));
   add(Ask::change, change);
   add(Ask::content, std::string(8, '\0'));
   add(Ask::read, client::encode("t", Rows{.count_max = 2}));

@@ -21,7 +21,7 @@ const std::map<std::string, model::Rights> holders = {
     {"caller", {.commands = {"whoami", "put"}}},
     {"asker", {.queries = {"find"}}},
     {"reader", {.read = {"t"}}},
-    {"writer", {.write = {"t"}}},
+    {"writer", {.write = {"t", "consumer:c"}}},
     {"admin", {.administer = true}},
 };
 const Names everybody = {"nobody", "stranger", "caller", "asker", "reader", "writer", "admin"};
@@ -63,6 +63,11 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"GET /commands", {{"/commands", everybody}}},
       {"GET /openapi.json", {{"/openapi.json", everybody}}},
       {"GET /schema", {{"/schema", everybody}}},
+      {"GET /consumers", {{"/consumers", {"admin"}}}},
+      {"PUT /consumers/{name}", {{"/consumers/c", {"admin"}, 400}}},
+      {"DELETE /consumers/{name}", {{"/consumers/c", {"admin"}, 501}}},
+      {"GET /consumers/{name}/events", {{"/consumers/c/events", {"writer"}, 404}}},
+      {"POST /consumers/{name}/acknowledge", {{"/consumers/c/acknowledge?position=1", {"writer"}, 404}}},
       {"GET /healthz", {{"/healthz", everybody}}},
       {"GET /readyz", {{"/readyz", everybody}}},
       {"GET /status", {{"/status", {"admin"}}}},

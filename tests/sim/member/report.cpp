@@ -76,6 +76,8 @@ std::string Report::text() const {
   line("truncations", &Counts::truncations);
   line("snapshots installed", &Counts::installs);
   line("compactions", &Counts::compactions);
+  line("entries consumed", &Counts::consumed);
+  line("restores", &Counts::restores);
   line("configurations", &Counts::configurations);
   line("crashes", &Counts::crashes);
   line("starts", &Counts::starts);

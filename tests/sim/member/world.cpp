@@ -67,11 +67,13 @@ std::string World::run() {
     if (!sudden_.empty()) later(between(0ms, 2s), [this] { fault(); });
     later(2s, [this] { tend_members(); });
     if (rollout_) roll_out();
+    if (has_journals()) consume();
     if (has(Family::set_back)) later(between(0s, 20s), [this] { take_image(); });
     const Duration end = formed_ + plan_.until;
     while (!history_.first_broken() && scheduler_.now() < end && scheduler_.step()) watch();
     if (!history_.first_broken()) heal();
     if (!history_.first_broken()) check_end();
+    if (!history_.first_broken() && has_journals()) check_journals();
     if (!history_.first_broken()) history_.check();
     Plan drawn = draw_plan(plan_.seed);
     drawn.steps = plan_.steps;
@@ -207,6 +209,7 @@ void World::watch() {
     const Status status = member->status();
     if (rollout_) rollout_->look(*member, status);
     if (status.fault) watch_fault(*member, *status.fault);
+    if (status.diverged && *status.diverged == Errc::damaged) broken("a false alarm: " + status.diverged->message());
     if (status.applied_index > status.commit_index && status.commit_index) {
       broken(fmt::format("{} applied {} but committed only {}", member->host(), status.applied_index.value,
                          status.commit_index.value));

@@ -35,6 +35,8 @@ struct Counts {
   std::uint64_t starts = 0;
   std::uint64_t installs = 0;
   std::uint64_t compactions = 0;
+  std::uint64_t consumed = 0;
+  std::uint64_t restores = 0;
   Duration simulated{};
   std::array<std::uint64_t, families> faults{};
   std::optional<StepCounts> steps;
@@ -98,6 +100,11 @@ class World {
   bool may_be_removed(const SimMember& member) const;
   void leave(SimMember& member);
 
+  // world_journals.cpp
+  bool has_journals() const { return plan_.seed % 3 == 0; }
+  void consume();
+  void check_journals();
+
   // world_steps.cpp
   void roll_out();
   void finish_steps();
@@ -149,7 +156,8 @@ class World {
   bool calm_ = false;     ///< no new fault strikes while this is set
   bool damaged_ = false;  ///< a member has already lost what it promised; only one may
   std::map<const SimMember*, Trouble> troubles_;
-  std::set<NodeId> leaving_;  ///< members whose removal was requested
+  std::set<NodeId> leaving_;              ///< members whose removal was requested
+  std::map<Index, std::string> records_;  ///< that consumers have read
   Counts counts_;
   std::uint64_t trace_ = 0;
 };

@@ -1,0 +1,118 @@
+#include <map>
+
+#include "journaled.hpp"
+#include "state/rows/requests.hpp"
+#include "state/txn/database.hpp"
+
+namespace flotilla::test {
+namespace {
+
+/// The rows of tables have their checksums, so these stand for all data. Each member removes expired requests at its own pace.
+std::map<std::string, std::string> own_rows(const state::Store& store) {
+  std::map<std::string, std::string> rows;
+  state::buffer::MergedPairs pairs;
+  const auto txn = store.database()->read_applied(pairs).value();
+  state::Rows(pairs, store.database()->environment().reserved())
+      .each("", [&](std::string_view key, std::string_view value) {
+        std::uint64_t expires =
+            state::id_of_key(key.substr(0, state::expiry_prefix.size() + 8), state::expiry_prefix).value_or(UINT64_MAX);
+        if (key.starts_with(state::request_prefix))
+          expires = state::decode_request(value).value_or(state::Request()).expires;
+        if (expires > store.applied_time()) rows.emplace(key, value);
+        return true;
+      });
+  return rows;
+}
+
+TEST_CASE("a restore has the tables, timers, request ids, versions and members of its entry") {
+  for (const std::size_t buffer_bytes : {0, 100'000}) {
+    Journaled source({}, buffer_bytes);
+    std::map<Index, std::map<std::string, std::string>> expected;
+    for (unsigned batch = 0; batch < 60; ++batch) {
+      source.work.apply(1 + batch % 29);
+      if (batch % 7 == 0) source.write();
+      if (batch % 6 == 0) expected[source.applied()] = own_rows(*source.work.store);
+    }
+    source.write();
+    for (const auto& [index, rows] : expected) {
+      CHECK(source.restore(index).value().backup == Index{1});
+      const auto store =
+          state::Store::open({.directory = source.directory / "restored/state", .map_size = 64U << 20}, {}).value();
+      CHECK_FALSE(store->damage().has_value());
+      CHECK(own_rows(*store) == rows);
+    }
+  }
+}
+
+TEST_CASE("each changed or missing byte of a volume is noticed") {
+  Journaled source;
+  source.work.apply(4);
+  source.write();
+  const journal::Chain chain = source.chains().at(0);
+  const std::string sound =
+      files::read_file(files::posix_file_system(), chain.volume_path(chain.volumes.at(0))).value();
+  REQUIRE(journal::decode_volume(SharedBytes(sound)));
+  for (std::size_t at = 0; at < sound.size(); ++at) {
+    std::string changed = sound;
+    changed[at] ^= 4;
+    REQUIRE_FALSE(journal::decode_volume(SharedBytes(changed)));
+    REQUIRE_FALSE(journal::decode_volume(SharedBytes(sound.substr(0, at))));
+  }
+}
+
+TEST_CASE("a record that changed before it got its checksum is not restored") {
+  Journaled source;
+  for (const unsigned entries : {2, 50}) {
+    source.work.apply(entries);
+    source.write();
+  }
+  const journal::Chain chain = source.chains().at(0);
+  const std::string path = chain.volume_path(chain.volumes.at(1));
+  journal::Volume volume = read_volume(files::posix_file_system(), path, chain.volumes.at(1)).value();
+  std::string records(volume.records.view());
+  records.at(records.find("dddd")) = 'e';
+  volume.records = SharedBytes(records);
+  write_volume(files::posix_file_system(), path, volume).value();
+  const auto restored = source.restore(source.applied());
+  REQUIRE_FALSE(restored);
+  CHECK(restored.error() == Errc::damaged);
+}
+
+TEST_CASE("a backup gets its name only once the volumes reach it") {
+  Journaled source;
+  source.work.apply(5);
+  REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));
+  source.work.apply(5);
+  source.journal->backup_ended(
+      source.work.store->backup(source.journal->begin_backup().value_or(""), Journaled::cluster, 0));
+  REQUIRE(source.journal->write(Journaled::cluster, 0));
+  CHECK(source.chains().at(0).backups.empty());
+  source.write();
+  CHECK(source.journal->report().backup_index == Index{10});
+}
+
+TEST_CASE("an older copy of a database does not take the archive's future for its own") {
+  Journaled source;
+  source.work.apply(50);
+  source.write();
+  source.work = RandomWork(source.directory / "older");
+  source.work.apply(20);
+  source.start(NodeId{7});
+  source.work.apply(5);
+  source.write();
+  CHECK(source.journal->report().last_index == Index{25});
+  CHECK(source.journal->report().gaps == 1);
+  source.journal->backlog().confirm(Index{25});
+  CHECK(source.journal->read(Index{10}).value().value_or(journal::Journal::Found()).through == Index{20});
+}
+
+TEST_CASE("one batch above the limit of the backlog makes no gap") {
+  Journaled source({.journal_memory_bytes_max = 4096});
+  source.work.apply(200);
+  source.work.apply(1);
+  source.write();
+  CHECK(source.journal->report().gaps == 0);
+}
+
+}  // namespace
+}  // namespace flotilla::test

@@ -1,0 +1,126 @@
+#include "journal/journal.hpp"
+#include "repair/archive_check.hpp"
+#include "support/sim_members.hpp"
+
+namespace flotilla::sim {
+namespace {
+
+using namespace std::chrono_literals;
+
+void with_journal(MemberOptions& options) {
+  options.journal_dir = options.data_dir / "archive";  // there, it loses power with the member
+  options.checkpoint_interval = 50ms;
+  options.journal_memory_bytes_max = 128U << 10;
+}
+
+Status::Journal journal_of(const SimMember& member) {
+  return member.status().journal.value_or(Status::Journal());
+}
+
+std::vector<journal::Chain> chains_of(const SimMember& member) {
+  return journal::list_chains(member.disk_files(), member.options().journal_dir, member.status().cluster_id).value();
+}
+
+/// 0 if a consumer cannot get this entry from the member.
+std::uint64_t consumed_digest(const SimMember& member, Index wanted) {
+  const auto found = member.member().storage().journal()->read(Index{wanted.value - 1}).value_or(std::nullopt);
+  std::uint64_t digest = 0;
+  if (!found) return digest;
+  found->volume.each([&](Index index, const state::EffectRecord& record, std::string_view) {
+    digest = record.digest;
+    return index < wanted;
+  });
+  return digest;
+}
+
+TEST_CASE("power losses, kills, closes and compactions leave no gap in a journal") {
+  Members members(with_journal);
+  SimMember& member = *members.leader();
+  for (unsigned round = 0; round < 9; ++round) {
+    members.write(member, 2500ms);
+    member.compact([] {});
+    members.write(member, 170ms + 13ms * round);
+    if (round % 3 == 0) member.lose_power([] { return false; });
+    if (round % 3 == 1) member.kill();
+    if (round % 3 == 2) member.close();
+    members.scheduler.run_for(3s);
+    REQUIRE(member.start());
+  }
+  members.scheduler.run_for(10s);
+  CHECK(chains_of(member).size() == 1);
+  CHECK(journal_of(member).last_index == member.status().applied_index);
+  CHECK(repair::check_archive(member.disk_files(), member.options().journal_dir, member.status().cluster_id)
+            .value()
+            .problems.empty());
+}
+
+TEST_CASE("an entry reaches the archive within the interval, and a consumer much sooner") {
+  Members members([](MemberOptions& options) { options.journal_dir = options.data_dir / "archive"; });
+  for (const Duration busy : {10ms, 333ms, 1500ms}) {
+    members.write(*members.leader(), busy);
+    const Index newest = members.leader()->status().applied_index;
+    members.scheduler.run_for(100ms);
+    CHECK(consumed_digest(*members.follower(), newest) != 0);
+    members.scheduler.run_for(1s);
+    CHECK(journal_of(*members.follower()).last_index >= newest);
+  }
+}
+
+TEST_CASE("an archive that hangs stops neither commands nor checkpoints, and the status says what it costs") {
+  Members members(with_journal);
+  SimMember& member = *members.leader();
+  for (const std::chrono::seconds time : {4s, 40s}) {
+    const Index before = member.status().applied_index;
+    member.pause_journal(members.scheduler.now() + time + 100ms);
+    members.write(member, time);
+    CHECK(member.status().checkpoint_index - before > 45 * static_cast<std::uint64_t>(time.count()));
+    CHECK(journal_of(member).failure.has_value());
+    CHECK(journal_of(member).behind > time - 1s);
+    CHECK(journal_of(member).entries_behind > 150);
+    members.scheduler.run_for(10s);
+    CHECK_FALSE(journal_of(member).failure.has_value());
+    CHECK(journal_of(member).behind == 0s);
+    CHECK(journal_of(member).gaps == (time == 4s ? 0 : 1));
+    CHECK((journal_of(member).first_index > before) == (time != 4s));
+  }
+  CHECK(journal_of(member).last_gap.find("journal_memory_bytes_max") != std::string::npos);
+}
+
+TEST_CASE("a member that gets a snapshot names the gap, and begins again with a backup") {
+  Members members([](MemberOptions& options) {
+    with_journal(options);
+    short_log(options);
+  });
+  SimMember& member = *members.follower();
+  const std::uint64_t gaps = journal_of(member).gaps;
+  members.cut_off(member);
+  members.write(*members.leader(), 10s);
+  members.scheduler.run_for(6s);
+  members.network.heal_all();
+  members.scheduler.run_for(20s);
+  CHECK(journal_of(member).gaps == gaps + 1);
+  CHECK(journal_of(member).last_gap.find("received a copy") != std::string::npos);
+  CHECK(journal_of(member).backup_index == member.status().applied_index);
+}
+
+TEST_CASE("no consumer gets what a member has applied wrongly, and its files are marked") {
+  Members members([](MemberOptions& options) {
+    with_journal(options);
+    options.journal_interval = 1ms;
+  });
+  SimMember& member = *members.follower();
+  members.leader()->pause_apply(members.scheduler.now() + 500ms);  // so no majority can tell yet
+  member.misapply();
+  members.write(member, 300ms);
+  const Index wrong = member.misapplied();
+  REQUIRE(journal_of(member).last_index > wrong);
+  CHECK(consumed_digest(member, wrong) == 0);
+  members.write(*members.leader(), 10s);
+  REQUIRE_FALSE(member.status().fenced);
+  CHECK(consumed_digest(member, wrong) == 0);
+  CHECK(consumed_digest(*members.leader(), wrong) != 0);
+  CHECK(chains_of(member).front().wrong_after == Index{wrong.value - 1});
+}
+
+}  // namespace
+}  // namespace flotilla::sim
