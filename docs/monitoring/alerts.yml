@@ -98,6 +98,13 @@ groups:
         annotations:
           summary: "{{ $labels.job }} often elects another leader."
           description: Look for a slow disk, a network that loses packets, or a processor that is too busy.
+      - alert: FlotillaJournalFails
+        expr: flotilla_journal_failing == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} is not up to date.
+          description: Commands go on, but its journal gets a gap if this lasts. `flotilla status` has the reason.
       - alert: FlotillaSlowDisk
         expr: >-
           rate(flotilla_stage_seconds_sum{stage="log_sync"}[5m])

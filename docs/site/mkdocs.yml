@@ -27,6 +27,7 @@ nav:
       - docs/schema-changes.md
       - docs/reading.md
       - docs/queries.md
+      - docs/consumers.md
       - docs/tokens.md
       - docs/services.md
       - docs/testing.md
@@ -40,9 +41,11 @@ nav:
       - docs/import.md
       - docs/troubleshooting.md
       - docs/recovery.md
+      - docs/journal.md
       - docs/disasters.md
       - SECURITY.md
       - docs/tuning.md
+      - docs/scaling.md
   - Evaluate:
       - docs/guarantees.md
       - docs/limits.md
