@@ -4,6 +4,7 @@ import argparse
 import base64
 import http.client
 import json
+import logging
 import os
 import re
 import struct
@@ -20,7 +21,9 @@ Connection = psycopg.Connection[Any]
 KEY_TYPES = {'bool': 'boolean', 'i8': 'smallint', 'u8': 'smallint', 'i16': 'smallint', 'u16': 'integer',
              'i32': 'integer', 'u32': 'bigint', 'i64': 'bigint', 'u64': 'numeric(20)', 'text': 'text', 'bytes': 'text'}
 ROW_TYPES = {**KEY_TYPES, 'f32': 'real', 'f64': 'double precision'}
-ADVICE = {409: 'The cluster was restored or replaced, so the copy may have rows that it lacks. Run once with --anew.',
+SYSTEM_COLUMNS = {'tableoid', 'xmin', 'cmin', 'xmax', 'cmax', 'ctid'}
+ADVICE = {400: 'To replace the consumer, run once with --anew.',
+          409: 'The cluster was restored or replaced, so the copy may have rows that it lacks. Run once with --anew.',
           410: 'The journals lack events that the copy needs. Put their files back, or run once with --anew.'}
 
 
@@ -49,9 +52,11 @@ class Cluster:
             self.urls.append(self.urls.pop(0))
             time.sleep(0.2)
 
-    def schema(self) -> dict[str, Any]:
-        return {table['name']: {part: table[part] for part in ('key', 'row', 'layout', 'previous_row')}
-                for table in self.ask('GET', '/schema')['tables']}
+    def schema(self, names: list[str]) -> dict[str, Any]:
+        tables = {table['name']: table for table in self.ask('GET', '/schema')['tables']}
+        if missing := [name for name in names if name not in tables]:
+            sys.exit(f'/schema lacks the table {missing[0]}. Check its name and the token, and run `flotilla migrate`.')
+        return {name: {part: tables[name][part] for part in ('key', 'row', 'layout', 'previous_row')} for name in names}
 
 
 def quoted(name: str) -> str:
@@ -87,7 +92,7 @@ class Column(NamedTuple):
         return json.dumps(value) if self.type == 'text' else struct.unpack('>d', base64.b64decode(value['base64']))[0]
 
 
-def columns_of(kind: str, is_key: bool) -> list[Column]:
+def columns_of(kind: str, is_key: bool, taken: set[str]) -> list[Column]:
     columns = []
     for field, inner in fields_of(kind):
         inner = re.sub(r'(?:date|time|duration)[\d/]*\((\w+)\)', r'\1', inner)
@@ -95,6 +100,9 @@ def columns_of(kind: str, is_key: bool) -> list[Column]:
             name, plain, other = f'key_{field}' if field else 'key', KEY_TYPES.get(inner), 'text'
         else:  # Unlike jsonb, json keeps NUL.
             name, plain, other = field or 'value', ROW_TYPES.get(re.sub(r'^optional\((\w+)\)$', r'\1', inner)), 'json'
+        while name in taken:
+            name += '_'
+        taken.add(name)
         columns.append(Column(field, quoted(name), plain or other, not plain))
     return columns
 
@@ -102,7 +110,8 @@ def columns_of(kind: str, is_key: bool) -> list[Column]:
 class Table:
     def __init__(self, db: Connection, name: str, types: Any) -> None:
         self.db, self.name = db, quoted(name)
-        self.keys, self.values = columns_of(types['key'], True), columns_of(types['row'], False)
+        taken = set(SYSTEM_COLUMNS)
+        self.keys, self.values = columns_of(types['key'], True, taken), columns_of(types['row'], False, taken)
         self.columns = self.keys + self.values
         self.key = ','.join(column.name for column in self.keys)
         names, places = ','.join(column.name for column in self.columns), ','.join(['%s'] * len(self.columns))
@@ -112,6 +121,8 @@ class Table:
 
     def make_empty(self, old: 'Table | None') -> None:
         """Columns that stay the same keep their indexes and views."""
+        if self.db.execute('SELECT to_regclass(%s)', [self.name % ()]).fetchone() == (None,):
+            old = None
         self.db.execute(f'DELETE FROM {self.name}' if old else f'CREATE TABLE {self.name} ()', ())
         had = old.columns if old else []
         changes = [f'DROP {column.name}' for column in had if column not in self.columns]
@@ -144,7 +155,7 @@ def copy_rows(cluster: Cluster, name: str, types: Any, table: Table) -> int:
     page: Any = {'more': True, 'next': None}
     while page['more']:
         page = cluster.ask('GET', '/tables/' + urllib.parse.quote(name, safe=''), typed='', next=page['next'])
-        if cluster.schema().get(name) != types:
+        if cluster.schema([name])[name] != types:
             raise psycopg.Rollback()  # follow() begins again with the new types
         indexes.append(page['index'])
         for row in page['rows']:
@@ -154,8 +165,6 @@ def copy_rows(cluster: Cluster, name: str, types: Any, table: Table) -> int:
 
 def apply_page(cluster: Cluster, db: Connection, name: str, types: Any, events: list[Any], copy: Any) -> None:
     """`copy` has the types of the table in PostgreSQL, and the index at which its rows were copied."""
-    if not types:
-        sys.exit(f'/schema lacks the table {name}. Check its name and the token, and run `flotilla migrate`.')
     if types['previous_row']:  # A step is converting the rows. They are copied once it has ended.
         copy['index'] = None
         return
@@ -177,6 +186,7 @@ def follow(cluster: Cluster, db: Connection, consumer: str, names: list[str], an
         db.execute('UPDATE flotilla_export SET tables = %s, position = %s, copies = %s WHERE consumer = %s',
                    [names, position, json.dumps(copies), consumer])
 
+    cluster.schema(names)  # a wrong name must not make a consumer
     # This waits for any other exporter of the consumer, and for the last transaction of one that was killed.
     db.execute('SELECT pg_advisory_lock(hashtext(%s))', [f'flotilla:{consumer}'])
     db.execute('CREATE TABLE IF NOT EXISTS flotilla_export '
@@ -194,10 +204,10 @@ def follow(cluster: Cluster, db: Connection, consumer: str, names: list[str], an
     while True:
         _, position, copies = load()
         page = cluster.ask('GET', f'{path}/events', after=position, wait=5 if position else 0)
-        schema = cluster.schema()  # after the page, so that no event has newer types
+        schema = cluster.schema(names)  # after the page, so that no event has newer types
         with db.transaction(), db.pipeline():
             for name in names:
-                apply_page(cluster, db, name, schema.get(name), page['events'], copies.setdefault(name, {}))
+                apply_page(cluster, db, name, schema[name], page['events'], copies.setdefault(name, {}))
             save(page['position'], copies)
             position = page['position']
         if position:
@@ -212,6 +222,7 @@ def main() -> None:
     parser.add_argument('--consumer', default='postgres', help='each copy needs its own. Default: postgres')
     parser.add_argument('--anew', action='store_true', help='replace the consumer, and copy all rows again')
     given = parser.parse_args()
+    logging.getLogger('psycopg').setLevel(logging.ERROR)  # a pipeline repeats its error as a warning
     try:
         with psycopg.connect(given.postgres, autocommit=True, client_encoding='utf8') as db:
             follow(Cluster(given.members.split(',')), db, given.consumer, sorted(set(given.tables)), given.anew)

@@ -6,6 +6,7 @@ import glob
 import json
 import math
 import os
+import runpy
 import shutil
 import signal
 import subprocess
@@ -178,6 +179,25 @@ class Postgres(ExportCase):
                          ['smallint', 'text', 'real', 'double precision', 'numeric', *['json'] * 4, 'text'])
         self.assertEqual(self.types('payments')[4:], ['boolean', 'integer', 'bigint', 'bigint', 'text'])
 
+    def test_a_wrong_name_and_a_dropped_table_leave_nothing_in_the_way(self):
+        self.form(1)
+        self.command('fill', 10)
+        self.start_exporter('usres')
+        self.fails_with('lacks the table usres')
+        self.start_exporter()
+        self.compare()
+        self.kill_exporter()
+        self.db.execute('DROP TABLE users')
+        self.start_exporter('--anew')
+        self.compare()
+
+    def test_a_field_may_have_the_name_of_another_column(self):
+        types = {'key': 'i32', 'row': 'struct(key:i32,key_:i32,xmin:i32)'}
+        table = runpy.run_path(sys.argv[3])['Table'](self.db, 'boxes', types)
+        table.make_empty(None)
+        table.apply('put', {'key': 1, 'value': {'key': 2, 'key_': 3, 'xmin': 4}})
+        self.assertEqual(self.select('SELECT * FROM boxes'), [{'key': 1, 'key_': 2, 'key__': 3, 'xmin_': 4}])
+
     def test_it_stops_with_advice_and_can_begin_anew(self):
         self.form(1)
         member, = self.members
@@ -185,7 +205,7 @@ class Postgres(ExportCase):
         self.start_exporter()
         self.catch_up()
         self.kill_exporter()
-        self.start_exporter('things')
+        self.export('--members', member.address, '--postgres', self.target, 'users', token='')
         self.fails_with('follows other tables')
         self.start_exporter(token='flt_unknown_' + '0' * 64)
         self.fails_with('401')
