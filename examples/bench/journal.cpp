@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <chrono>
+#include <cstdio>
 #include <deque>
 #include <map>
 #include <thread>
@@ -21,7 +22,7 @@ using namespace flotilla;
 using Clock = std::chrono::steady_clock;
 
 constexpr std::uint64_t key_count = 100'000;
-constexpr std::uint64_t put_count = 500'000;
+constexpr std::uint64_t put_count = 200'000;
 constexpr std::size_t in_flight = 512;
 
 double rate_since(Clock::time_point begin, std::uint64_t count) {
@@ -73,7 +74,7 @@ int main(int count, char** words) {
         bench::run_program({"/bin/sh", "-c",
                             R"(ulimit -d 393216 && exec "$0" restore "$1/archive" "$1/restored" >/dev/null)", words[1],
                             directory.path()});
-        rates["restore"].push_back(rate_since(begin, put_count));
+        rates["restore"].push_back(rate_since(begin, put_count));  // it may also repeat the first load
       }
     }
     for (const auto& [way, own] : rates) {
@@ -82,5 +83,6 @@ int main(int count, char** words) {
       fmt::print("{} members, {:8} {:9.0f} puts per second   {:.2f} ({:.2f} to {:.2f})\n", members, way,
                  bench::median(own), bench::median(ratios), std::ranges::min(ratios), std::ranges::max(ratios));
     }
+    static_cast<void>(std::fflush(stdout));
   }
 }

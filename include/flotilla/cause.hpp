@@ -97,6 +97,8 @@ class Causes {
     const std::string_view reason = message().substr(at + address.size() + 2);
     return reason.substr(0, reason.size() - (reason.ends_with(')') ? 1 : 0));
   }
+  /// Returns the first sentence, which says what is wrong, without the advice that follows.
+  std::string_view finding() const { return message().substr(0, message().find(". ")); }
   /// Returns the sentences before the one about `cause`; all of them if there is none.
   std::string_view before(Cause cause) const {
     return has(cause) ? message().substr(0, message().rfind(". ", place_of(cause).begin)) : message();

@@ -259,7 +259,7 @@ struct Status {
     std::uint64_t bytes = 0;              ///< of this member's files
     std::uint64_t gaps = 0;               ///< that the member has noticed since its start
     std::string last_gap = {};            ///< which entries the newest of them lacks, and why
-    std::optional<Error> failure = {};    ///< why the archive is late or lacks a backup. The member keeps trying
+    std::optional<Error> failure = {};    ///< why the archive is late, or lacks a backup or wanted events
   };
   /// * nullopt if this member writes no journal.
   std::optional<Journal> journal;
@@ -268,7 +268,7 @@ struct Status {
     std::string name;
     Index position;  ///< it has acknowledged all events up to this entry
   };
-  /// Only members with a journal report them, about once per second.
+  /// As of about a second ago.
   std::vector<Consumer> consumers;
 
   std::uint64_t checks_done = 0;    ///< * complete background checks since the start; see Options::check_interval

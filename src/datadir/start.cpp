@@ -10,6 +10,7 @@
 #include "base/random.hpp"
 #include "datadir/conversion.hpp"
 #include "datadir/interruption.hpp"
+#include "datadir/journal_mark.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/other_databases.hpp"
 #include "datadir/plan.hpp"
@@ -428,6 +429,8 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   started->former_members = std::move(*former_members);
   if (auto set = set_safeguards(surroundings, options, *started); !set) return fail(set.error());
   begin_journal(files, options, *started);
+  // The replay can take checkpoints, and it can add consumers.
+  if (auto kept = check_journal_goes_on(files, options, *started->store); !kept) return fail(kept.error());
   const auto fenced = fence_wrong_data(files, options, *started);
   if (!fenced) return fail(fenced.error());
   if (*fenced) return started;
@@ -451,9 +454,12 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
       started->needs_copy = done.error();
       return started;
     }
-    if (started->restored.entries.empty() || !started->is_alone()) return started;
+    if (started->restored.entries.empty() || !started->is_alone()) break;
     last = recovered.last_index;  // the whole log of an only voter is committed
   }
+  if (auto kept = check_journal_goes_on(files, options, *started->store); !kept) return fail(kept.error());
+  mark_journal(files, options);
+  return started;
 }
 
 /// The commands in the log were accepted, so they get a larger map if they need one. A database that has used up most of

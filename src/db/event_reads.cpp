@@ -158,6 +158,7 @@ void EventReads::ask_next(const Shared& read) {
   if (read->unasked.empty()) {
     const std::string what = fmt::format("the events after entry {} ({})", read->position.value, read->refusals);
     if (!read->is_lost) return end(read, fail(Errc::io_error, "no member can now read " + what));
+    if (db_.journal() != nullptr) db_.journal()->note_missing_everywhere(read->position.next());
     return end(read, fail(Errc::damaged,
                           fmt::format("no member has {}. Nothing was skipped. See \"Lost events\" in docs/consumers.md",
                                       what)));

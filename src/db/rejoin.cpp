@@ -9,6 +9,7 @@
 #include "base/log_sink.hpp"
 #include "datadir/set_aside.hpp"
 #include "db/peer_client.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::db {
 namespace {
@@ -76,9 +77,8 @@ Result<void> prepare_rejoin(const Options& options, const Error& damage) {
   }
   log_line(options.log_sink, LogLevel::error,
            "a healthy majority works without this member, so it has moved its damaged files to {}/damaged, and joins "
-           "as a new one. Check "
-           "its disk. Its start had found: {}",
-           options.data_dir.string(), damage.message());
+           "as a new one. Check its disk. Its start had found: {}",
+           options.data_dir.string(), detail::cause_of(damage).finding());
   return {};
 }
 

@@ -14,6 +14,7 @@ namespace {
 
 /// More would delay the next volume.
 constexpr unsigned removals_max = 256;
+constexpr std::size_t probes_max = 16;
 
 Result<void> make_folder(files::FileSystem& files, const std::filesystem::path& path) {
   auto made = files.make_directory(path);
@@ -32,6 +33,17 @@ std::uint64_t bytes_after(const std::deque<Item>& items, Index index = {}) {
   return bytes;
 }
 
+/// The entry after which the volumes follow each other without a hole.
+Index after_last_hole(const std::deque<Item>& volumes) {
+  Index reached;
+  Index hole;
+  for (const Item& volume : volumes) {
+    if (volume.before > reached) hole = volume.before;
+    reached = volume.last;
+  }
+  return hole;
+}
+
 }  // namespace
 
 Journal::Journal(files::FileSystem& files, Options options, NodeId member, Index log_end)
@@ -42,7 +54,7 @@ Journal::Journal(files::FileSystem& files, Options options, NodeId member, Index
       log_end_(log_end) {}
 
 Result<void> Journal::write(const ClusterId& cluster, std::uint64_t newest) {
-  Result<void> done;
+  Result<void> done = notice_losses(cluster);
   while (const auto waiting = done ? backlog_.oldest(newest) : std::nullopt) {
     if (!is_loaded_) done = load(cluster);
     if (done) done = write_one(*waiting);
@@ -53,6 +65,30 @@ Result<void> Journal::write(const ClusterId& cluster, std::uint64_t newest) {
   const std::lock_guard lock(mutex_);
   status_.failure = done ? std::nullopt : std::optional(done.error());
   return done;
+}
+
+/// Other programs clean directories up. Each call looks for the outer backups and a few volumes, because there can be millions.
+Result<void> Journal::notice_losses(const ClusterId& cluster) {
+  const Chain* const chain = own();
+  if (chain == nullptr) return {};
+  std::vector<std::string> paths;
+  if (!chain->backups.empty())
+    paths = {chain->backup_path(chain->backups.back()), chain->backup_path(chain->backups.front())};
+  for (std::size_t left = std::min(probes_max, chain->volumes.size()); left > 0; --left)
+    paths.push_back(chain->volume_path(chain->volumes[probes_++ % chain->volumes.size()]));
+  const auto is_gone = [&](const std::string& path) { return !files_.exists(path).value_or(true); };
+  const auto gone = std::ranges::find_if(paths, is_gone);
+  if (gone == paths.end()) return {};
+  return load(cluster).map([&] {
+    if (is_gone(*gone)) report_gap(fmt::format("files of the archive have disappeared, such as {}", *gone));
+  });
+}
+
+void Journal::report_gap(std::string text) {
+  log_line(options_.log_sink, LogLevel::warning, "{}. The journal goes on, with a new backup if it needs one", text);
+  const std::lock_guard lock(mutex_);
+  ++status_.gaps;
+  status_.last_gap = std::move(text);
 }
 
 /// Also syncs the names, because the process that made them may have been killed before it did.
@@ -84,6 +120,7 @@ Result<void> Journal::load(const ClusterId& cluster) {
     const std::lock_guard lock(mutex_);
     cluster_ = cluster;
     chains_ = std::move(*chains);
+    whole_after_ = own() == nullptr ? Index() : after_last_hole(own()->volumes);
     status_.bytes = bytes;
   }
   end_.reset();
@@ -143,33 +180,31 @@ Result<void> Journal::begin_chain(const Volume& first, std::string_view why) {
   Chain chain =
       Chain::make(options_.journal_dir, cluster_, member_, previous == nullptr ? 1 : previous->number + 1, begin);
   if (auto made = make_folder(files_, chain.path); !made) return made;
-  std::string gap;
   if (previous != nullptr || !why.empty() || has_begun_) {
     const Index had = previous == nullptr         ? Index()
                       : previous->volumes.empty() ? previous->begin
                                                   : previous->usable(previous->volumes.back().last);
-    gap = had < begin
-              ? fmt::format("the journal of this member lacks the entries {} to {}, because {}", had.value + 1,
-                            begin.value,
-                            why.empty() ? "they were not written before a restart, or their files are gone" : why)
-              : fmt::format(
-                    "the journal of this member begins again after entry {}, because its last file is damaged, or "
-                    "has other data than the member",
-                    begin.value);
-    log_line(options_.log_sink, LogLevel::warning, "{}. It goes on with a new backup", gap);
+    report_gap(had < begin
+                   ? fmt::format("the journal of this member lacks the entries {} to {}, because {}", had.value + 1,
+                                 begin.value,
+                                 why.empty() ? "they were not written before a restart, or their files are gone" : why)
+                   : fmt::format(
+                         "the journal of this member begins again after entry {}, because its last file is damaged, or "
+                         "has other data than the member",
+                         begin.value));
   }
   end_.reset();
   agreed_ = {};
   const std::lock_guard lock(mutex_);
   chains_.push_back(std::move(chain));
-  if (gap.empty()) return {};
-  ++status_.gaps;
-  status_.last_gap = std::move(gap);
+  whole_after_ = {};
   return {};
 }
 
 std::optional<std::string> Journal::begin_backup() {
-  if (unnamed_ || !end_ || !is_backup_due(*own(), bytes_since_backup_, options_)) return std::nullopt;
+  if (unnamed_ || !end_) return std::nullopt;
+  if (!is_backup_due(*own(), bytes_since_backup_, options_) && own()->backups.back().last >= whole_after_)
+    return std::nullopt;
   // A crash leaves these. If they stay, the backup says so.
   for (const Chain& chain : chains_) {
     if (chain.member != member_) continue;
@@ -256,8 +291,9 @@ Status::Journal Journal::report() const {
   if (chains_.empty() || chains_.back().member != member_ || chains_.back().volumes.empty()) return status;
   const Chain& chain = chains_.back();
   status.last_index = chain.usable(chain.volumes.back().last);
-  if (chain.backups.empty() || chain.backups.front().last > status.last_index) return status;
-  status.first_index = chain.backups.front().last;
+  const auto first = std::ranges::lower_bound(chain.backups, whole_after_, {}, &Item::last);
+  if (first == chain.backups.end() || first->last > status.last_index) return status;
+  status.first_index = first->last;
   status.backup_index = chain.backups.back().last;
   return status;
 }

@@ -50,6 +50,9 @@ class Journal {
   /// Returns the record after `position`, with its neighbors; nullopt if it may not be read yet. `damaged` means that this member will
   /// never have it, and any other error that it may.
   Result<std::optional<Found>> read(Index position) const;
+  /// The newest entry that a consumer has sought in vain at all members. Thread: any.
+  Index missing_everywhere() const;
+  void note_missing_everywhere(Index index);
 
  private:
   struct Unnamed {
@@ -58,6 +61,8 @@ class Journal {
   };
   Result<void> load(const ClusterId& cluster);
   Result<void> measure(Chain& chain) const;
+  Result<void> notice_losses(const ClusterId& cluster);
+  void report_gap(std::string text);
   Result<void> write_one(const Backlog::Waiting& waiting);
   Result<void> warn(Index last_right);
   Result<void> begin_chain(const Volume& first, std::string_view why);
@@ -77,12 +82,15 @@ class Journal {
   std::optional<DigestAt> end_;  ///< of own(), if that can go on
   Index agreed_;                 ///< of its last volume
   std::uint64_t bytes_since_backup_ = 0;
+  std::size_t probes_ = 0;
   std::optional<Unnamed> unnamed_;
   mutable std::mutex mutex_;
   // Changed under mutex_:
   ClusterId cluster_;
   std::vector<Chain> chains_;  ///< of this cluster; those of this member come last
   Status::Journal status_;
+  Index whole_after_;  ///< own() lacks no volume after this entry
+  Index missing_everywhere_;
   std::optional<Error> backup_failure_;
   std::optional<Error> removal_failure_;
 };

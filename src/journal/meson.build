@@ -1,4 +1,4 @@
-journal_sources = files('archive.cpp', 'backlog.cpp', 'journal.cpp', 'reading.cpp', 'retention.cpp', 'volume.cpp')
+journal_sources = files('archive.cpp', 'backlog.cpp', 'consumers.cpp', 'journal.cpp', 'reading.cpp', 'retention.cpp', 'volume.cpp')
 journal_lib = static_library('journal', journal_sources, override_options: large_units[journal_sources.length()],
   dependencies: state_dep)
 journal_dep = declare_dependency(link_with: journal_lib, dependencies: state_dep)

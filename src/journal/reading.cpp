@@ -77,6 +77,16 @@ Result<std::optional<Journal::Found>> Journal::read(Index position) const {
   return volume ? read_before(cluster, volume->before, position) : found;
 }
 
+Index Journal::missing_everywhere() const {
+  const std::lock_guard lock(mutex_);
+  return missing_everywhere_;
+}
+
+void Journal::note_missing_everywhere(Index index) {
+  const std::lock_guard lock(mutex_);
+  missing_everywhere_ = std::max(missing_everywhere_, index);
+}
+
 /// After a restore or a recovery, earlier entries are in the folder of another cluster. That is the one that had the digest with which
 /// this cluster began.
 Result<std::optional<Journal::Found>> Journal::read_before(const ClusterId& cluster, const DigestAt& origin,

@@ -6,6 +6,7 @@ usage: consumers_test.py PROGRAM DECLARED_TABLES
 import base64
 import concurrent.futures
 import json
+import re
 import subprocess
 import sys
 import unittest
@@ -44,6 +45,10 @@ class ConsumerCase(ArchiveCase):
 
     def follow(self, name='reader', *words):
         return [json.loads(line) for line in self.verb('follow', name, '--once', *words).splitlines()]
+
+    def wait_for_status(self, pattern):
+        wait_until(f'the status is like {pattern}', lambda: re.search(
+            pattern, ' '.join(self.program.attempt('status', '-c', self.served.address).stdout.split())))
 
     def listed(self):
         return {one['name']: one for one in json.loads(self.verb('consumer', 'list', '--json'))}
@@ -316,6 +321,23 @@ class Away(ConsumerCase):
         self.start()
         self.assertEqual(self.follow(), events)
 
+    def test_a_member_with_consumers_ends_its_journal_only_on_purpose(self):
+        member = self.served
+        for end, key in (member.kill, 'a'), (member.close, 'b'):
+            self.write(member, key)
+            end()
+            done = application().attempt('serve', member.directory, '--listen', member.address)
+            self.assertIn('the consumer reader can lose events', ' '.join(done.stderr.split()))
+            member.start(application())
+            member.wait()
+        self.assertEqual(keys_of(self.follow()), ['a', 'b'])
+        (member.directory / 'journaled').unlink()
+        member.options = ()
+        self.restart(member, application())
+        self.wait_for_status('degraded.*no member that answers writes a journal')
+        self.verb('consumer', 'remove', 'reader')
+        self.wait_for_status('^healthy')
+
     def test_lost_events_fail_the_read_until_their_files_are_back(self):
         self.write(self.served, 'a')
         old = self.served.archive / self.served.status()['cluster_id']
@@ -327,6 +349,7 @@ class Away(ConsumerCase):
         self.http(410, 'GET', '/consumers/reader/events')
         self.assertIn('Nothing was skipped', self.refused(1, 'follow', 'reader'))
         elsewhere.rename(old)
+        self.wait_for_status('degraded.*the consumer reader cannot go on')
         self.restart(self.served, application())
         self.assertEqual(keys_of(self.follow()), ['a', 'b'])
 

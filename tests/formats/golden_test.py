@@ -95,8 +95,10 @@ class Golden:
     def program_at(self, moment):
         return Program(sys.argv[1]).at(moment, sys.argv[2], self.files)
 
-    def member(self, name, *options):
-        return Member(self.program, self.files / name, *options)
+    def member(self, name, *options, program=None):
+        if (self.files / name / 'journaled').exists() and '--journal' not in options:
+            options += ('--journal', self.files / f'{name}.archive')
+        return Member(program or self.program, self.files / name, *options)
 
     def check_contents(self, found, name, *parts):
         for part in parts:
@@ -167,7 +169,7 @@ class Golden:
 
     def test_a_stored_timer_runs_when_it_is_due(self):
         self.assertIn('hour\0', dict(self.expected['closed']['tables']['redis:k0']))
-        with Member(self.program_at(BEGIN + 7200), self.files / 'closed') as member:
+        with self.member('closed', program=self.program_at(BEGIN + 7200)) as member:
             member.wait()
             wait_until('the timer has removed the row', lambda: not member.run('ls', 'redis:k0', 'hour'))
             self.assertTrue(member.run('ls', 'redis:k0', 'week'))

@@ -137,6 +137,7 @@ TEST_CASE("the checkpoints of a replay do not overtake the journal") {
     DB db = DB::open(options, mailing_commands()).value();
     REQUIRE(model::Consumer(db, "all").create());
   }
+  REQUIRE(std::filesystem::remove(options.data_dir / "journaled"));
   DB without = DB::open(test_options(options.data_dir), mailing_commands()).value();
   for (unsigned count = 0; count < 200; ++count) without.command("order", {std::to_string(count)}).get().value();
   options.data_dir = directory / "killed";

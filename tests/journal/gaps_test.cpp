@@ -103,6 +103,27 @@ TEST_CASE("a member that gets a snapshot names the gap, and begins again with a 
   CHECK(journal_of(member).backup_index == member.status().applied_index);
 }
 
+TEST_CASE("a member notices that files of its archive have gone, and makes a new backup") {
+  Members members(with_journal);
+  SimMember& member = *members.leader();
+  members.write(member, 3s);
+  members.scheduler.run_for(10s);
+  const journal::Chain chain = chains_of(member).back();
+  const journal::Item& middle = chain.volumes[chain.volumes.size() / 2];
+  REQUIRE(chain.backups.back().last < middle.before);
+  SUBCASE("a backup") {
+    REQUIRE(member.disk_files().remove(chain.backup_path(chain.backups.back())));
+  }
+  SUBCASE("a volume") {
+    REQUIRE(member.disk_files().remove(chain.volume_path(middle)));
+  }
+  members.scheduler.run_for(6min);
+  CHECK(journal_of(member).gaps == 1);
+  CHECK(journal_of(member).last_gap.find("disappeared") != std::string::npos);
+  CHECK(journal_of(member).first_index > middle.last);
+  CHECK(chains_of(member).back().backups.back().last == journal_of(member).first_index);
+}
+
 TEST_CASE("no consumer gets what a member has applied wrongly, and its files are marked") {
   Members members([](MemberOptions& options) {
     with_journal(options);

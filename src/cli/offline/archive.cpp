@@ -86,6 +86,7 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
   const auto moment = repair::restore_moment(surroundings(), wanted, directory);
   if (!moment) {
     refuse(moment.error());
+    if (moment.error() != Errc::not_found && moment.error() != Errc::damaged) return Exit::refused;
     print(stderr, fmt::format("Nothing was restored. `flotilla verify {}` shows which moments the archive has.\n",
                               wanted.archive));
     return Exit::refused;
@@ -119,7 +120,7 @@ int verify_archive(const std::string& archive, const ClusterId& cluster, bool as
     objects.push_back(archive_json(one, report));
     add_archive_lines(lines, one, report);
   }
-  lines.add("verdict", "{}", problem ? "files are missing or damaged" : "sound");
+  lines.add("verdict", "{}", problem ? "files are missing, damaged or unreadable" : "sound");
   print(stdout, as_json ? object({{"file", json_text(archive)},
                                   {"sound", json(!problem)},
                                   {"problem", or_null(problem, json_text)},

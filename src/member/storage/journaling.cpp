@@ -6,33 +6,17 @@
 
 #include <fmt/format.h>
 
+#include "journal/consumers.hpp"
 #include "journal/journal.hpp"
-#include "state/txn/database.hpp"
-#include "state/values/consumer_rows.hpp"
 
 namespace flotilla::member {
 namespace {
 
 constexpr Duration archive_patience = std::chrono::seconds(2);
 constexpr Duration archive_retry = std::chrono::seconds(1);
+constexpr Duration archive_idle_max = std::chrono::minutes(1);
 constexpr Duration archive_backup_retry = std::chrono::seconds(10);
 constexpr Duration consumers_interval = std::chrono::seconds(1);
-
-/// A ReadTxn would make a follower believe that it has readers. Thread: apply.
-std::optional<std::vector<Status::Consumer>> consumers_of(const state::Database& database) {
-  std::vector<Status::Consumer> all;
-  const auto catalog = database.catalog();
-  const auto table = catalog->find(state::consumers_table);
-  if (table == catalog->end()) return all;
-  state::buffer::MergedPairs pairs;
-  const auto txn = database.read_applied(pairs);
-  const auto add = [&](const KeyValue& pair) {
-    if (const auto row = state::decode_consumer(pair.second))
-      all.push_back({std::string(pair.first), Index{row->position}});
-    return true;
-  };
-  return txn && pairs.each(table->second.dbi, {}, add) == 0 ? std::optional(std::move(all)) : std::nullopt;
-}
 
 }  // namespace
 
@@ -53,15 +37,15 @@ bool Journaling::is_late() const {
 
 void Journaling::tick() {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
+  read_consumers();
   if (journal_ == nullptr) return;
   if (!sync_log_) journal_->backlog().confirm(agreement_.agreed());
-  read_consumers();
   advance();
   Status status;
   report(status);
   if (!status.journal || !status.journal->failure) return;
   failures_.write(now(), context_.options.log_sink, LogLevel::warning,
-                  "commands go on, but the archive in {} is not up to date: {}", context_.options.journal_dir.string(),
+                  "commands go on, but the archive in {} needs attention: {}", context_.options.journal_dir.string(),
                   status.journal->failure->message());
 }
 
@@ -75,8 +59,11 @@ void Journaling::advance() {
   while (std::ssize(seen_) > kept && seen_[kept].volume <= backlog.gone) seen_.erase(seen_.begin() + kept);
   // The first write opens the archive for consumers.
   const bool is_due = !seen_.empty() && (now() - seen_.back().at >= context_.options.journal_interval || !has_written_);
+  // Each write also looks for files that have gone.
+  const bool is_unwatched = has_written_ && now() >= write_at_ + archive_idle_max;
   if (!is_writing_ && now() >= write_at_ &&
-      (is_due || has_failed_ || backlog.sealed > backlog.gone || (backup_at_ && now() >= *backup_at_))) {
+      (is_due || is_unwatched || has_failed_ || backlog.sealed > backlog.gone ||
+       (backup_at_ && now() >= *backup_at_))) {
     is_writing_ = true;
     const std::uint64_t newest = is_due && !has_failed_ ? journal_->backlog().seal() : backlog.sealed;
     sync_log_ ? sync_log_([this, newest, applied] { write(newest, applied); }) : write(newest, {});
@@ -107,7 +94,7 @@ void Journaling::write(std::uint64_t newest, Index durable) {
         [this, is_written, path = is_written && may_back_up ? journal_->begin_backup() : std::nullopt] {
           is_writing_ = false;
           has_failed_ = !is_written;
-          if (has_failed_) write_at_ = now() + archive_retry;
+          write_at_ = now() + (has_failed_ ? archive_retry : Duration());
           if (path && !has_stopped_) back_up(*path);
           advance();
         });
@@ -133,23 +120,23 @@ void Journaling::back_up(const std::string& path) {
 void Journaling::read_consumers() {
   state::Store& store = context_.data_dir.store();
   if (now() < consumers_at_ || store.applied_index() == consumers_index_) return;
+  if (journal_ == nullptr && !journal::has_had_consumers(store)) return;
   consumers_at_ = Duration::max();
   context_.platform.apply.post([this, &store] {
     if (has_stopped_) return;
-    context_.platform.loop.post(
-        [this, index = store.applied_index(), all = store.fenced() ? std::nullopt : consumers_of(*store.database())] {
-          consumers_at_ = now() + consumers_interval;
-          if (!all) return;
-          consumers_ = *all;
-          consumers_index_ = index;
-        });
+    context_.platform.loop.post([this, index = store.applied_index(), all = journal::consumers_of(store)] {
+      consumers_at_ = now() + consumers_interval;
+      if (!all) return;
+      consumers_ = *all;
+      consumers_index_ = index;
+    });
   });
 }
 
 void Journaling::report(Status& status) const {
+  status.consumers = consumers_;
   if (journal_ == nullptr) return;
   Status::Journal& own = status.journal.emplace(journal_->report());
-  status.consumers = consumers_;
   own.entries_behind = std::max(context_.data_dir.store().applied_index(), own.last_index) - own.last_index;
   own.behind = std::chrono::duration_cast<std::chrono::milliseconds>(behind());
   if (!own.failure && is_late()) own.failure.emplace(Errc::timeout, "it is too slow, or does not answer");
@@ -157,6 +144,14 @@ void Journaling::report(Status& status) const {
     own.failure = Error(own.failure->code(),
                         fmt::format("{}. The entries up to {} could not wait any longer, so the journal gets a gap",
                                     own.failure->message(), lost.value));
+  }
+  const Index missing = journal_->missing_everywhere();
+  for (const Status::Consumer& consumer : consumers_) {
+    if (own.failure || consumer.position >= missing) continue;
+    own.failure.emplace(Errc::damaged,
+                        fmt::format("the consumer {} cannot go on, because no member has the events of entry {}. See "
+                                    "\"Lost events\" in docs/consumers.md",
+                                    consumer.name, missing.value));
   }
 }
 
