@@ -114,5 +114,19 @@ TEST_CASE("one batch above the limit of the backlog makes no gap") {
   CHECK(source.journal->report().gaps == 0);
 }
 
+TEST_CASE("a member that is found wrong marks its files at once, also if it never gets a copy") {
+  Journaled source;
+  source.work.apply(10);
+  source.write();
+  const Index agreed = source.applied();
+  source.journal->backlog().confirm(agreed);
+  source.work.apply(10);
+  source.write();
+  source.work.store->fence(Errc::diverged);
+  source.write();
+  CHECK(source.restore(agreed));
+  CHECK_FALSE(source.restore(agreed.next()));
+}
+
 }  // namespace
 }  // namespace flotilla::test

@@ -54,6 +54,29 @@ TEST_CASE("power losses, kills, closes and compactions leave no gap in a journal
             .problems.empty());
 }
 
+TEST_CASE("a power loss beside a slow archive leaves no gap, because checkpoints wait for it") {
+  Members members(with_journal);
+  SimMember& member = *members.leader();
+  members.scheduler.run_for(3s);
+  const std::string folder = chains_of(member).back().path;
+  member.pause_journal(members.scheduler.now() + 1900ms);
+  members.write(member, 1500ms);
+  member.lose_power([] { return false; });
+  REQUIRE(member.start());
+  members.scheduler.run_for(10s);
+  CHECK(chains_of(member).back().path == folder);
+  CHECK(journal_of(member).last_index == member.status().applied_index);
+}
+
+TEST_CASE("a first volume outlasts a power loss, together with its folders") {
+  files::MemoryFileSystem disk;
+  journal::Journal journal(disk, {.journal_dir = "/mnt/archive"}, NodeId{1}, {});
+  journal.backlog().replaced({Index{5}, 1}, 1);
+  REQUIRE(journal.write({1, 2}, journal.backlog().seal()));
+  disk.crash([] { return false; });
+  CHECK(journal::list_chains(disk, "/mnt/archive", {1, 2}).value().at(0).volumes.size() == 1);
+}
+
 TEST_CASE("an entry reaches the archive within the interval, and a consumer much sooner") {
   Members members([](MemberOptions& options) { options.journal_dir = options.data_dir / "archive"; });
   for (const Duration busy : {10ms, 333ms, 1500ms}) {
