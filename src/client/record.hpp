@@ -84,7 +84,8 @@ void decode_value(Decoder& in, T& value) {
       const auto code = static_cast<Errc>(in.u32());
       value.emplace(code, std::string(in.bytes()));
     } else {
-      decode_value(in, value.emplace());
+      // For Clang, a nested struct with default values can count as not default constructible.
+      decode_value(in, value.emplace(typename T::value_type()));
     }
   } else if constexpr (IsVector<T>::value) {
     value.clear();
