@@ -68,6 +68,7 @@ void redo(const journal::Volume& volume) {
 
 }  // namespace
 
+// NOLINTNEXTLINE(readability-identifier-naming): libFuzzer calls this name
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size) {
   static const std::string sound = sound_volume();
   const std::string input(data, data + size);
