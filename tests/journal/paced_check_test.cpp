@@ -44,7 +44,8 @@ TEST_CASE("the background check finds a changed value, also while commands run")
     const TempDir directory;
     RandomWork work(directory / "state");
     work.apply(1000);
-    REQUIRE(change_bytes(directory / "state/data.mdb", value, value.substr(0, value.size() - 1) + 'f') > 0);
+    // The last byte of a match in a page's free space can be the size of the next node.
+    REQUIRE(change_bytes(directory / "state/data.mdb", value, std::string(value).replace(5, 1, 1, 'f')) > 0);
     CHECK_FALSE(check_once(work, value.size() == 100 ? 2 : 0));
     CHECK(work.store->damage().has_value());
   }

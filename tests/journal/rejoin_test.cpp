@@ -1,5 +1,7 @@
 #include "db/rejoin.hpp"
 
+#include <algorithm>
+
 #include "datadir/layout.hpp"
 #include "datadir/set_aside.hpp"
 #include "support/change_bytes.hpp"
