@@ -37,6 +37,11 @@ def same_append_reply(old, new):
     return old[:25] == new[:25] and number(new, 25, 8) >= number(old, 25, 8) if old[24] else old == new
 
 
+def same_heartbeat_reply(old, new):
+    """A reply confirms all earlier rounds. Those before the member has dialed the leader get none of their own."""
+    return len(old) == len(new) and old[:24] == new[:24] and number(new, 24, 8) >= number(old, 24, 8)
+
+
 def same_presence(old, new):
     """The checksum of the commands changes when a release adds one."""
     checksum = 21 + number(old, 17, 4)
@@ -45,7 +50,7 @@ def same_presence(old, new):
 
 # What a member must say as it did in the recording. Its other messages depend on timing.
 MEMBER_MESSAGES = {
-    (CONSENSUS, HELLO): same_hello, (CONSENSUS, 4): same_append_reply, (CONSENSUS, 6): operator.eq,
+    (CONSENSUS, HELLO): same_hello, (CONSENSUS, 4): same_append_reply, (CONSENSUS, 6): same_heartbeat_reply,
     (CONSENSUS, 11): operator.eq, (CONSENSUS, 67): operator.eq, (CONSENSUS, 68): operator.eq,
     (FORWARDING, HELLO): same_hello, (FORWARDING, 2): same(0, 24),
     (SNAPSHOTS, HELLO): same_hello, (SNAPSHOTS, 3): operator.eq,
