@@ -170,8 +170,9 @@ void Checkpoints::begun(const std::shared_ptr<Running>& running,
     if (!result) return finished(running, fail(result.error()), growth_bytes_);
     judge_writes(running->checkpoint->replaced_bytes(), running->log_bytes);
     if (!events_.sync_log) return finish(running);
-    events_.sync_log([this, running, ending] {
-      if (!*ending) finish(running);
+    // A closed member may keep this function, so it must not own the checkpoint, which keeps the database open.
+    events_.sync_log([this, ending] {
+      if (!*ending) finish(running_);
     });
   });
 }

@@ -66,6 +66,25 @@ class Rig {
 
 TEST_SUITE_BEGIN("member.checkpoints");
 
+TEST_CASE("a checkpoint that waits for the log or the journal does not keep a closed database open") {
+  const test::TempDir dir;
+  testing::SimScheduler scheduler;
+  testing::SimLoop loop(scheduler);
+  const auto store = test::open_store(dir / "state", files::posix_file_system());
+  const raft::Entry entry = test::command_entry(1, "put", {"key", "value"});
+  REQUIRE(store->apply({&entry, 1}));
+  const Options options = never();
+  std::function<void()> waiting;
+  Checkpoints checkpoints(loop, loop, loop, *store, options,
+                          {.sync_log = [&](std::function<void()> then) { waiting = std::move(then); }, .failed = {}});
+  checkpoints.take([](const Result<void>&) {});
+  scheduler.run_for(1s);
+  REQUIRE(static_cast<bool>(waiting));
+  checkpoints.stop(Error(Errc::shutting_down));
+  store->close();
+  CHECK_NOTHROW(test::open_store(dir / "state", files::posix_file_system()));
+}
+
 TEST_CASE("a checkpoint is made when the log has grown by checkpoint_log_bytes since the last one") {
   Options limits = never();
   limits.checkpoint_log_bytes = 1000;
