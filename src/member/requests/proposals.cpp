@@ -10,6 +10,10 @@
 namespace flotilla::member {
 namespace {
 
+/// A refusal can last until the deadline. Without a pause, large calls would keep the leader and the network busy.
+constexpr std::chrono::nanoseconds resend_pause_per_byte{100};
+constexpr Duration resend_pause_max = std::chrono::seconds(1);
+
 /// Whether the next attempt may succeed, so that the call should be sent again until its deadline.
 bool passing(Errc code) {
   return code == Errc::not_leader || code == Errc::no_leader || code == Errc::proposal_dropped;
@@ -114,6 +118,7 @@ void Proposals::refused(const std::vector<services::Refusal>& refusals) {
     if (call == nullptr) continue;
     if (call->unsettled_copies > 0) --call->unsettled_copies;
     if (refusal.attempt != call->attempt) continue;  // a newer copy is on its way
+    refused_bytes_ += call->payload.size();
     refused(call->sequence, Error(refusal.code, refusal.message));
   }
 }
@@ -139,8 +144,11 @@ void Proposals::session_registered() {
 }
 
 void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle) {
-  undispatched_.insert(undispatched_.end(), later_.begin(), later_.end());
-  later_.clear();
+  if (now >= resend_at_) {
+    undispatched_.insert(undispatched_.end(), later_.begin(), later_.end());
+    later_.clear();
+    resend_at_ = now + std::min<Duration>(resend_pause_per_byte * std::exchange(refused_bytes_, 0), resend_pause_max);
+  }
   while (!deadlines_.empty() && deadlines_.top().first <= now) {
     Call* const call = find(deadlines_.top().second);
     deadlines_.pop();

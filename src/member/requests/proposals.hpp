@@ -73,7 +73,9 @@ class Proposals {
   SequenceMap<Call> all_;
   std::vector<std::uint64_t> undispatched_;  ///< in the order of sending; may contain calls that ended
   std::vector<std::uint64_t> sending_;       ///< taken from undispatched_; empty between two turns
-  std::vector<std::uint64_t> later_;         ///< refused for now; undispatched again at the next tick
+  std::vector<std::uint64_t> later_;         ///< refused for now; undispatched again at a tick, from resend_at_ on
+  Duration resend_at_{};
+  std::size_t refused_bytes_ = 0;  ///< that were sent in vain since then
   bool is_registered_ = false;
   using Deadline = std::pair<Duration, std::uint64_t>;
   std::priority_queue<Deadline, std::vector<Deadline>, std::greater<>> deadlines_;

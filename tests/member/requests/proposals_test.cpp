@@ -36,11 +36,11 @@ struct World {
   Proposals proposals{calls};
   std::map<std::uint64_t, Result<Bytes>> ended;
 
-  std::uint64_t call(Duration deadline = 1s) {
+  std::uint64_t call(Duration deadline = 1s, std::string payload = "payload") {
     const auto sequence = std::make_shared<std::uint64_t>(0);
     Done done(Completion([this, sequence](Result<Bytes> result) { ended.emplace(*sequence, std::move(result)); }));
     *sequence = calls.begin(1, done).value().id.sequence;
-    proposals.add({.sequence = *sequence, .payload = SharedBytes("payload"), .deadline = deadline});
+    proposals.add({.sequence = *sequence, .payload = SharedBytes(std::move(payload)), .deadline = deadline});
     return *sequence;
   }
 };
@@ -138,6 +138,24 @@ TEST_CASE("a call that is refused because its receiver does not lead is sent aga
   CHECK_FALSE(world.proposals.has_undispatched());
   world.proposals.tick(1ms, true);
   CHECK(world.proposals.has_undispatched());
+  CHECK(world.ended.empty());
+}
+
+TEST_CASE("a large call that the leader keeps refusing is sent again at a limited rate") {
+  World world;
+  world.proposals.session_registered();
+  const auto call = world.call(1h, std::string(1'000'000, 'x'));
+  world.proposals.propose(world.core, 1, allow);  // this copy stays unsettled, so no refusal ends the call
+  world.proposals.dispatch_again();
+  std::uint64_t attempt = 1;
+  for (Duration now{}; now < 300ms; now += 10ms) {
+    if (world.proposals.has_undispatched()) {
+      world.proposals.propose(world.core, 1, allow);
+      world.proposals.refused({{call, ++attempt, Errc::map_full, "no room"}});
+    }
+    world.proposals.tick(now, true);
+  }
+  CHECK(attempt == 5);
   CHECK(world.ended.empty());
 }
 

@@ -130,7 +130,11 @@ TEST_CASE("a follower whose map is full waits and reports it, and catches up whe
   constexpr std::size_t small = 1u << 20;
   std::size_t opened = 0;
   Cluster cluster(3, [&](Options& options) { options.map_size = opened++ == 2 ? small : 512u << 20; });
-  eventually([&] { return cluster.leader() != 2 || cluster[2].transfer_leadership().get(); });
+  // It must win no election, because a leader refuses what does not fit into its own map.
+  eventually([&] { return cluster[2].barrier().get(); });
+  cluster.stop(2);
+  cluster.options(2).election_timeout = 10min;
+  cluster.start(2);
   std::vector<std::string> keys;
   while (keys.size() * 1'000'000 < small + state::map_reserve(small)) {
     const std::string prefix = std::to_string(keys.size()) + "-";
@@ -152,6 +156,7 @@ TEST_CASE("a follower whose map is full waits and reports it, and catches up whe
   keys.emplace_back("after");
   cluster.stop(2);
   cluster.options(2).map_size = 512u << 20;
+  cluster.options(2).election_timeout = cluster.options(0).election_timeout;
   cluster.start(2);
   eventually([&] { return get(cluster[2], "after") == "1" && !known_to_leader(); });
   check_holds(cluster[2], keys);
