@@ -38,7 +38,8 @@ endforeach
 
 pkg = import('pkgconfig')
 pkg.generate(name: 'flotilla', version: version, description: 'An embedded, replicated, programmable database, for C++20',
-  libraries: [flotilla_shared, '-pthread'], requires_private: needed, extra_cflags: arithmetic_args)
+  libraries: [flotilla_shared, '-pthread'], libraries_private: iconv_dep, requires_private: needed,
+  extra_cflags: arithmetic_args)
 pkg.generate(name: 'flotilla-c', version: version, description: 'An embedded, replicated, programmable database, for C',
   libraries: ['-L${libdir}', '-lflotilla-c'], libraries_private: ['-lstdc++', '-lm'], requires_private: 'flotilla',
   extra_cflags: arithmetic_args)
@@ -52,6 +53,7 @@ foreach name : ['flotilla-config.cmake', 'flotilla-config-version.cmake']
     'abi_version': abi_version,
     'compile_options': ';'.join(arithmetic_args),
     'needed': ' '.join(needed),
+    'iconv': iconv_dep.type_name() == 'builtin' ? '' : 'iconv',
     'libdir': get_option('prefix') / libdir,
     'includedir': get_option('prefix') / get_option('includedir'),
   })

@@ -2,6 +2,6 @@ base_sources = files('assert.cpp', 'command.cpp', 'command_label.cpp', 'crc32c.c
   'file_access.cpp', 'fork.cpp', 'histogram.cpp', 'log_sink.cpp', 'not_inherited.cpp', 'output.cpp', 'thread.cpp',
   'types.cpp', 'unicode.cpp', 'value_text.cpp')
 base_lib = static_library('base', base_sources, override_options: large_units[base_sources.length()],
-  dependencies: [common_dep, boost_dep])
+  dependencies: [common_dep, boost_dep, iconv_dep])
 base_dep = declare_dependency(link_with: base_lib, dependencies: [common_dep, boost_dep])
 flotilla_parts = [base_lib]

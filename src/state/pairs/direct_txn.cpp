@@ -7,7 +7,7 @@
 namespace flotilla::state {
 
 /// Makes one write, and adds its opposite to the undo record.
-class DirectTxn::Recorder final : private WriteObserver {
+class DirectTxn::Recorder : private WriteObserver {
  public:
   /// The two functions of WriteObserver are passed on to these, unless they are nullptr.
   Recorder(DirectTxn& txn, TableKind kind, WriteObserver* of_pairs, WriteObserver* of_pages) noexcept
