@@ -129,7 +129,10 @@ TEST_CASE("every member accepts each change, and knows its result when the call 
 
 TEST_CASE("members with different limits on the size of a command keep working") {
   std::size_t opened = 0;
-  Cluster cluster(2, [&](Options& options) { options.entry_bytes_max = opened++ == 0 ? 8u << 20 : 4096; });
+  Cluster cluster(2, [&](Options& options) {
+    slow_elections(options);  // a copy that went to an earlier leader would make the outcome unknown
+    options.entry_bytes_max = opened++ == 0 ? 8u << 20 : 4096;
+  });
   const std::string large(3u << 20, 'x');
   const auto lead = [&](std::size_t i) {
     eventually([&] { return cluster.leader() == i || cluster[i].transfer_leadership(cluster.id(i)).get(); });
