@@ -36,6 +36,18 @@ TEST_CASE("an identity is read as it was written, and its file has the documente
         "1112131415161718");
 }
 
+TEST_CASE("only a restored member without a cluster has an identity that release 1.0 refuses") {
+  MemoryFileSystem files;
+  const auto version_with = [&](ClusterId cluster) {
+    const Identity identity{cluster, NodeId{3}, 4, {5}};
+    REQUIRE(write_identity(files, "node", identity));
+    CHECK(read_identity(files, "node").value() == identity);
+    return files.contents("node").at(8);
+  };
+  CHECK(version_with({1, 0}) == 4);
+  CHECK(version_with({0, 0}) == 3);
+}
+
 TEST_CASE("an identity file with a changed byte or a wrong length is reported as damaged") {
   MemoryFileSystem files;
   REQUIRE(write_identity(files, "node", {ClusterId{1, 2}, NodeId{3}, 4, {5}}));
