@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "flotilla/model/import.hpp"
 #include "state/schema/steps.hpp"
 #include "state/txn/database.hpp"
 #include "state/values/consumer_rows.hpp"
@@ -198,7 +199,7 @@ Result<unsigned> CommandSets::version(std::string_view command) const {
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
                                           const state::Store& store) {
   const auto catalog = store.database()->catalog();
-  std::vector<std::string_view> unused;
+  std::vector<std::string_view> unused{detail::duplicates_import};  // no stored row needs it
   if (!catalog->contains(state::tokens_table)) unused.push_back(tokens_command);
   if (!catalog->contains(state::consumers_table)) unused.push_back(consumers_command);
   return lacks_commands(id, configuration, *store.nodes(), unused);
