@@ -4,6 +4,8 @@
 #include <memory>
 #include <utility>
 
+#include <fmt/format.h>
+
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "client/token_text.hpp"
@@ -45,6 +47,17 @@ Result<void> change_tokens(Database& database, const std::vector<std::string>& a
   return changed ? Result<void>() : fail(explained(changed.error()));
 }
 
+template <class Database>
+Result<void> revoke_on(Database& database, std::string_view name) {
+  auto revoked = change_tokens(database, state::revocation_args(name));
+  if (revoked || revoked.error() != Errc::unknown_command) return revoked;
+  return fail(
+      Errc::unknown_command,
+      fmt::format(
+          "{}. Until then, an existing token can still read. To end that now, remove its row: flotilla del {} {}",
+          revoked.error().message(), state::tokens_table, name));
+}
+
 /// Only the hash leaves this process.
 template <class Database>
 Result<std::string> create_on(Database& database, std::string_view name, const model::Rights& rights) {
@@ -84,10 +97,10 @@ Result<std::string> model::create_token(Client& client, std::string_view name, c
   return create_on(client, name, rights);
 }
 Result<void> model::revoke_token(DB& db, std::string_view name) {
-  return change_tokens(db, state::revocation_args(name));
+  return revoke_on(db, name);
 }
 Result<void> model::revoke_token(Client& client, std::string_view name) {
-  return change_tokens(client, state::revocation_args(name));
+  return revoke_on(client, name);
 }
 Result<std::vector<model::TokenInfo>> model::list_tokens(DB& db) {
   return list_on(db);

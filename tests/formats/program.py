@@ -57,10 +57,10 @@ class Program:
 class Member:
     """`flotilla serve` with all services. At the end of a `with` block, it is killed."""
 
-    def __init__(self, program, directory, *options):
+    def __init__(self, program, directory, *options, port=None):
         self.directory = directory
         self.options = options
-        self.port, = free_ports(1)
+        self.port = port or free_ports(1)[0]
         self.address = f'127.0.0.1:{self.port}'
         self.log = directory.with_name(directory.name + '.log')
         self.start(program)

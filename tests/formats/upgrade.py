@@ -13,7 +13,7 @@ import threading
 sys.dont_write_bytecode = True
 import contents
 import workload
-from program import Member, Program, require, wait_until
+from program import Member, Program, free_ports, require, wait_until
 
 
 class Counter(threading.Thread):
@@ -176,6 +176,44 @@ def check_named_token(cluster):
     cluster.check('a named token works on all members')
 
 
+def check_token_beside_1_0(cluster, new):
+    """A voter has gone back to 1.0, and check_named_token() has left its token."""
+    read = ('get', '-c', new.address, '--token', new.directory.with_name('token'), 'clients', 'last')
+    advice = ('del', 'flotilla:tokens', 'late')
+    why = new.program.attempt('token', '-c', new.address, 'revoke', 'late').stderr
+    require(' '.join(advice) in why, f'revoking is refused with: {why}')
+    new.program.run(*read)
+    new.run(*advice)
+    require('token' in new.program.attempt(*read).stderr, 'the token still reads')
+    cluster.check('a token can be withdrawn while a voter runs version 1.0')
+
+
+def check_forming(programs, steps, directory):
+    directory.mkdir()
+    ports = sorted(free_ports(len(programs)))
+    addresses = ','.join(f'127.0.0.1:{port}' for port in ports)
+    with contextlib.ExitStack() as stack:
+        members = [stack.enter_context(Member(program, directory / str(port), '--cluster', addresses, port=port))
+                   for program, port in zip(programs, ports)]
+        for member in members:
+            member.wait()
+        workload.run(members[0], steps)
+        members[0].run('compare')
+    print(f'ok  both builds form a cluster, which the {directory.name} one begins', flush=True)
+
+
+def check_restore_for_1_0(old, new, directory):
+    new.run('restore', directory / 'backup', directory / 'restored')
+    with Member(old, directory / 'restored') as member:
+        wait_until('version 1.0 decides', lambda: member.process.poll() is not None or b'listens' in member.log.read_bytes())
+        require('format version 4' in member.log.read_text(), 'version 1.0 takes a directory that it cannot serve')
+        for program in new, old:
+            member.start(program)
+            member.wait()
+            member.close()
+    print('ok  version 1.0 opens a restored directory only after its first start', flush=True)
+
+
 def upgrade(cluster, old, new, back):
     first, second, third = cluster.members
     steps = cluster.steps
@@ -192,14 +230,28 @@ def upgrade(cluster, old, new, back):
     cluster.lead(first)
     cluster.restart(first, new)
     cluster.check('the last old member leads, and is closed and upgraded')
-    if not (back and is_from_1_0):
-        check_named_token(cluster)
+    if back:
+        third.kill()
+        shutil.rmtree(third.directory)
+        cluster.restart(third, old, Member.kill)
+        cluster.check('an old member with an empty directory becomes a voter among new ones')
+        cluster.restart(third, new)
+        cluster.check('it is upgraded again')
+    check_named_token(cluster)
     if back:
         for member, end in zip(cluster.members, (Member.close, Member.kill, Member.close)):
             workload.run(member, steps)
             cluster.restart(member, old, end)
             cluster.check(f'{member.directory.name} goes back to the old build')
-    return cluster.finish()
+            if is_from_1_0 and member is first:
+                check_token_beside_1_0(cluster, third)
+    count = cluster.finish()
+    directory = first.directory.parent
+    check_forming((old, new, new), steps, directory / 'old')
+    check_forming((new, old, old), steps, directory / 'new')
+    if is_from_1_0:
+        check_restore_for_1_0(old, new, directory)
+    return count
 
 
 def main():
