@@ -27,6 +27,7 @@ constexpr std::uint64_t seeds_per_repetition = 50;
 struct Arguments {
   std::uint64_t seeds = 50;
   std::uint64_t from = 1;
+  std::size_t threads = std::thread::hardware_concurrency();
   std::optional<std::size_t> members;
   std::optional<FamilySet> families;
   std::optional<flotilla::Duration> until;
@@ -62,6 +63,8 @@ bool take(const std::string& name, const std::string& value, Arguments& argument
     arguments.seeds = std::stoull(value);
   } else if (name == "--from") {
     arguments.from = std::stoull(value);
+  } else if (name == "--threads") {
+    arguments.threads = std::stoull(value);
   } else if (name == "--members") {
     arguments.members = std::stoull(value);
   } else if (name == "--until") {
@@ -128,8 +131,8 @@ class Runs {
 
   int run_all() {
     std::vector<std::thread> threads;
-    const unsigned count = std::max(1u, std::thread::hardware_concurrency());
-    for (unsigned i = 0; i < count; ++i) threads.emplace_back([this] { work(); });
+    for (std::size_t i = 1; i < arguments_.threads; ++i) threads.emplace_back([this] { work(); });
+    work();
     for (std::thread& thread : threads) thread.join();
     std::error_code code;
     std::filesystem::remove_all(scratch(), code);
@@ -198,13 +201,14 @@ int main(int count, char** values) {
     fmt::print(
         stderr,
         "usage: member_sim [--seeds N] [--from SEED] [--members N] [--families a,b,c|none] [--until 12.5s]\n"
-        "                  [--steps yes|no] [--no-shrink] [--verbose]\n"
+        "                  [--steps yes|no] [--threads N] [--no-shrink] [--verbose]\n"
         "  --seeds N       number of seeds to run (50)\n"
         "  --from SEED     first seed (1)\n"
         "  --members N     members at the start; each seed chooses from 2 to 5 if this is not given\n"
         "  --families ...  kinds of faults; each seed chooses if this is not given\n"
         "  --until TIME    simulated time after which clients and faults end (60s)\n"
         "  --steps yes|no  declared tables, with upgrades and migrations; even seeds have them if this is not given\n"
+        "  --threads N     seeds that run at once (one for each processor)\n"
         "  --no-shrink     does not look for a smaller run that fails in the same way\n"
         "  --verbose       prints the log lines of all members\n");
     return 2;

@@ -17,6 +17,11 @@ constexpr std::size_t clients = 6;
 constexpr std::size_t commands_min = 200;
 constexpr std::uint64_t faults_min = 3;
 
+Index visible_index(SimMember& member) {
+  const auto txn = member.member().storage().store().read();
+  return txn ? txn->index() : Index{};
+}
+
 }  // namespace
 
 World::World(Plan plan, const std::filesystem::path& directory, bool verbose)
@@ -203,7 +208,9 @@ void World::watch() {
   if (history_.acknowledged() > oracle_.committed()) {
     broken(fmt::format("entry {} was acknowledged before it was committed", history_.acknowledged().value));
   }
-  if (scheduler_.steps() % 16 != 0) return;
+  // A status is costly, and a message that arrives in small chunks takes thousands of steps in one moment.
+  if (scheduler_.steps() % 16 != 0 || scheduler_.now() < next_status_) return;
+  next_status_ = scheduler_.now() + 1ms;
   for (const auto& member : members_) {
     if (!member->running()) continue;
     const Status status = member->status();
@@ -286,9 +293,8 @@ void World::check_end() {
       read_at = scheduler_.now() + 700ms;
       for (const auto& member : members_) member->read_linearizable("list 0", 30s);
     }
-    const Index index = members_[0]->content().second;
-    return std::all_of(members_.begin(), members_.end(),
-                       [&](const auto& member) { return member->content().second == index; });
+    const Index index = visible_index(*members_[0]);
+    return std::ranges::all_of(members_, [&](const auto& member) { return visible_index(*member) == index; });
   });
   if (history_.first_broken()) return;
   const auto content = members_[0]->content();

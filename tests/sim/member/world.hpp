@@ -156,6 +156,7 @@ class World {
   bool calm_ = false;     ///< no new fault strikes while this is set
   bool damaged_ = false;  ///< a member has already lost what it promised; only one may
   std::map<const SimMember*, Trouble> troubles_;
+  Duration next_status_{};
   std::set<NodeId> leaving_;              ///< members whose removal was requested
   std::map<Index, std::string> records_;  ///< that consumers have read
   Counts counts_;
