@@ -37,15 +37,18 @@ void Backlog::committed(const Commit& commit) {
   volume.records = {memory_.owner(), {volume.records.data(), volume.records.size() + records.size()}};
 }
 
+/// No comparison can tell any more whether the unconfirmed records were right.
 void Backlog::replaced(const DigestAt& last, std::uint64_t time) {
   const std::lock_guard lock(mutex_);
-  push({.volume = {last, last, time}, .break_before = "this member has received a copy of the database instead"});
+  push({.volume = {last, last, time},
+        .break_before = "this member has received a copy of the database instead",
+        .wrong_after = state_.agreed});
   seal_newest();
 }
 
 void Backlog::disowned() {
   const std::lock_guard lock(mutex_);
-  push({.wrong_after = agreed_, .is_warning = true});
+  push({.wrong_after = state_.agreed, .is_warning = true});
   seal_newest();
 }
 
@@ -65,7 +68,6 @@ void Backlog::push(Waiting waiting) {
 
 void Backlog::seal_newest() {
   if (std::exchange(state_.sealed, state_.newest) == state_.newest) return;
-  waiting_.back().volume.agreed = agreed_;
   bytes_ += weight_of(waiting_.back());
 }
 
@@ -84,12 +86,12 @@ Backlog::Waiting Backlog::pop() {
 
 void Backlog::confirm(Index agreed) {
   const std::lock_guard lock(mutex_);
-  agreed_ = std::max(agreed_, agreed);
+  state_.agreed = std::max(state_.agreed, agreed);
 }
 
 Index Backlog::readable() const {
   const std::lock_guard lock(mutex_);
-  Index last = agreed_;
+  Index last = state_.agreed;
   for (const Waiting& one : waiting_) last = std::min(last, one.wrong_after.value_or(last));
   return last;
 }
@@ -106,8 +108,12 @@ Backlog::State Backlog::state() const {
 }
 
 std::optional<Backlog::Waiting> Backlog::oldest(std::uint64_t newest) const {
+  const Index agreed = readable();
   const std::lock_guard lock(mutex_);
-  return state_.gone < std::min(newest, state_.sealed) ? std::optional(waiting_.front()) : std::nullopt;
+  if (state_.gone >= std::min(newest, state_.sealed)) return std::nullopt;
+  Waiting first = waiting_.front();
+  first.volume.agreed = agreed;
+  return first;
 }
 
 void Backlog::written(std::uint64_t number) {

@@ -28,6 +28,7 @@ class Backlog final : public state::EffectSink {
     std::uint64_t sealed = 0;  ///< the same for the volumes that take no more records
     std::uint64_t gone = 0;    ///< all volumes up to this one were written or lost
     Index lost_through = {};
+    Index agreed = {};  ///< see confirm()
   };
 
   explicit Backlog(std::size_t bytes_max) : bytes_max_(bytes_max) {}
@@ -63,7 +64,6 @@ class Backlog final : public state::EffectSink {
   std::span<char> room_;   ///< its unused end
   std::size_t bytes_ = 0;  ///< of the sealed volumes
   State state_;
-  Index agreed_;
 };
 
 }  // namespace flotilla::journal

@@ -141,11 +141,16 @@ Result<void> Journal::write_one(const Backlog::Waiting& waiting) {
     return warned;
   const Volume& volume = waiting.volume;
   // A start applies entries again that the archive has.
-  if (end_ && (volume.last.index < end_->index || volume.last == *end_)) return {};
+  if (end_ && volume.last.index < end_->index) return {};
   if (!end_ || !volume.passes(*end_)) {
     if (auto warned = end_ && volume.before.index <= end_->index ? warn({}) : Result<void>(); !warned) return warned;
     if (auto begun = begin_chain(volume, waiting.break_before); !begun) return begun;
   }
+  {
+    const std::lock_guard lock(mutex_);
+    is_continued_ = true;
+  }
+  if (volume.last == end_) return {};
   log_end_ = std::max(log_end_, volume.last.index);
   Item item{volume.before.index, volume.last.index, volume.time};
   const auto bytes = write_volume(files_, own()->volume_path(item), volume);

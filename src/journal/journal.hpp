@@ -91,6 +91,7 @@ class Journal {
   Status::Journal status_;
   Index whole_after_;  ///< own() lacks no volume after this entry
   Index missing_everywhere_;
+  bool is_continued_ = false;  ///< own() is known to have the history of the present database
   std::optional<Error> backup_failure_;
   std::optional<Error> removal_failure_;
 };

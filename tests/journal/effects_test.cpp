@@ -94,6 +94,7 @@ TEST_CASE("a backup gets its name only once the volumes reach it") {
 TEST_CASE("an older copy of a database does not take the archive's future for its own") {
   Journaled source;
   source.work.apply(50);
+  source.journal->backlog().confirm(Index{50});
   source.write();
   source.work = RandomWork(source.directory / "older");
   source.work.apply(20);
