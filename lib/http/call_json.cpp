@@ -27,11 +27,14 @@ bool fits_json(const http::Json& value) {
   return true;
 }
 
-bool copy_for_json(ValueReader& in, Bytes& out);
+/// The text of a key within a key is escaped again, which doubles its size at each level.
+constexpr unsigned key_depth_max = 3;
 
-/// JSON has only text as keys, so each other key becomes its JSON text: 1 becomes "1". If the keys then repeat or are no UTF-8,
-/// the map becomes a list of pairs.
-bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out) {
+bool copy_for_json(ValueReader& in, Bytes& out, unsigned key_depth);
+
+/// JSON has only text as keys, so each other key becomes its JSON text: 1 becomes "1". If the keys then repeat, are no UTF-8
+/// or lie within too many other keys, the map becomes a list of pairs.
+bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out, unsigned key_depth) {
   struct Pair {
     Bytes key, value;
     std::string name;
@@ -41,8 +44,11 @@ bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out) {
   bool is_object = true;
   for (std::size_t left = size; left > 0; --left) {
     Pair& pair = pairs.emplace_back();
-    if (!copy_for_json(in, pair.key) || !copy_for_json(in, pair.value)) return false;
-    if (!decode_value(pair.key, pair.name)) pair.name = json_result(pair.key, true);
+    if (!copy_for_json(in, pair.key, key_depth + 1) || !copy_for_json(in, pair.value, key_depth)) return false;
+    if (!decode_value(pair.key, pair.name)) {
+      is_object = is_object && key_depth < key_depth_max;
+      if (is_object) pair.name = json_result(pair.key, true);
+    }
     is_object = is_object && http::is_utf8(pair.name) && names.insert(pair.name).second;
   }
   ValueWriter head;
@@ -54,7 +60,7 @@ bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out) {
 }
 
 /// Copies the next value, and replaces what JSON cannot carry.
-bool copy_for_json(ValueReader& in, Bytes& out) {
+bool copy_for_json(ValueReader& in, Bytes& out, unsigned key_depth) {
   const auto add = [&](const auto& value) { return out += encode_value(value), true; };
   if (std::string_view value; in.text(value)) return add(value);
   if (in.nothing()) return add(std::optional<bool>());
@@ -68,9 +74,9 @@ bool copy_for_json(ValueReader& in, Bytes& out) {
   if (in.list(size)) {
     ValueWriter head;
     head.list(size);
-    for (out += head.take(); is_whole && size > 0; --size) is_whole = copy_for_json(in, out);
+    for (out += head.take(); is_whole && size > 0; --size) is_whole = copy_for_json(in, out, key_depth);
   } else {
-    is_whole = in.map(size) && copy_map_for_json(in, size, out);
+    is_whole = in.map(size) && copy_map_for_json(in, size, out, key_depth);
   }
   if (is_whole) in.leave();
   return is_whole;
@@ -105,7 +111,7 @@ std::string json_result(const Bytes& result, bool typed) {
     return http::write_json(value->root());
   ValueReader in(result);
   Bytes copy;
-  auto value = copy_for_json(in, copy) && in.at_end() ? http::Document::from_msgpack(copy) : std::nullopt;
+  auto value = copy_for_json(in, copy, 0) && in.at_end() ? http::Document::from_msgpack(copy) : std::nullopt;
   return value ? http::write_json(value->root()) : http::json(result);
 }
 

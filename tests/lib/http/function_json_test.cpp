@@ -186,6 +186,9 @@ TEST_CASE("a result without the names of its fields loses nothing either") {
   CHECK(json_result(encode_value(std::vector{0.5, infinity}), true) == R"([0.5,{"base64":"f/AAAAAAAAA="}])");
   CHECK(json_result(encode_value(std::multimap<std::string, int>{{"a", 1}, {"a", 2}}), true) == R"([["a",1],["a",2]])");
   CHECK(json_result(encode_value(std::map<std::string, int>{{"\xff", 1}}), true) == R"([[{"base64":"/w=="},1]])");
+  const auto keys_in_keys = [](std::size_t depth) { return std::string(depth, '\x81') + std::string(depth + 1, '\1'); };
+  CHECK(json_result(keys_in_keys(2), true) == R"({"{\"1\":1}":1})");
+  CHECK(json_result(keys_in_keys(16), true).size() < 200);
 }
 
 }  // namespace function_json
