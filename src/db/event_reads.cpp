@@ -103,6 +103,8 @@ void EventReads::collect(const Shared& read) {
   for (const auto until = EventClock::now() + event_search_max;
        has_more && !page.is_full() && EventClock::now() < until;) {
     const auto found = journal->read(page.position());
+    const bool is_starting = !found && found.error() == Errc::timeout;
+    if (is_starting && page.empty() && !read->is_over()) return wait(read);
     if (!found && page.empty()) return pass_on(read, found.error());
     if (!found) break;
     const std::optional<journal::Journal::Found>& next = *found;

@@ -99,8 +99,8 @@ Result<std::optional<Journal::Found>> Journal::read(Index position) const {
   auto found = read_any(files_, candidates, position.next());
   if (found) return found;
   if (failure) return fail(Errc::io_error, failure->message());
-  if (!first || !is_continued) return fail(Errc::io_error, "it has not opened its archive yet");
-  if (position >= first->item.before) return found;
+  const bool is_earlier = first && position < first->item.before;
+  if (!is_earlier) return first && is_continued ? found : fail(Errc::timeout, "it has not opened its archive yet");
   const auto volume = read_volume(files_, first->path, first->item);
   return volume ? read_before(cluster, volume->before, position) : found;
 }

@@ -60,7 +60,7 @@ TEST_CASE("after a start, the end of the chain waits until the database has the 
   REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));
   CHECK(source.consume() == Index{30});
   const auto early = source.journal->read(Index{30});
-  CHECK((!early && early.error() == Errc::io_error));
+  CHECK((!early && early.error() == Errc::timeout));
   source.work.apply(5);
   source.write();
   CHECK(source.consume() == Index{55});
