@@ -1,6 +1,5 @@
 // A command computes the same wherever it runs: in a member, in a replay, or in a test.
 #include <cfenv>
-#include <filesystem>
 #include <string>
 #include <vector>
 
@@ -9,6 +8,7 @@
 #include "flotilla/flotilla.hpp"
 #include "flotilla/replay.hpp"
 #include "flotilla/testing.hpp"
+#include "support/copy_killed.hpp"
 #include "support/temp_dir.hpp"
 #include "support/thread_facts.hpp"
 
@@ -39,12 +39,12 @@ TEST_CASE("commands run on a thread of the library, also when they are replayed"
   options.map_size = 64u << 20;
   options.log_sink = [](LogLevel, std::string_view) {};
   DB db = DB::open(options, commands).value();
+  REQUIRE(test::take_first_checkpoint(db));
   const Index index{std::stoull(db.command("look", {}).get().value())};
   check_runs("in a member");
-  // The next entry records that this one is committed. A copy of the directory is what a killed process leaves.
+  // The next entry records that this one is committed.
   REQUIRE(db.command("look", {}).get());
-  using enum std::filesystem::copy_options;
-  std::filesystem::copy(options.data_dir, dir / "killed", recursive | copy_symlinks);
+  test::copy_killed(options.data_dir, dir / "killed");
   REQUIRE(db.close());
   seen.clear();
 
