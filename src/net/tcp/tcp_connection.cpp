@@ -59,7 +59,7 @@ class SendQueue {
     }
     msghdr message{};
     message.msg_iov = parts;
-    message.msg_iovlen = count;
+    message.msg_iovlen = static_cast<decltype(message.msg_iovlen)>(count);  // musl has an int
     // Without MSG_NOSIGNAL, a broken connection would end the host process by a signal.
     const ssize_t written = ::sendmsg(fd, &message, MSG_NOSIGNAL | MSG_DONTWAIT);
     if (written > 0) remove(static_cast<std::size_t>(written));
