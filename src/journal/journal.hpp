@@ -48,7 +48,7 @@ class Journal {
     Index through;  ///< later records of it must not be used
   };
   /// Returns the record after `position`, with its neighbors; nullopt if it may not be read yet. `damaged` means that this member will
-  /// never have it, and any other error that it may.
+  /// never have it, and any other error that it may. `timeout` means that it is still opening its archive.
   Result<std::optional<Found>> read(Index position) const;
   /// The newest entry that a consumer has sought in vain at all members. Thread: any.
   Index missing_everywhere() const;

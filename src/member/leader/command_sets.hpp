@@ -3,7 +3,7 @@
 //
 // Members record their commands when they register their client session. Every member does this before it
 // becomes a voter, except those that bootstrap the cluster together. They need no check until then, because they all
-// have the same commands and versions (formation.cpp).
+// have the same commands and versions (formation.cpp), apart from `labels_since_1_0` in cluster_search.cpp.
 #pragma once
 
 #include <functional>
