@@ -48,7 +48,7 @@ check() {
   rm -f pan pan.* model.pml.trail
   spin -a model.pml > output 2>&1 || fail "$title: $(cat output)"
   # All steps use shared variables, so partial order reduction would save nothing.
-  cc "$optimize" -w "$search" -DNOREDUCE -DNOFAIR -DMEMLIM=3800 -o pan pan.c
+  cc "$optimize" -w "$search" -DNOREDUCE -DNOFAIR -DMEMLIM=5000 -o pan pan.c
   ./pan "${flags[@]}" -m1000 "-w$hash_bits" > output 2>&1 || fail "$title: $(cat output)"
 
   found=$(sed -n 's/^pan:1: assertion violated \([a-z_]*\) .*/\1/p' output)
