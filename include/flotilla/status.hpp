@@ -273,6 +273,10 @@ struct Status {
 
   std::uint64_t checks_done = 0;    ///< * complete background checks since the start; see Options::check_interval
   std::uint64_t checked_bytes = 0;  ///< * what these checks and the running one have read
+
+  /// The release of Flotilla that this member runs, as in FLOTILLA_VERSION_STRING. Members of 1.0 and 1.1 do not report
+  /// it, but a Client recognizes them and returns "1.0" or "1.1".
+  std::string release;
 };
 
 /// The name of the enumerator, such as "leader".
