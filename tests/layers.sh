@@ -148,7 +148,7 @@ check_writes() {
   local line
   while IFS= read -r line; do
     breach "${line#"$root"/}: write through state::TableWriter"
-  done < <(grep -rnoE --exclude=writes.cpp '\bmdb_(cursor_)?(put|del)\(' "$root/src")
+  done < <(grep -rnoE --exclude=writes.cpp --exclude=changed_pages.cpp '\bmdb_(cursor_)?(put|del)\(' "$root/src")
 }
 
 check_threads() {

@@ -97,6 +97,20 @@ class Lmdb(ProgramCase):
         member.wait()
         self.check_has_all(member)
 
+    def test_an_untested_lmdb_is_used_only_if_it_behaves_like_the_tested_ones(self):
+        member = self.member('member')
+        self.write(member, 'a')
+        member.close()
+        untested = {'LD_PRELOAD': os.environ['OTHER_LMDB'], 'LMDB_VERSION': '0.9.60'}
+        for flaw, cause in {'splits': 'splits pages', 'room': 'keeps changed pages'}.items():
+            other = Program(self.program.path, untested | {'LMDB_FLAW': flaw})
+            refused = other.attempt('serve', member.directory, '--listen', member.address)
+            self.assertNotEqual(refused.returncode, 0)
+            self.assertIn(f'LMDB 0.9.60, which {cause} differently', ' '.join(refused.stderr.split()))
+        member.start(Program(self.program.path, untested))
+        member.wait()
+        self.check_has_all(member)
+
     def test_a_start_without_enough_address_space_names_map_size(self):
         self.limit_address_space(8 * GIB)
         refusal = self.refusal('serve', self.files / 'member', '--listen', f'127.0.0.1:{free_ports(1)[0]}')

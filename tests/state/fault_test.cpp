@@ -17,6 +17,7 @@
 
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
+#include "state/lmdb/page.hpp"
 #include "state/support.hpp"
 
 using namespace state_test;
@@ -48,7 +49,8 @@ Plan open_directory_plan;
 Plan write_out_plan;
 Plan page_sync_plan;
 Plan map_page_plan;
-bool fails_at_meta_page = false;     ///< once commit_plan has struck, LMDB refuses all transactions
+bool fails_at_meta_page = false;  ///< once commit_plan has struck, LMDB refuses all transactions
+std::function<void(MDB_txn*)> before_commit;
 std::function<void()> after_commit;  ///< runs after the next successful commit
 std::function<void()> during_page_sync;
 thread_local std::function<void()> before_begin;
@@ -122,6 +124,7 @@ int __wrap_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsig
 }
 int __real_mdb_txn_commit(MDB_txn* txn);
 int __wrap_mdb_txn_commit(MDB_txn* txn) {
+  if (const auto first = std::exchange(before_commit, {})) first(txn);
   if (const int code = commit_plan.next(); code != 0) {
     mdb_txn_abort(txn);
     return code;
@@ -477,15 +480,78 @@ TEST_CASE("a batch that is too large for one transaction is applied in parts, an
   CHECK(rig.store().applied().index == Index{17});
 }
 
-TEST_CASE("a command that is too large for one transaction stops this member") {
+TEST_CASE("a command that fills its transaction runs again, wherever that happens") {
+  Rig rig;
+  REQUIRE(rig.command("count", {"t", "n"}));
+  SUBCASE("in the command, again and again") {
+    put_plan = {0, MDB_TXN_FULL, 5};
+  }
+  SUBCASE("in the rows of the library") {
+    put_plan = {1, MDB_TXN_FULL, 1};
+  }
+  SUBCASE("in the commit") {
+    commit_plan = {0, MDB_TXN_FULL, 1};
+  }
+  const auto counted = rig.command("count", {"t", "n"});
+  put_plan = commit_plan = {};
+  CHECK(counted == "2");
+  CHECK(rig.table("t")->get("n") == "2");
+}
+
+TEST_CASE("a flush that fills its transaction runs again") {
+  Rig rig(test_commands(), [](StoreOptions& options) { options.buffer.bytes = 1 << 20; });
+  for (int calls = 0; calls < 2; ++calls) REQUIRE(rig.command("count", {"t", "n"}));
+  REQUIRE(rig.store().buffer_usage().bytes > 0);
+  put_plan = {0, MDB_TXN_FULL, 1};
+  CHECK(rig.store().checkpoint());
+  put_plan = {};
+  rig.reopen();
+  CHECK(rig.table("t")->get("n") == "2");
+}
+
+TEST_CASE("a command that LMDB refuses at every attempt stops this member until its entry is skipped") {
   Rig rig;
   REQUIRE(rig.command("count", {"t", "n"}));
   put_plan = {0, MDB_TXN_FULL, 100};
   const auto stopped = rig.apply({command_entry(2, "count", {"t", "n"}), command_entry(3, "count", {"t", "n"})});
   put_plan = {};
-  CHECK_FALSE(stopped);
+  REQUIRE_FALSE(stopped);
   CHECK(rig.store().applied().index == Index{1});
   CHECK(rig.table("t")->get("n") == "1");
+  const auto id = flotilla::state::id_of(command_entry(2, "count", {"t", "n"}));
+  CHECK(stopped.error().message().find("flotilla skip " + to_text(id)) != std::string::npos);
+  rig.reopen();
+  rig.store().safeguards().skipped.insert(id);
+  CHECK(rig.command("count", {"t", "n"}) == "1");
+  CHECK_FALSE(rig.command("count", {"t", "n"}));
+  CHECK(rig.command("count", {"t", "n"}) == "2");
+}
+
+TEST_CASE("a flush gives LMDB only a part of its large values at a time") {
+  Rig rig(test_commands(), [](StoreOptions& options) {
+    options.buffer.bytes = 64 << 20;
+    options.map_size = 1 << 30;
+  });
+  REQUIRE(rig.command("count", {"t", "n"}));
+  const std::string value(1 << 20, 'v');
+  for (int key = 0; key < 36; ++key) REQUIRE(rig.command("put", {"t", std::to_string(key), value}));
+  REQUIRE(rig.store().buffer_usage().bytes > 36 * value.size());
+  int in_memory = -1;
+  before_commit = [&](MDB_txn* txn) {
+    MDB_dbi table = 0;
+    REQUIRE(mdb_dbi_open(txn, "t", 0, &table) == 0);
+    in_memory = 0;
+    for (int key = 0; key < 36; ++key) {
+      const std::string name = std::to_string(key);
+      MDB_val wanted = flotilla::state::lmdb::to_val(name);
+      MDB_val found{};
+      REQUIRE(mdb_get(txn, table, &wanted, &found) == 0);
+      const char* const page = static_cast<const char*>(found.mv_data) - flotilla::state::page_header_bytes;
+      if ((flotilla::get_fixed<std::uint16_t>(page + 10) & flotilla::state::page_dirty) != 0) ++in_memory;
+    }
+  };
+  REQUIRE(rig.store().checkpoint());
+  CHECK(in_memory == 36 % 8);
 }
 
 TEST_CASE("a read that fails stops this member, even if the command ignores it") {

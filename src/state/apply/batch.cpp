@@ -92,6 +92,9 @@ Result<BatchStep> Batch::run_and_commit(std::span<const raft::Entry> entries) {
   auto ran = run(entries);
   if (ran && *ran == BatchStep::done) ran = commit();
   if (ran) return ran;
+  if (txn_->has_overflowed() || state_.fault_code() == MDB_TXN_FULL) {
+    return entries.size() > 1 ? BatchStep::full : BatchStep::again;
+  }
   // A first part may fit into the map. Then a checkpoint makes room for the rest. Likewise, the entries before an unknown
   // command can be applied.
   const bool partly = ran.error() == Errc::map_full || ran.error() == Errc::unknown_command;
@@ -204,14 +207,12 @@ Result<BatchStep> Batch::apply_command(const raft::Entry& entry) {
   if (payload.request.is_timer() && !too_early) {
     const int code = end_timer(payload.request.id);
     if (code == MDB_NOTFOUND) return answer(fail(Errc::not_found, "this timer was cancelled, or has run already"));
-    if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "end a timer"));
   }
   if (is_named(payload)) {
     auto before = ended_before(entry);
     if (!before) return fail(before.error());
     const int code = *before ? parts_.requests.prolong(rows(), payload.request, time_of(entry)) : 0;
-    if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "remember a request for longer"));
     if (*before) return finish(entry, std::move(**before));
   }
@@ -231,10 +232,7 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   const std::size_t changes_before = parts_.changes == nullptr ? 0 : parts_.changes->size();
   const std::size_t effects_before = parts_.effects == nullptr ? 0 : parts_.effects->size();
   auto ending = skipped ? Result<Ending>(failed->second) : refusal ? Ending{fail(*refusal)} : call(command, entry);
-  if (!ending) {
-    if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
-    return fail(ending.error());
-  }
+  if (!ending) return fail(ending.error());
   if (ending->out_of_memory && !skipped) {
     const auto too_much = asks_too_much(entry, ending->copied_bytes);
     if (!too_much) return fail(too_much.error());
@@ -256,7 +254,6 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
-    if (code == MDB_TXN_FULL) return BatchStep::full;
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
   return finish(entry, std::move(*ending));

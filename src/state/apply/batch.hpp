@@ -62,7 +62,7 @@ struct EarlierRuns {
 /// How far a run got.
 enum class BatchStep : std::uint8_t {
   done,
-  again,  ///< a command has to be undone or ran out of memory, or the commit was refused: abort, then run it again
+  again,  ///< a command has to be undone or ran out of memory, or LMDB needs another attempt: abort, then run it again
   full,   ///< the LMDB transaction or the map has no room for the whole batch: abort, then run it in two parts
 };
 

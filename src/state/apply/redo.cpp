@@ -36,7 +36,7 @@ Result<BatchStep> Batch::redo(const raft::Entry& entry) {
     throw;
   }
   state_.end_command();
-  if (state_.fault_code() == MDB_TXN_FULL) return BatchStep::full;
+  if (state_.fault_code() == MDB_TXN_FULL) return fail(lmdb::error_of(MDB_TXN_FULL, "repeat an entry"));
   if (!done) return fail(done.error());
   txn_->keep();
   effect_ = {record.code, state_.written()};

@@ -133,11 +133,12 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     progress = *ran;
   }
   if (entries.size() == 1) {
-    return fail(Errc::io_error,
-                fmt::format("the command of entry {} changes more than one LMDB transaction can hold; it "
-                            "was not applied. Update the program on all members so that the command "
-                            "changes less, then start them again",
-                            entries.front().index.value));
+    return fail(
+        Errc::io_error,
+        fmt::format(
+            "LMDB has refused the transaction of entry {} {} times; it was not applied. If no member has "
+            "applied it, make it fail on all members with `flotilla skip {} DIR`. Otherwise, replace this member",
+            entries.front().index.value, runs_max, to_text(id_of(entries.front()))));
   }
   const std::size_t half = entries.size() / 2;
   if (auto first = apply_range(database, entries.first(half), outcomes); !first) return first;

@@ -44,6 +44,7 @@ class BufferedTxn final : public BatchTxn {
   int settle() override;
   Result<bool> commit(unsigned refusals) override;
   int restart() override;
+  bool has_overflowed() const noexcept override { return direct_.has_overflowed(); }
   bool is_buffered() const noexcept override { return layer_ != nullptr; }
   bool is_full() const noexcept override { return is_buffered() && layer_->load() >= 1; }
   void end() noexcept override;

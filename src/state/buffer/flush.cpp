@@ -9,8 +9,9 @@
 namespace flotilla::state::buffer {
 namespace {
 
-/// A flush never returns to a leaf, so LMDB need not keep more changed pages in memory than this.
-constexpr std::size_t changed_pages_max = 4096;
+/// A flush never returns to a leaf, so LMDB need not keep more in memory than this: once in the pages of trees, and once in
+/// large values, whose pages it does not count.
+constexpr std::size_t changed_bytes_max = std::size_t{8} << 20;
 constexpr std::uint64_t writes_between_looks = 64;
 
 int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) {
@@ -18,7 +19,9 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
   if (const int code = txn.in_lmdb(raw); code != 0) return code;
   std::uint64_t places = 1;
   for (const View::Part& part : view.parts) places += part.layer ? part.layer->committed_places() : 0;
+  const std::size_t pages_max = changed_bytes_max / lmdb::page_bytes_of(raw);
   std::uint64_t written = 0;
+  std::size_t value_bytes = 0;  // since all pages were last moved to the file
   const Place beginning;
   for (MDB_dbi dbi = 0; dbi < handles_max; ++dbi) {
     ViewCursor at(view, dbi);
@@ -26,11 +29,14 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
       const auto [version, layer] = at.seen();
       if (version == nullptr || version->commit <= layer->stored()) continue;
       const Node& node = *at.node();
-      int code =
-          txn.write(dbi, node.kind(), PairWrite::of(node.kind(), version->is_removed, node.pair(*version)), nullptr);
+      const KeyValue pair = node.pair(*version);
+      int code = txn.write(dbi, node.kind(), PairWrite::of(node.kind(), version->is_removed, pair), nullptr);
       if (code == MDB_NOTFOUND && version->is_removed) code = 0;  // only the buffer ever had this pair
-      if (code == 0 && ++written % writes_between_looks == 0) {
-        code = limit_changed_pages(raw, changed_pages_max);
+      value_bytes += pair.second.size();
+      const bool moves_all = value_bytes >= changed_bytes_max;
+      if (moves_all) value_bytes = 0;
+      if (code == 0 && (++written % writes_between_looks == 0 || moves_all)) {
+        code = limit_changed_pages(raw, moves_all ? 0 : pages_max);
         progress.store(std::min(1.0, static_cast<double>(written) / static_cast<double>(places)),
                        std::memory_order_relaxed);
       }
@@ -45,9 +51,9 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
 int store_view(MDB_env* env, MDB_dbi reserved, const View& view, std::atomic<double>& progress) {
   constexpr unsigned refusals_max = 8;
   int code = MDB_PAGE_FULL;
-  for (unsigned refusals = 0; code == MDB_PAGE_FULL && refusals < refusals_max; ++refusals) {
-    DirectTxn txn(env, reserved);
-    code = txn.begin();
+  DirectTxn txn(env, reserved);
+  for (unsigned refusals = 0; (code == MDB_PAGE_FULL || code == MDB_TXN_FULL) && refusals < refusals_max; ++refusals) {
+    code = txn.restart();
     if (code == 0) code = write_view(txn, view, progress);
     if (code == 0) code = txn.try_commit(refusals);
   }

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 
+#include <atomic>
 #include <cerrno>
 
 #include <fmt/format.h>
@@ -10,6 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/shortage.hpp"
+#include "state/lmdb/probe.hpp"
 
 namespace flotilla::state::lmdb {
 namespace {
@@ -57,7 +59,11 @@ Result<void> check_library() {
   int minor = 0;
   int patch = 0;
   mdb_version(&major, &minor, &patch);
-  if (is_known_version(major, minor, patch)) return {};
+  if (is_known_version(major, minor, patch)) {
+    static std::atomic<bool> has_passed = false;
+    if (patch <= tested_patch_max || has_passed) return {};
+    return probe_lmdb().map([] { has_passed = true; });
+  }
   return fail(
       Errc::version_unsupported,
       fmt::format("this process has loaded the library LMDB {}.{}.{}, but Flotilla needs 0.9.22 or a later 0.9. "

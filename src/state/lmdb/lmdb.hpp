@@ -20,7 +20,10 @@ constexpr bool is_known_version(int major, int minor, int patch) {
 }
 static_assert(is_known_version(MDB_VERSION_MAJOR, MDB_VERSION_MINOR, MDB_VERSION_PATCH),
               "Flotilla needs LMDB 0.9.22 or a later 0.9. Meson builds one with --force-fallback-for=lmdb");
-/// Returns version_unsupported if the LMDB that this process has loaded is not such a version.
+/// The newest 0.9 with which the tests have passed.
+inline constexpr int tested_patch_max = 36;
+/// Returns version_unsupported if the LMDB that this process has loaded is not such a version, or is an untested one
+/// that fails probe_lmdb().
 [[nodiscard]] Result<void> check_library();
 
 // Codes of our own, beside those of LMDB:

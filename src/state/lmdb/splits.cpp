@@ -34,10 +34,6 @@ constexpr std::size_t offset_bytes = 2;  ///< each node also has an offset in th
 constexpr std::size_t node_bytes_min = offset_bytes + node_header_bytes;
 constexpr std::size_t branch_node_bytes_max = node_bytes_min + key_bytes_max + 1;
 
-// So LMDB's list of tables is never lopsided.
-static_assert(counted_nodes_min / 2 * (node_bytes_min + tree_record_bytes) >
-              node_bytes_min + table_name_bytes_max + tree_record_bytes);
-
 /// Whether the nodes from `begin` to before `end` have fewer bytes than `limit`. Damage is left for LMDB to report.
 bool are_smaller(std::string_view page, bool leaf, std::size_t begin, std::size_t end, std::size_t limit) noexcept {
   if ((end - begin) * node_bytes_min >= limit) return false;

@@ -37,14 +37,14 @@ class CursorPath {
   std::optional<TreeRecord> record() const noexcept;
   /// Requires: the cursor has searched.
   std::uint64_t leaf_pages() const noexcept;
-  /// The levels of the tree of values; 0 if the key has none.
-  std::size_t value_levels() const noexcept;
   /// The highest page on the path that a write at this place might split wrongly. A removal cannot split a leaf, but it
   /// can split the pages above, because it may replace a key there with a longer one.
   std::optional<LopsidedPage> find_lopsided(bool removes) const noexcept;
 
  private:
   struct Layout;
+  /// The levels of the tree of values; 0 if the key has none.
+  std::size_t value_levels() const noexcept;
   std::optional<LopsidedPage> find_in(const Layout& tree, bool removes) const noexcept;
 
   MDB_cursor* cursor_;

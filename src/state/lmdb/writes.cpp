@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <cstdint>
-#include <cstdlib>
 #include <new>
 #include <string>
 #include <utility>
@@ -17,48 +16,6 @@ namespace flotilla::state {
 
 using lmdb::to_val;
 using lmdb::to_view;
-
-namespace {
-
-/// LMDB has a limit on changed pages in memory. Before a write, it moves some to the file if twice the size of the write might exceed
-/// that limit. This asks for such room with a large put, which LMDB refuses just after it has made the room, because the
-/// key names a table.
-int ask_for_room(MDB_txn* txn, std::size_t bytes) {
-  MDB_val name = to_val(reserved_table);
-  MDB_val room{bytes, nullptr};
-  const int code = mdb_put(txn, lmdb::main_table, &name, &room, MDB_RESERVE);
-  return code == MDB_INCOMPATIBLE ? 0 : code == 0 ? MDB_CORRUPTED : code;
-}
-
-/// Before 0.9.25, LMDB never frees its list of the pages that a transaction has moved to the file, which has a MiB or more. Without
-/// the list, it takes these pages for older ones, and copies them if they change again. So this frees the list at once.
-void forget_moved_pages(MDB_txn* txn) noexcept {
-  struct [[gnu::may_alias]] Layout {  // the beginning of MDB_txn
-    const void* parent;
-    const void* child;
-    std::size_t next_page;
-    std::size_t id;
-    const MDB_env* env;
-    const void* freed_pages;
-    const void* loose_pages;
-    int loose_count;
-    std::size_t* moved_pages;  ///< its capacity comes before it
-  };
-  int patch = 0;
-  mdb_version(nullptr, nullptr, &patch);
-  auto& inner = *reinterpret_cast<Layout*>(txn);
-  const bool leaks = patch < 25 && inner.id == mdb_txn_id(txn) && inner.env == mdb_txn_env(txn);
-  if (leaks && inner.moved_pages != nullptr) std::free(std::exchange(inner.moved_pages, nullptr) - 1);
-}
-
-}  // namespace
-
-int limit_changed_pages(MDB_txn* txn, std::size_t pages_max) {
-  constexpr std::size_t limit_of_lmdb = 131'071;
-  const int code = ask_for_room(txn, (limit_of_lmdb - pages_max) / 2 * lmdb::page_bytes_of(txn));
-  forget_moved_pages(txn);
-  return code;
-}
 
 /// A cursor at the place of one write.
 class TableWriter::Place {
@@ -82,7 +39,6 @@ class TableWriter::Place {
     }
     if (write_.removes && !exists_) return MDB_NOTFOUND;
     if (!write_.removes && exists_ && table_.duplicates_) return 0;
-    if (const int code = make_room_for_values(); code != 0) return code;
     if (write_.removes) return mdb_cursor_del(cursor_.get(), write_.value ? 0 : MDB_NODUPDATA);
     MDB_val key = to_val(write_.key);
     MDB_val value = to_val(*write_.value);
@@ -132,12 +88,6 @@ class TableWriter::Place {
     return code == MDB_NOTFOUND ? mdb_cursor_get(cursor_.get(), &key, &present_, MDB_SET) : code;
   }
 
-  /// LMDB forgets the pages of a tree of values when it makes room for a write, which then fails with MDB_TXN_FULL.
-  int make_room_for_values() const {
-    const std::size_t levels = path().value_levels();
-    return levels < 2 ? 0 : ask_for_room(table_.txn_, 2 * levels * table_.page_bytes_);
-  }
-
   const TableWriter& table_;
   const Write& write_;
   lmdb::CursorOwner cursor_;
@@ -185,6 +135,7 @@ class TableWriter::Detour {
   /// Takes steps until the write has no obstacle, and then makes it.
   int reach(const Write& goal, WriteObserver* observer) {
     for (;;) {
+      if (const int code = table_.before_write(true); code != 0) return code;  // any step may be a removal
       std::optional<LopsidedPage> obstacle;
       lmdb::CursorOwner cursor;
       const int made = table_.attempt(goal, observer, obstacle, cursor);
@@ -273,12 +224,14 @@ class TableWriter::Detour {
   std::uint64_t steps_left_ = 0;
 };
 
-TableWriter::TableWriter(MDB_txn* txn, MDB_dbi dbi, TableKind kind, WriteObserver* observer) noexcept
+TableWriter::TableWriter(MDB_txn* txn, MDB_dbi dbi, TableKind kind, WriteObserver* observer,
+                         ChangedPages* pages) noexcept
     : txn_(txn),
       dbi_(dbi),
       duplicates_(kind == TableKind::sorted_duplicates),
       page_bytes_(lmdb::page_bytes_of(txn)),
-      observer_(observer) {}
+      observer_(observer),
+      pages_(pages) {}
 
 int TableWriter::put(std::string_view key, std::string_view value, std::string_view suffix) const {
   FLOTILLA_ASSERT(suffix.empty() || !duplicates_);
@@ -294,13 +247,23 @@ int TableWriter::remove(std::string_view key, std::string_view value) const {
   return write({true, key, value});
 }
 
+// Names have no zero byte, so a filler fits after each one, and a detour never takes the record of a table out.
+int TableWriter::create(MDB_txn* txn, const std::string& name, TableKind kind, MDB_dbi& dbi) {
+  const NewTable table{name, MDB_CREATE | (kind == TableKind::sorted_duplicates ? MDB_DUPSORT : 0U), dbi};
+  TableWriter tables(txn, lmdb::main_table, TableKind::plain);
+  tables.new_table_ = &table;
+  return tables.put(name, "");
+}
+
 /// Makes the write, unless it finds an obstacle.
 int TableWriter::attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
                          lmdb::CursorOwner& cursor) const {
   Place place(*this, wanted, std::exchange(cursor, nullptr));
   if (place.code() != 0) return place.code();
   obstacle = place.obstacle();
-  return obstacle ? 0 : place.write(observer, cursor);
+  if (obstacle) return 0;
+  if (new_table_ == nullptr || wanted.key != new_table_->name) return place.write(observer, cursor);
+  return mdb_dbi_open(txn_, new_table_->name.c_str(), new_table_->flags, &new_table_->dbi);
 }
 
 int TableWriter::write(const Write& wanted) const {
@@ -309,6 +272,7 @@ int TableWriter::write(const Write& wanted) const {
 }
 
 int TableWriter::write(const Write& wanted, lmdb::CursorOwner& cursor) const {
+  if (const int code = before_write(wanted.removes); code != 0) return code;
   std::optional<LopsidedPage> obstacle;
   const int made = attempt(wanted, observer_, obstacle, cursor);
   if (!obstacle) return made;
@@ -335,7 +299,10 @@ int try_commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) {
 }
 
 Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals) {
-  const int code = try_commit_writes(txn, reserved, refusals);
+  return outcome_of_commit(try_commit_writes(txn, reserved, refusals));
+}
+
+Result<bool> outcome_of_commit(int code) {
   if (code == MDB_PAGE_FULL) return false;
   if (code != 0) return fail(lmdb::error_of(code, "commit"));
   return true;

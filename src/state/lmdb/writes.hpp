@@ -8,10 +8,12 @@
 
 #include <cstddef>
 #include <optional>
+#include <string>
 #include <string_view>
 
 #include "flotilla/error.hpp"
 #include "flotilla/txn.hpp"
+#include "state/lmdb/changed_pages.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/splits.hpp"
 
@@ -44,7 +46,9 @@ struct PairWrite {
 /// page that the transaction has written.
 class TableWriter {
  public:
-  TableWriter(MDB_txn* txn, MDB_dbi dbi, TableKind kind, WriteObserver* observer = nullptr) noexcept;
+  /// A transaction needs `pages` if it makes very many scattered removals, or very many writes of duplicates.
+  TableWriter(MDB_txn* txn, MDB_dbi dbi, TableKind kind, WriteObserver* observer = nullptr,
+              ChangedPages* pages = nullptr) noexcept;
 
   /// Stores `value`, followed by `suffix`. Requires: only a plain table gets a suffix.
   int put(std::string_view key, std::string_view value, std::string_view suffix = {}) const;
@@ -57,10 +61,19 @@ class TableWriter {
   /// since it was opened has used it.
   int write(const PairWrite& wanted, lmdb::CursorOwner& cursor) const;
 
+  /// Creates a table, which is a write to LMDB's list of tables. Requires: it does not exist.
+  static int create(MDB_txn* txn, const std::string& name, TableKind kind, MDB_dbi& dbi);
+
  private:
   using Write = PairWrite;
+  struct NewTable {
+    const std::string& name;
+    unsigned flags;
+    MDB_dbi& dbi;
+  };
   class Place;
   class Detour;
+  int before_write(bool removes) const { return pages_ == nullptr ? 0 : pages_->before_write(txn_, removes); }
   int attempt(const Write& wanted, WriteObserver* observer, std::optional<LopsidedPage>& obstacle,
               lmdb::CursorOwner& cursor) const;
 
@@ -69,6 +82,8 @@ class TableWriter {
   bool duplicates_;
   std::size_t page_bytes_;
   WriteObserver* observer_;
+  ChangedPages* pages_;
+  const NewTable* new_table_ = nullptr;  ///< a put of its name creates it
 };
 
 /// Commits, or returns false if LMDB has split a page of its own list of free pages wrongly. Nothing took effect then.
@@ -77,8 +92,7 @@ class TableWriter {
 [[nodiscard]] Result<bool> commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals);
 /// The same, but returns LMDB's code, which is MDB_PAGE_FULL for a refusal.
 [[nodiscard]] int try_commit_writes(lmdb::Txn& txn, MDB_dbi reserved, unsigned refusals);
-
-/// If the transaction has more changed pages in memory than this, LMDB writes them to the file. Returns LMDB's code.
-[[nodiscard]] int limit_changed_pages(MDB_txn* txn, std::size_t pages_max);
+/// Converts that code to the result of commit_writes().
+[[nodiscard]] Result<bool> outcome_of_commit(int code);
 
 }  // namespace flotilla::state

@@ -15,9 +15,9 @@ class DirectTxn::Recorder : private WriteObserver {
   virtual ~Recorder() = default;
 
   int write(MDB_dbi dbi, const PairWrite& write) {
-    const int code = TableWriter(txn_.txn_.get(), dbi, kind_, this).write(write, txn_.cursor_of(dbi));
+    const int code = TableWriter(txn_.txn_.get(), dbi, kind_, this, &txn_.pages_).write(write, txn_.cursor_of(dbi));
     if (code == 0 && !has_replaced_) txn_.undo_.add(dbi, kind_, true, {write.key, write.value.value_or("")});
-    return code;
+    return txn_.pages_.after_write(code);
   }
 
  private:
@@ -103,12 +103,11 @@ bool DirectTxn::undo() {
 
 int DirectTxn::try_commit(unsigned refusals) {
   kept_ = {};
-  return try_commit_writes(txn_, reserved_, refusals);
+  return pages_.after_commit(try_commit_writes(txn_, reserved_, refusals));
 }
 
 Result<bool> DirectTxn::commit(unsigned refusals) {
-  kept_ = {};
-  return commit_writes(txn_, reserved_, refusals);
+  return outcome_of_commit(try_commit(refusals));
 }
 
 int DirectTxn::restart() {
@@ -120,6 +119,7 @@ void DirectTxn::end() noexcept {
   undo_.give_up();
   kept_ = {};
   txn_.abort();
+  pages_.end_transaction();
 }
 
 }  // namespace flotilla::state

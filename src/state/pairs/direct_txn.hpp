@@ -35,6 +35,7 @@ class DirectTxn final : public BatchTxn {
   bool undo() override;
   Result<bool> commit(unsigned refusals) override;
   int restart() override;
+  bool has_overflowed() const noexcept override { return pages_.has_overflowed(); }
   void end() noexcept override;
 
  private:
@@ -49,6 +50,7 @@ class DirectTxn final : public BatchTxn {
   const MDB_dbi reserved_;
   lmdb::Txn txn_;
   std::array<Kept, 32> kept_;  // by the remainders of their handles; they must close before txn_ ends
+  ChangedPages pages_;
   UndoRecord undo_;
   WriteObserver* command_ = nullptr;
 };

@@ -104,6 +104,8 @@ class BatchTxn : public Pairs {
   /// Takes back all writes, also after an error or a failed commit.
   [[nodiscard]] virtual int restart() = 0;
 
+  /// See ChangedPages::has_overflowed().
+  virtual bool has_overflowed() const noexcept = 0;
   /// Whether the writes so far are in a buffer. Views that reads return then stay valid until the batch ends.
   virtual bool is_buffered() const noexcept { return false; }
   /// Whether the batch should take no further entries.

@@ -376,11 +376,10 @@ Result<MDB_dbi> WriteTxnState::make_table(Missing& missing) {
   }
   before_write();
   wrote_ = true;
-  const unsigned flags = MDB_CREATE | (missing.kind == TableKind::sorted_duplicates ? MDB_DUPSORT : 0u);
   MDB_dbi dbi = 0;
   MDB_txn* txn = nullptr;
   if (const int code = txn_.in_lmdb(txn); code != 0) return failed(code, "make a table");
-  if (const int code = mdb_dbi_open(txn, missing.name.c_str(), flags, &dbi); code != 0) {
+  if (const int code = state::TableWriter::create(txn, missing.name, missing.kind, dbi); code != 0) {
     return failed(code, "make a table");
   }
   if (const int code =

@@ -230,4 +230,20 @@ TEST_CASE("a table of likes and posts takes any number of them") {
   }
 }
 
+TEST_CASE("tables with long names can be created beside many with short names") {
+  Rig rig(test_commands(), with_pages(4096));
+  std::vector<std::string> names;
+  for (int number = 631; number >= 0; --number) {
+    names.push_back({static_cast<char>('0' + number / 26), static_cast<char>('a' + number % 26)});
+  }
+  while (names.size() < flotilla::tables_max) names.push_back(fmt::format("z{:x<242}", 5000 - names.size()));
+  const auto created = rig.run([&](WriteTxn& txn) -> Result<Bytes> {
+    for (const std::string& name : names) txn.table(name).put("k", name);
+    return Bytes();
+  });
+  REQUIRE((created ? "" : created.error().message()) == "");
+  check_sound(rig);
+  for (const std::string& name : names) CHECK(rig.table(name)->get("k") == name);
+}
+
 TEST_SUITE_END();

@@ -3,7 +3,9 @@
 
 #include <fmt/format.h>
 
+#include "state/lmdb/probe.hpp"
 #include "state/page_sizes.hpp"
+#include "state/pairs/direct_txn.hpp"
 
 using namespace state_test;
 
@@ -70,7 +72,8 @@ TEST_CASE("one transaction can change more pages of a key's values than LMDB kee
   auto txn = lmdb::Txn::begin_write(env.get()).value();
   const MDB_dbi reserved = make_table(txn, flotilla::state::reserved_table, 0);
   const MDB_dbi table = make_table(txn, "t", MDB_DUPSORT);
-  const TableWriter writer(txn.get(), table, TableKind::sorted_duplicates);
+  flotilla::state::ChangedPages pages;
+  const TableWriter writer(txn.get(), table, TableKind::sorted_duplicates, nullptr, &pages);
   constexpr std::uint64_t count = 70'000;
   int code = 0;
   for (std::uint64_t done = 0; done < count && code == 0; ++done)
@@ -80,6 +83,48 @@ TEST_CASE("one transaction can change more pages of a key's values than LMDB kee
   REQUIRE(mdb_stat(txn.get(), table, &stat) == 0);
   CHECK(stat.ms_entries == count);
   CHECK(commit_writes(txn, reserved, 0).value());
+}
+
+TEST_CASE("one transaction can empty more pages than LMDB keeps in memory") {
+  const TempDir dir;
+  const auto env = new_environment(dir.path(), 512);
+  auto first = lmdb::Txn::begin_write(env.get()).value();
+  const MDB_dbi reserved = make_table(first, flotilla::state::reserved_table, 0);
+  const MDB_dbi table = make_table(first, "t", 0);
+  REQUIRE(first.commit() == 0);
+  flotilla::state::DirectTxn txn(env.get(), reserved);
+  const auto write = [&](bool removes, int number) {
+    const std::string key = fmt::format("{:06}", number);
+    const std::string value(220, 'v');
+    return txn.write(table, TableKind::plain, flotilla::state::PairWrite::of(TableKind::plain, removes, {key, value}),
+                     nullptr);
+  };
+  SUBCASE("without free pages") {}
+  SUBCASE("with free pages") {
+    for (int commits = 0; commits < 4; ++commits) {
+      REQUIRE(txn.restart() == 0);
+      REQUIRE(write(false, 0) == 0);
+      REQUIRE(txn.try_commit(0) == 0);
+    }
+  }
+  constexpr int count = 140'000;  // each gets a page
+  int code = txn.restart();
+  for (int number = 0; number < count && code == 0; ++number) code = write(false, number);
+  for (int number = count - 1; number > 0 && code == 0; --number) code = write(true, number);
+  REQUIRE(code == 0);
+  REQUIRE(txn.try_commit(0) == 0);
+  CHECK(lmdb::used_bytes(env.get()) / 512 < count + count / 10);  // hardly any scratch page has extended the file
+  REQUIRE(txn.restart() == 0);
+  std::uint64_t pairs = 0;
+  REQUIRE(txn.count(table, pairs) == 0);
+  CHECK(pairs == 1);
+  REQUIRE(txn.count(lmdb::main_table, pairs) == 0);
+  CHECK(pairs == 2);
+}
+
+TEST_CASE("this LMDB passes the probe for untested versions") {
+  const auto probed = flotilla::state::probe_lmdb();
+  CHECK((probed ? "" : probed.error().message()) == "");
 }
 
 TEST_SUITE_END();
