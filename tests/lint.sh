@@ -3,6 +3,7 @@
 #
 #   lint.sh [FILE...]    checks all new files, or those of them that are named
 #   lint.sh --list       prints the new files
+#   lint.sh --configure  only writes compile_commands.json, for editors
 #   lint.sh --packages   prints the Debian packages that it needs, besides those that build the tests
 set -euo pipefail
 release=f676c2e0
@@ -70,6 +71,7 @@ configure() {
   local -a how=(env CXX=clang++ CC=clang meson setup "$build" -Dtests=true -Dexamples=true -Dfuzz=true)
   [ ! -f $build/build.ninja ] || how=(ninja -C "$build" build.ninja)
   "${how[@]}" >"$work/meson.log" 2>&1 </dev/null || die "Meson could not configure $build:"$'\n'"$(tail -n 20 "$work/meson.log")"
+  [ -e compile_commands.json ] || ln -sf $build/compile_commands.json .
 }
 
 if [ "${1:-}" = --packages ]; then
@@ -78,17 +80,18 @@ if [ "${1:-}" = --packages ]; then
 fi
 root=$(realpath "$(dirname "$0")/..")
 declare -A named=()
-if [ "$*" != --list ]; then
+if [[ $* != --list && $* != --configure ]]; then
   for file in "$@"; do
     [ -f "$file" ] || die "\"$file\" is no file. usage: lint.sh [--list | --packages | FILE...]"
     named[$(realpath --relative-to="$root" -- "$file")]=1
   done
 fi
 cd "$root"
-git merge-base --is-ancestor $release HEAD 2>/dev/null ||
-  die "the history must reach back to commit $release. In a shallow clone, run: git fetch --unshallow"
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
+[ "$*" != --configure ] || { configure; exit; }
+git merge-base --is-ancestor $release HEAD 2>/dev/null ||
+  die "the history must reach back to commit $release. In a shallow clone, run: git fetch --unshallow"
 new_files >"$work/new"
 if [ "$*" = --list ]; then
   tr '\0' '\n' <"$work/new"
@@ -119,7 +122,10 @@ check flake8 -- "${python[@]}"
 jobs=1 check mypy --strict --follow-imports=silent --cache-dir=build/mypy -- "${typed[@]}"
 if [ $((${#sources[@]} + ${#headers[@]})) -gt 0 ]; then
   configure
-  tests/lint_tidy.py $build "$jobs" "${new_headers[@]}" -- "${sources[@]}" "${headers[@]}" || failed=1
+  # Compiling all sources alone takes long, so `./dev release sources` does that.
+  alone='(include|lib/flotilla)/'
+  [ $# -eq 0 ] || alone+='|(src|lib)/.*\.cpp$'
+  tests/lint_tidy.py $build "$jobs" "$alone" "${new_headers[@]}" -- "${sources[@]}" "${headers[@]}" || failed=1
 fi
 [ $failed -eq 0 ] || exit 1
 echo "lint: ok (new files: $((${#sources[@]} + ${#headers[@]})) C++, ${#python[@]} Python, ${#shell[@]} shell)"

@@ -5,10 +5,13 @@ Each run that passed leaves an empty file in the cache. Its name is a hash of cl
 arguments, the compile commands, and all files that the run reads. clang-scan-deps finds these anew each time, so a
 header that begins to hide another one counts too. No hash depends on the directory of the clone.
 
-Most of a run is spent in the system's headers. So files with the same flags are first checked together, as in a unity
-build, and one by one only if that finds something.
+Most of a run is spent in the system's headers. So the files of a whole part of the tree are first checked together, as
+in a unity build. If that finds something, those of each target are checked together, and then one by one.
 
-usage: lint_tidy.py BUILD_DIRECTORY JOBS NEW_HEADER... -- FILE...
+usage: lint_tidy.py BUILD_DIRECTORY JOBS ALONE NEW_HEADER... -- FILE...
+
+Files that match the regular expression ALONE must also compile without their neighbors, which may hide a missing
+include.
 """
 import contextlib
 import dataclasses
@@ -22,6 +25,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -29,6 +33,9 @@ from clang.cindex import CompilationDatabase
 
 ROOT = Path(__file__).resolve().parents[1]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "flotilla/lint"
+PARTS = ["include/|lib/flotilla/", "src/cli/", "src/", "lib/", "examples/(bench/)?tpcc/", "examples/",
+         "tests/(model|docs|testing|examples)/", "tests/(member|sim|journal|crash)/", "tests/"]
+INCLUDE = r"(?m)^#include .*\n"
 UNUSED_SECONDS = 30 * 24 * 3600
 TIDY = Path(shutil.which("clang-tidy") or sys.exit("lint: clang-tidy is missing. ./dev lint installs it.")).resolve()
 
@@ -39,6 +46,7 @@ class Run:
     options: list[str]  # of clang-tidy
     flags: list[str]  # in addition to those of the build
     commands: list[list[str]]  # several, if the build compiles the file in several ways
+    stands_alone: bool
     inputs: set[str] = dataclasses.field(default_factory=set)  # empty if they are unknown
     entry: Path | None = None
 
@@ -47,7 +55,7 @@ def is_header(file: str) -> bool:
     return file.endswith((".h", ".hpp"))
 
 
-def plan(file: str, database: CompilationDatabase) -> Run:
+def plan(file: str, database: CompilationDatabase, alone: str) -> Run:
     options = ["--quiet", "--warnings-as-errors=*"]
     flags = [f"-I{ROOT / folder}" for folder in ("include", "lib", "src", "tests")]
     if is_header(file):  # a header declares names for others to use
@@ -55,7 +63,8 @@ def plan(file: str, database: CompilationDatabase) -> Run:
     elif file.startswith("tests/formats/0.1.0/"):
         flags += ["-UFLOTILLA_API", "-DFLOTILLA_API=0"]
     # For a file that the build does not compile, libclang borrows the same command as clang-tidy.
-    return Run(file, options, flags, [list(one.arguments) for one in database.getCompileCommands(str(ROOT / file))])
+    commands = [list(one.arguments) for one in database.getCompileCommands(str(ROOT / file))]
+    return Run(file, options, flags, commands, bool(re.match(alone, file)))
 
 
 @functools.cache
@@ -106,7 +115,7 @@ def fingerprint(run: Run, tool: list[str], new_headers: tuple[str, ...]) -> str:
 
     words = [[portable(word) for word in part] for part in (run.options, run.flags, *run.commands)]
     inputs = sorted((portable(path), digest(path), path.endswith(new_headers)) for path in run.inputs)
-    return hashlib.sha256(json.dumps([tool, run.file, words, inputs]).encode()).hexdigest()
+    return hashlib.sha256(json.dumps([tool, run.file, run.stands_alone, words, inputs]).encode()).hexdigest()
 
 
 def passed_before(run: Run) -> bool:
@@ -156,13 +165,39 @@ def shared_flags(run: Run) -> list[str]:
             if before not in paired and word not in (*paired, "-c", "-MD", "--")]
 
 
-def groups_of(runs: list[Run]) -> list[list[Run]]:
+def part_of(run: Run) -> list[str]:
+    """Files of one part can be joined although their targets differ."""
+    return [next((part for part in PARTS if re.match(part, run.file)), os.path.dirname(run.file))]
+
+
+def groups_of(runs: list[Run], likeness: Callable[[Run], list[str]]) -> list[list[Run]]:
     groups: dict[tuple[str, ...], list[Run]] = {}
     for run in runs:
         is_usual = configurations(str((ROOT / run.file).parent)) == configurations(str(ROOT))
         joins = is_usual and run.inputs and len(run.commands) == 1 and run.file.endswith("pp")
-        groups.setdefault((*run.options, *run.flags, *shared_flags(run)) if joins else (run.file,), []).append(run)
-    return list(groups.values())
+        groups.setdefault((*run.options, *run.flags, *likeness(run)) if joins else (run.file,), []).append(run)
+    return sorted(groups.values(), key=lambda group: -len(group))
+
+
+def joined_text(runs: list[Run]) -> str:
+    """Sources are copied, because some checks look only at the main file. Each test and program gets a namespace."""
+    includes, bodies = [], []
+    for number, run in enumerate(runs):
+        path = ROOT / run.file
+        text = f'#include "{path}"\n' if is_header(run.file) else path.read_text()
+        text = re.sub(r'(?m)(?<=^#include ")[^"]+',
+                      lambda name: str(near) if (near := path.parent / name[0]).exists() else name[0], text)
+        is_program = re.search(r"(?m)^(TEST_CASE|int main\()", text)
+        if is_program and not re.search(r"(?m)^(namespace [\w:]+ \{|template <>)", text):
+            includes += re.findall(INCLUDE, text)
+            text = f"namespace joined_{number} {{\n{re.sub(INCLUDE, '', text)}}}\n"
+        bodies.append(text)
+    return "".join(includes + bodies)
+
+
+def joined_flags(runs: list[Run]) -> list[str]:
+    others = (word for run in runs for word in shared_flags(run) if re.match(r"-(I|D|isystem).", word))
+    return [*shared_flags(runs[0]), *dict.fromkeys(others)]
 
 
 def compiles_alone(run: Run, build: Path) -> bool:
@@ -172,14 +207,12 @@ def compiles_alone(run: Run, build: Path) -> bool:
 
 def pass_together(runs: list[Run], build: Path, header_filter: str, begin: int) -> bool:
     with tempfile.NamedTemporaryFile("w", suffix=".cpp", dir=build) as joined:
-        for path in (ROOT / run.file for run in runs):  # some checks look only at the main file
-            joined.write(f'#include "{path}"\n' if is_header(path.name) else path.read_text())
+        joined.write(joined_text(runs))
         joined.flush()
-        folders = [f"-iquote{(ROOT / run.file).parent}" for run in runs]
-        findings, read = tidy(runs[0], header_filter, [joined.name, "--", *shared_flags(runs[0]), *folders], build)
-    # Users compile these without their neighbors, which may hide a missing include.
-    alone = (run for run in runs if re.match(r"(include|lib/flotilla)/|(src|lib)/.*\.cpp$", run.file))
-    passed = findings is None and all(compiles_alone(run, build) for run in alone)
+        findings, read = tidy(runs[0], header_filter, [joined.name, "--", *joined_flags(runs)], build)
+    if clash := re.search(r"error: (.*) \[clang-diagnostic-error", findings or ""):
+        print(f"lint: this takes longer, because {runs[0].file} and {len(runs) - 1} more cannot be joined: {clash[1]}")
+    passed = findings is None and all(compiles_alone(run, build) for run in runs if run.stands_alone)
     if passed:
         remember(runs, read, begin)
     return passed
@@ -192,10 +225,10 @@ def forget_unused() -> None:
                 entry.unlink()
 
 
-def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
+def main(build: Path, jobs: int, alone: str, headers: list[str], files: list[str]) -> bool:
     begin = time.time_ns()
     database = CompilationDatabase.fromDirectory(str(build))
-    runs = [plan(file, database) for file in files]
+    runs = [plan(file, database, alone) for file in files]
     scan(runs, build, jobs)
     # A source also shows the findings of the headers that it includes, but no wrong name that it uses in a macro.
     included = set().union(*(run.inputs for run in runs if not is_header(run.file)))
@@ -213,16 +246,20 @@ def main(build: Path, jobs: int, headers: list[str], files: list[str]) -> bool:
     forget_unused()
     header_filter = "/(" + ("|".join(re.sub(r"[][.^$*+?(){}|\\]", r"\\\g<0>", name) for name in headers) or "/") + ")$"
     with ThreadPoolExecutor(jobs) as pool:
-        groups = groups_of(due)
-        passed = pool.map(lambda group: len(group) > 1 and pass_together(group, build, header_filter, begin), groups)
-        rest = [run for group, has_passed in zip(groups, passed) if not has_passed for run in group]
+        rest, tried = due, []
+        for likeness in (part_of, shared_flags):
+            groups = groups_of(rest, likeness)
+            passed = pool.map(lambda group: len(group) > 1 and group not in tried
+                              and pass_together(group, build, header_filter, begin), groups)
+            rest = [run for group, has_passed in zip(groups, passed) if not has_passed for run in group]
+            tried = groups
         results = list(pool.map(lambda run: check(run, build, header_filter, begin), rest))
     print(f"lint: clang-tidy ran on {len(due)} of {len(runs)} files, {len(rest)} alone; the others have passed before")
     return all(results)
 
 
 if __name__ == "__main__":
-    if "--" not in sys.argv[3:]:
+    if "--" not in sys.argv[4:]:
         sys.exit(__doc__)
     split = sys.argv.index("--")
-    sys.exit(not main(ROOT / sys.argv[1], int(sys.argv[2]), sys.argv[3:split], sys.argv[split + 1:]))
+    sys.exit(not main(ROOT / sys.argv[1], int(sys.argv[2]), sys.argv[3], sys.argv[4:split], sys.argv[split + 1:]))

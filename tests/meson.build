@@ -1,8 +1,8 @@
 # Tests with a `priority` take longest and start first. The highest mostly waits, so the others run beside it.
 # Tests that run alone come last, because all others must end before them.
 # Suites: `process` starts real processes. `sim` runs in one thread. Only `threads` runs under the thread sanitizer.
-# `style` checks the sources. Only the release build runs `style`, `crash` and `release`.
-# `./dev test --most` runs `unit`, `process` and `style`, which find most mistakes. With --all, it runs everything.
+# `style` checks the sources. No sanitized build runs `style`, `crash`, `release` or `limits`.
+# `./dev test --most` runs `unit`, `process` and `style`, which find most mistakes. CI runs all tests except `long_tests` in ./dev.
 
 # Assertions are calls instead of inline try blocks, which halves the compile time of the tests. An exception from a
 # checked expression then ends its test case, which is also a failure.
@@ -47,6 +47,7 @@ test('layers_self', layers, args: '--self-test', suite: 'style')
 test('catalogue', find_program('catalogue.sh'), suite: 'style')
 # Every mutant still finds the code that it changes. `./dev mutants` runs them.
 test('mutants', find_program('mutants/run.py'), args: '--list', suite: 'style')
+test('dev', find_program('release/dev_test.py'), args: meson.project_build_root(), suite: 'style')
 test('spin', find_program('spin/run.sh'), suite: 'release', timeout: 120)
 
 subdir('base')

@@ -9,6 +9,32 @@ say_what_to_install() {
   details packages
 }
 
+# is_older VERSION OTHER
+is_older() { [[ -n $1 ]] && ! printf '%s\n' "$2" "$1" | sort -V -c 2>/dev/null; }
+
+# check_release FILE: ends ./dev if the system that this os-release file describes has too old packages.
+check_release() {
+  local id version base name oldest=0
+  # shellcheck source=/dev/null
+  IFS='|' read -r id version base name < <(. "$1" && echo "${ID:-}|${VERSION_ID:-}|${UBUNTU_CODENAME:-}|${PRETTY_NAME:-this system}")
+  case $id in
+    debian | raspbian) oldest=12 ;;
+    ubuntu) oldest=24.04 ;;
+  esac
+  if is_older "$version" $oldest || [[ $base =~ ^(bionic|focal|jammy)$ ]]; then
+    die "$name is too old. Nothing was installed" "./dev needs Debian 12, Ubuntu 24.04 or a later release, which may run in a container" \
+      "with GCC 12 and Meson 1.0 from elsewhere, you can call Meson yourself: see docs/install.md"
+  fi
+}
+
+check_tools() {
+  local version
+  version=$(g++ -dumpfullversion 2>/dev/null)
+  ! is_older "$version" 12 || die "g++ $version is too old. Put GCC 12 or a later one on the PATH"
+  version=$(meson --version 2>/dev/null)
+  ! is_older "$version" 1.0 || die "Meson $version is too old. Put Meson 1.0 or a later one on the PATH"
+}
+
 install_missing() {
   if ! has_apt; then
     local tool
@@ -23,6 +49,7 @@ install_missing() {
     [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ] || missing+=("$package")
   done
   [ ${#missing[@]} -eq 0 ] && return
+  check_release /etc/os-release
   say "installing ${missing[*]}"
   local -a as_root=()
   if [ "$(id -u)" -ne 0 ]; then

@@ -1,0 +1,43 @@
+name: CI
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: '0 2 * * 0'
+  workflow_dispatch:
+permissions:
+  contents: read
+
+jobs:
+  check:
+    strategy:
+      fail-fast: false
+      matrix:
+        # Each change gets .ci/run. The weekly run, and one that is started by hand, gets stages of ./dev release.
+        stage: >-
+          ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["ci"]' ||
+          '["tests", "asan", "tsan", "install", "upgrade", "limits", "port-debian13", "seeds", "crash", "chaos", "fuzz"]') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container:
+      image: debian:12
+      # Tests mount file systems, make network namespaces, and keep their files in memory.
+      options: --privileged --init --shm-size 6g
+    steps:
+      - run: apt-get update && apt-get install -y --no-install-recommends ca-certificates git zstd
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # the linters and the upgrade need the commits of the releases
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/flotilla/lint
+          key: ${{ matrix.stage }}-${{ github.sha }}
+          restore-keys: ${{ matrix.stage }}-
+      - if: matrix.stage == 'ci'
+        run: .ci/run
+      - if: matrix.stage != 'ci'
+        run: ./dev release ${{ matrix.stage }}

@@ -1,0 +1,42 @@
+#!/usr/bin/env python3
+"""Prints the names of the chosen tests of a build, or the targets that they need.
+
+usage: selection.py names|targets BUILD_DIRECTORY WORD...
+
+A word is the name of a test, or else that of a suite, or "all". With "-" before it, these tests are left out.
+"""
+import difflib
+import json
+import os
+import sys
+from pathlib import Path
+
+
+def main(what: str, build: Path, words: list[str]) -> None:
+    tests, targets = (json.loads((build / f"meson-info/intro-{kind}.json").read_text())
+                      for kind in ("tests", "targets"))
+    meanings = {"all": {test["name"] for test in tests}}
+    for test in tests:
+        for suite in test["suite"]:
+            meanings.setdefault(suite.split(":")[-1], set()).add(test["name"])
+    meanings.update({name: {name} for name in meanings["all"]})
+    chosen: set[str] = set()
+    for word in words:
+        if word.startswith("-"):
+            chosen -= meanings.get(word[1:], set())
+        elif word in meanings:
+            chosen |= meanings[word]
+        else:
+            similar = "".join(f" Did you mean {name}?" for name in difflib.get_close_matches(word, meanings, 1))
+            sys.exit(f'dev: {build} has no test "{word}".{similar} ./dev test --list names them.')
+    if what == "names":
+        print(*sorted(chosen), sep="\n")
+        return
+    needed = {target for test in tests if test["name"] in chosen for target in test["depends"]}
+    for target in targets:
+        if target["id"] in needed:
+            print(*(os.path.relpath(name, build.resolve()) for name in target["filename"]), sep="\n")
+
+
+if __name__ == "__main__":
+    main(sys.argv[1], Path(sys.argv[2]), sys.argv[3:])
