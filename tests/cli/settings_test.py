@@ -54,7 +54,7 @@ class Settings(ProgramCase):
                              '--config', self.file('set = ["priority=1"]'))
         self.assertEqual(member.log.read_text().count('has no effect'), 3)
         with member.redis() as client:
-            for name, value in ('notify-keyspace-event', 'Ex'), ('timeout', 30), ('maxclients', 5), (MEMORY, 'lots'):
+            for name, value in ('notify-keyspace-event', 'Ex'), ('timeout', -1), ('maxclient', 5), (MEMORY, 'lots'):
                 self.assertRegex(client.ask('CONFIG', 'SET', 'slowlog-max-len', 1, name, value), b'^-ERR')
             self.assertEqual(client.ask('CONFIG', 'GET', 'slowlog-max-len', 'maxclients'), [b'slowlog-max-len', b'128'])
             self.assertEqual(client.ask('CONFIG', 'SET', 'timeout', 0, 'save', ''), b'+OK')

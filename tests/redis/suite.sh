@@ -47,14 +47,11 @@ done
 # The member with the lowest address forms the cluster and leads it at first.
 [ -z "${FOLLOWER:-}" ] || port=$((port + 1))
 
-# The tests prepare settings that this server refuses, because they would have no effect.
-sed 's|^    \[srv $level "client"\] {\*}$args$|if {![catch {&} reply]} {return $reply}; if {![string match *redis.md#settings $reply]} {error $reply}|' \
-  "$suite/tests/test_helper.tcl" >"$work/test_helper.tcl"
 grep -v '^#' "$here/left_out.txt" | grep . >"$work/skip"
 bad=0 passed=0 failed=0
 for unit in "${units[@]}"; do
   begin=$SECONDS
-  (cd "$suite" && tclsh "$work/test_helper.tcl" --host 127.0.0.1 --port $port --baseport $((port + 5000)) --portcount 100 --timeout 1000 --durable --ignore-encoding --ignore-digest \
+  (cd "$suite" && tclsh tests/test_helper.tcl --host 127.0.0.1 --port $port --baseport $((port + 5000)) --portcount 100 --timeout 1000 --durable --ignore-encoding --ignore-digest \
     --tags "-needs:debug -needs:repl -needs:save -needs:pfdebug -needs:config-maxmemory -needs:config-resetstat -needs:latency" \
     --skipfile "$work/skip" --single "$unit") >"$work/log" 2>&1 </dev/null || bad=1
   sed -i 's/\x1b\[[0-9;]*m//g' "$work/log"

@@ -11,8 +11,14 @@ constexpr std::size_t uncounted_words_max = 64;
 
 }  // namespace
 
-Connection::Connection(AsioStream client, CommandCounts& counts, std::function<void()> take_mail)
-    : client_(std::move(client)), counts_(counts), take_mail_(std::move(take_mail)), wake_(client_.get_executor()) {}
+Connection::Connection(AsioStream client, CommandCounts& counts, const std::atomic<std::chrono::seconds>& idle_max,
+                       std::function<void()> take_mail)
+    : client_(std::move(client)),
+      counts_(counts),
+      take_mail_(std::move(take_mail)),
+      wake_(client_.get_executor()),
+      idle_max_(idle_max),
+      idle_check_(client_.get_executor()) {}
 
 void Connection::start(std::weak_ptr<void> owner) {
   owner_ = std::move(owner);
@@ -27,7 +33,21 @@ void Connection::hear_bell() {
     client_.close();
   }
   send();
+  watch_idleness();
   wake_.cancel();
+}
+
+void Connection::watch_idleness() {
+  const std::chrono::seconds limit = idle_max_;
+  if (limit.count() == 0 || !idle_since_ || sending_ || !open_) return;
+  const Clock::time_point now = Clock::now();
+  const Clock::time_point deadline = *idle_since_ + limit;
+  if (now >= deadline) return disconnect();
+  if (now < idle_check_.expiry() && idle_check_.expiry() <= deadline) return;  // a check is due in time
+  idle_check_.expires_at(deadline);
+  idle_check_.async_wait(guarded([this](const boost::system::error_code& cancelled) {
+    if (!cancelled) watch_idleness();
+  }));
 }
 
 void Connection::disconnect() {
@@ -35,10 +55,12 @@ void Connection::disconnect() {
   mailbox_->expel();
 }
 
-asio::awaitable<void> Connection::receive() {
+asio::awaitable<void> Connection::receive(bool awaits_messages) {
   resting_ = open_;
   send();
   if (!open_) co_return;
+  if (!awaits_messages) idle_since_ = Clock::now();
+  watch_idleness();
   while (listening_ && arrived_.empty()) co_await sleep_until(Clock::time_point::max());
   if (!arrived_.empty()) {
     in_ += std::exchange(arrived_, {});
@@ -54,6 +76,7 @@ asio::awaitable<void> Connection::receive() {
       in_ += *bytes;
     }
   }
+  idle_since_.reset();
   resting_ = false;
 }
 
@@ -132,6 +155,8 @@ void Connection::send() {
     sending_bytes_ = 0;
     if (!sent) broken_ = true;
     send();
+    if (idle_since_) idle_since_ = Clock::now();
+    watch_idleness();
     if (!sending_ && finishing_) wake_.cancel();
   };
   client_.stream().async_write(std::exchange(out_, {}), guarded(done));

@@ -1,10 +1,13 @@
 // The socket of one client, with what has arrived and what is to be sent.
 #pragma once
 
+#include <atomic>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -21,7 +24,9 @@ class Connection {
   enum class Replies : std::uint8_t { on, off, skip_next, skip };
 
   /// `take_mail` pushes the messages that wait for the client. It is called while the client rests.
-  Connection(AsioStream client, CommandCounts& counts, std::function<void()> take_mail);
+  /// `idle_max` is the setting `timeout`. The mailbox must ring when it changes.
+  Connection(AsioStream client, CommandCounts& counts, const std::atomic<std::chrono::seconds>& idle_max,
+             std::function<void()> take_mail);
   /// Makes the mailbox. `owner` contains this object and the other parts of the client.
   void start(std::weak_ptr<void> owner);
   /// Returns a completion that does nothing once the owner is gone.
@@ -49,8 +54,8 @@ class Connection {
   void disconnect();
 
   // Input.
-  /// Sends the replies, and rests until more has arrived.
-  asio::awaitable<void> receive();
+  /// Sends the replies, and rests until more has arrived. A client that awaits messages is never idle.
+  asio::awaitable<void> receive(bool awaits_messages);
   /// Reads in the background, to notice that the client leaves, and so that it can finish what it sends.
   void listen();
   /// Returns false if no further command is complete. Throws a Refusal. The words are valid until forget_commands().
@@ -100,6 +105,7 @@ class Connection {
   static constexpr std::size_t out_bytes_max = 1 << 20;
 
   void hear_bell();
+  void watch_idleness();
 
   AsioStream client_;
   CommandCounts& counts_;
@@ -113,6 +119,10 @@ class Connection {
   bool unreadable_ = false;
   bool resting_ = false;
   bool held_back_ = false;
+
+  const std::atomic<std::chrono::seconds>& idle_max_;
+  std::optional<Clock::time_point> idle_since_;  ///< set while it is the client's turn to send something
+  asio::steady_timer idle_check_;
 
   Parser parser_;
   std::string in_;          ///< what has arrived and is not answered yet

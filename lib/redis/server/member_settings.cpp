@@ -8,6 +8,7 @@
 #include "flotilla/value_text.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/server.hpp"
+#include "redis/server/setting_names.hpp"
 
 namespace flotilla::redis {
 namespace {
@@ -34,7 +35,7 @@ struct NumberSetting {
   std::int64_t least;
   void (*apply)(Server&, std::int64_t);
 };
-constexpr std::array<NumberSetting, 5> number_settings{{
+constexpr std::array<NumberSetting, 6> number_settings{{
     {"slowlog-log-slower-than", as_duration<std::chrono::microseconds>, -1,
      [](Server& s, std::int64_t n) { s.slow_log.threshold_us = n; }},
     {"slowlog-max-len", as_count, 0, [](Server& s, std::int64_t n) { s.slow_log.length_max = n; }},
@@ -43,24 +44,9 @@ constexpr std::array<NumberSetting, 5> number_settings{{
     {"tracking-table-max-keys", as_count, 0, [](Server& s, std::int64_t n) { s.tracking.set_keys_max(n); }},
     {"client-memory-max-bytes", as_size, 1 << 20,
      [](Server& s, std::int64_t n) { detail::limit_client_memory(s.db.streams(), n); }},
+    {"timeout", as_duration<std::chrono::seconds>, 0,
+     [](Server& s, std::int64_t n) { s.limit_idleness(std::chrono::seconds(std::min<std::int64_t>(n, INT32_MAX))); }},
 }};
-
-/// These tune how Redis lays out its memory, or ask for no more durability than each write has here. So any value holds.
-bool is_always_met(std::string_view name) {
-  constexpr std::string_view names =
-      " save appendonly appendfsync aof-use-rdb-preamble auto-aof-rewrite-percentage auto-aof-rewrite-min-size "
-      "no-appendfsync-on-rewrite"
-      " rdbcompression rdbchecksum stop-writes-on-bgsave-error sanitize-dump-payload hz dynamic-hz activedefrag "
-      "activerehashing"
-      " lazyfree-lazy-eviction lazyfree-lazy-expire lazyfree-lazy-server-del lazyfree-lazy-user-del "
-      "lazyfree-lazy-user-flush"
-      " hash-max-listpack-entries hash-max-listpack-value hash-max-ziplist-entries hash-max-ziplist-value"
-      " zset-max-listpack-entries zset-max-listpack-value zset-max-ziplist-entries zset-max-ziplist-value"
-      " list-max-listpack-size list-max-ziplist-size list-compress-depth set-max-intset-entries "
-      "set-max-listpack-entries"
-      " set-max-listpack-value hll-sparse-max-bytes stream-node-max-bytes ";
-  return name.find(' ') == name.npos && names.find(fmt::format(" {} ", name)) != names.npos;
-}
 
 [[noreturn]] void refuse_setting(std::string_view name, std::string_view why) {
   refuse(fmt::format("ERR CONFIG SET failed (possibly related to argument '{}') - {}", name, why));
@@ -73,21 +59,21 @@ std::string number_for(const NumberSetting& setting, std::string_view text) {
   return std::to_string(*number);
 }
 
-/// A setting that cannot change accepts the value that it has.
-void check_fixed(const std::string& name, std::string_view value, const MemberSettings::Values& present) {
+/// Returns why a client must not believe that it has changed this setting, or nothing.
+std::string_view why_fixed(std::string_view name) {
+  if (name == "maxmemory" || name == "maxmemory-policy") return "this server never removes keys to save memory";
+  if (name.starts_with("tls-")) return "TLS is set by the options of the member; see SECURITY.md";
+  for (const char* fixed :
+       {"bind", "cluster-enabled", "daemonize", "databases", "dir", "port", "replicaof", "slaveof"}) {
+    if (name == fixed) return "can't set immutable config";
+  }
+  return {};
+}
+
+bool is_present_value(const std::string& name, std::string_view value, const MemberSettings::Values& present) {
   const auto known = present.find(name);
   const auto size = detail::read_size(value);
-  if (known != present.end() && known->second == (size ? std::to_string(*size) : lower(value))) return;
-  if (name == "maxmemory" || name == "maxmemory-policy")
-    refuse_setting(name, "this server never removes keys to save memory");
-  if (name.starts_with("tls-")) refuse_setting(name, "TLS is set by the options of the member; see SECURITY.md");
-  if (known != present.end())
-    refuse_setting(name, fmt::format("it is always '{}' here; see docs/redis.md#settings", known->second));
-  for (const char* fixed : {"bind", "cluster-enabled", "daemonize", "dir", "port", "replicaof", "slaveof"}) {
-    if (name == fixed) refuse_setting(name, "can't set immutable config");
-  }
-  refuse(
-      fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'; see docs/redis.md#settings", name));
+  return known != present.end() && known->second == (size ? std::to_string(*size) : lower(value));
 }
 
 }  // namespace
@@ -97,18 +83,18 @@ MemberSettings::MemberSettings(Server& server) : server_(server) {
        {"slowlog-max-len", "128"},
        {"latency-monitor-threshold", "0"},
        {"tracking-table-max-keys", "1000000"},
-       {"client-memory-max-bytes", std::to_string(detail::client_memory_limit(server.db.streams()))},
-       // What client libraries and frameworks ask for.
-       {"appendfsync", "always"},
-       {"appendonly", "yes"},
-       {"databases", std::to_string(databases_max)},
-       {"maxmemory", "0"},
-       {"maxmemory-policy", "noeviction"},
-       {"proto-max-bulk-len", std::to_string(string_bytes_max)},
-       {"save", ""},
-       {"slave-read-only", "no"},
-       {"replica-read-only", "no"},
-       {"timeout", "0"}});
+       {"client-memory-max-bytes", std::to_string(detail::client_memory_limit(server.db.streams()))}});
+  // What client libraries and frameworks ask for.
+  values_.insert({{"appendfsync", "always"},
+                  {"appendonly", "yes"},
+                  {"databases", std::to_string(databases_max)},
+                  {"maxmemory", "0"},
+                  {"maxmemory-policy", "noeviction"},
+                  {"proto-max-bulk-len", std::to_string(string_bytes_max)},
+                  {"save", ""},
+                  {"slave-read-only", "no"},
+                  {"replica-read-only", "no"},
+                  {"timeout", "0"}});
 }
 
 MemberSettings::Values MemberSettings::all() const {
@@ -130,13 +116,15 @@ MemberSettings::Values MemberSettings::check(std::span<const std::string_view> p
     if (const auto number = std::ranges::find(number_settings, name, &NumberSetting::name);
         number != number_settings.end()) {
       changes[name] = number_for(*number, value);
-    } else if (is_always_met(name)) {
-      changes[name] = value;
-    } else if (name == "requirepass") {
-      if (!value.empty() || !server_.options.password.empty())
-        refuse_setting(name, "the password is an option of the member; see docs/redis.md");
+    } else if (const std::string_view why = why_fixed(name); !why.empty()) {
+      if (!is_present_value(name, value, all())) refuse_setting(name, why);
+    } else if (name == "requirepass" && !value.empty()) {
+      refuse_setting(name, "the password is an option of the member; see docs/redis.md");
+    } else if (!is_setting_of_redis(name)) {
+      refuse(fmt::format("ERR Unknown option or number of arguments for CONFIG SET - '{}'; see docs/redis.md#settings",
+                         name));
     } else if (!Settings::has(name)) {
-      check_fixed(name, value, all());
+      changes[name] = value;
     }
   }
   return changes;
@@ -145,9 +133,16 @@ MemberSettings::Values MemberSettings::check(std::span<const std::string_view> p
 void MemberSettings::set(const Values& checked) {
   const std::lock_guard lock(mutex_);
   for (const auto& [name, value] : checked) {
-    values_[name] = value;
     const auto number = std::ranges::find(number_settings, name, &NumberSetting::name);
-    if (number != number_settings.end()) number->apply(server_, std::stoll(value));
+    if (number != number_settings.end()) {
+      number->apply(server_, std::stoll(value));
+    } else if (!is_present_value(name, value, values_) && ignored_.insert(name).second) {
+      const LogSink log = server_.db.client_options().log_sink;
+      if (log)
+        log(LogLevel::warning,
+            fmt::format("redis: CONFIG SET {} has no effect on this server; see docs/redis.md#settings", name));
+    }
+    values_[name] = value;
   }
 }
 

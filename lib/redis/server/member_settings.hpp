@@ -3,6 +3,7 @@
 
 #include <map>
 #include <mutex>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
@@ -20,14 +21,16 @@ class MemberSettings {
   explicit MemberSettings(Server& server);
 
   Values all() const;
-  /// Reads the words of CONFIG SET, and returns what this member must change. Refuses unless all settings would hold.
+  /// Reads the words of CONFIG SET, and returns what this member must change. Refuses if any setting is invalid.
   Values check(std::span<const std::string_view> pairs) const;
+  /// A setting without an effect is only kept for CONFIG GET, and the log says so once.
   void set(const Values& checked);
 
  private:
   Server& server_;
   mutable std::mutex mutex_;
   Values values_;
+  std::set<std::string> ignored_;  ///< the settings that the log has named
 };
 
 }  // namespace flotilla::redis

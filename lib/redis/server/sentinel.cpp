@@ -20,20 +20,20 @@ void write_master(const Topology& now, std::string_view name, Writer& out) {
                   {"flags", now.is_master_down ? "s_down,o_down,master" : "master"},
                   {"role-reported", "master"},
                   {"config-epoch", std::to_string(now.term.value)},
-                  {"num-slaves", "0"},
+                  {"num-slaves", std::to_string(now.replicas.size())},
                   {"num-other-sentinels", std::to_string(now.others.size())},
                   {"quorum", std::to_string(now.quorum)}});
 }
 
-void write_sentinels(const Topology& now, Writer& out) {
-  out.array(now.others.size());
-  for (const auto& [address, other] : now.others) {
+void write_members(const std::map<Address, Topology::Other>& members, const std::string& kind, Writer& out) {
+  out.array(members.size());
+  for (const auto& [address, other] : members) {
     const auto [host, port] = host_and_port(address);
     write_map(out, {{"name", address},
                     {"ip", host},
                     {"port", port},
                     {"runid", fmt::format("{:016x}", other.id.value)},
-                    {"flags", other.is_down ? "s_down,sentinel,disconnected" : "sentinel"}});
+                    {"flags", other.is_down ? fmt::format("s_down,{},disconnected", kind) : kind}});
   }
 }
 
@@ -49,8 +49,12 @@ void answer_sentinel(const Topology& now, const std::set<std::string>& names, co
     now.master.empty() ? out.error("ERR No such master with that name")
                        : write_master(now, words.size() > 2 ? words[2] : "mymaster", out);
   } else if (is(words[1], "SENTINELS")) {
-    write_sentinels(now, out);
-  } else if (is(words[1], "REPLICAS") || is(words[1], "SLAVES")) {
+    write_members(now.others, "sentinel", out);
+  } else if (is(words[1], "REPLICAS")) {
+    write_members(now.replicas, "slave", out);
+  } else if (is(words[1], "SLAVES")) {
+    // Predis and ioredis ask by this older name, and reject a replica that calls itself a master. Every member does, because
+    // it accepts writes. With an empty list, they read from the leader.
     out.array(0);
   } else if (is(words[1], "CKQUORUM")) {
     now.is_master_down ? out.error("NOQUORUM this member knows no leader") : out.status("OK the cluster has a leader");
@@ -96,7 +100,8 @@ std::vector<Topology::Change> Topology::changes_since(const Topology& before,
 asio::awaitable<void> handlers::sentinel(Session& session, const Words& words) {
   Peers& peers = session.server->peers(session.connection.executor());
   if (words.size() == 3) peers.add_master_name(words[2]);
-  while (is(words[1], "SENTINELS") && !peers.knows_all() && session.connection.is_open())
+  const bool lists_members = is(words[1], "SENTINELS") || is(words[1], "REPLICAS");
+  while (lists_members && !peers.knows_all() && session.connection.is_open())
     co_await session.connection.sleep_until(Clock::now() + std::chrono::milliseconds(5));
   const Topology now = session.server->topology();
   session.subscriber.note_topology(now);

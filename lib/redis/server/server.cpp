@@ -103,6 +103,12 @@ void Server::unpause() {
   for (const auto& [id, one] : clients_) one.mailbox->ring();
 }
 
+void Server::limit_idleness(std::chrono::seconds limit) {
+  const std::lock_guard lock(mutex_);
+  if (idle_max_.exchange(limit) == limit) return;
+  for (const auto& [id, one] : clients_) one.mailbox->ring();
+}
+
 SharedCalls& Server::shared_calls(const boost::asio::any_io_executor& thread) {
   const std::lock_guard lock(mutex_);
   return shared_calls_.try_emplace(std::this_thread::get_id(), db, thread).first->second;
@@ -148,11 +154,15 @@ Topology Server::topology() {
   const auto voters = static_cast<std::size_t>(std::ranges::count(status.members, true, &MemberInfo::voter));
   Topology now{.is_master_down = !leader, .term = status.term, .quorum = voters / 2 + 1};
   for (const MemberInfo& member : status.members) {
-    if (member.id != status.node_id) now.others[member.address] = {member.id, peers_.is_down(member.address)};
+    const bool is_other = member.id != status.node_id;
+    const Topology::Other seen{member.id, is_other && peers_.is_down(member.address)};
+    if (is_other) now.others[member.address] = seen;
+    now.replicas[member.address] = seen;
   }
   const std::lock_guard lock(mutex_);
   if (leader) last_leader_ = {leader->address, Clock::now()};
   if (Clock::now() < last_leader_.second + election_max) now.master = last_leader_.first;
+  now.replicas.erase(now.master);
   return now;
 }
 

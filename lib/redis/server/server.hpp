@@ -85,6 +85,10 @@ class Server : public std::enable_shared_from_this<Server> {
   }
   bool is_paused() const { return paused_until(true) != Clock::time_point() && paused_until(true) > Clock::now(); }
 
+  /// Disconnects clients that are idle for this long, including those that are idle now. Zero means never.
+  void limit_idleness(std::chrono::seconds limit);
+  const std::atomic<std::chrono::seconds>& idle_max() const { return idle_max_; }
+
   /// The first call connects to the other members, and begins to watch them on this thread.
   Peers& peers(const boost::asio::any_io_executor& thread);
   Topology topology();
@@ -108,6 +112,7 @@ class Server : public std::enable_shared_from_this<Server> {
   Peers peers_{db, channels};
   std::once_flag looks_;
   std::atomic<Clock::time_point> writes_paused_, all_paused_;
+  std::atomic<std::chrono::seconds> idle_max_{std::chrono::seconds(0)};
   mutable std::mutex mutex_;
   // Guarded by mutex_:
   std::map<std::uint64_t, Client> clients_;

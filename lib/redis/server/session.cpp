@@ -86,7 +86,7 @@ static_assert(std::ranges::equal(all_handlers, session_rows::all, {}, &Handler::
 
 Session::Session(std::shared_ptr<Server> of_server, AsioStream client)
     : server(std::move(of_server)),
-      connection(std::move(client), server->counts, [this] { subscriber.take_mail(); }),
+      connection(std::move(client), server->counts, server->idle_max(), [this] { subscriber.take_mail(); }),
       listing(*server, connection),
       sign_in(*server, connection, listing, [this](const User& rights) { return subscriber.is_allowed_by(rights); }),
       subscriber(*server, connection, sign_in),
@@ -117,7 +117,7 @@ asio::awaitable<void> Session::run() {
   start();
   while (connection.is_open()) {
     co_await answer_all();
-    co_await connection.receive();
+    co_await connection.receive(subscriber.is_subscribed() || subscriber.count(Channel::monitor) > 0);
   }
   connection.mailbox()->seal();
   co_await connection.finish_sending();

@@ -1,5 +1,5 @@
-// The cluster as Sentinel describes it: the leader is the master, and each member is a sentinel. There are no replicas, because
-// every member takes writes and says so in ROLE.
+// The cluster as Sentinel describes it: the leader is the master, the other members are its replicas, and each member is
+// also a sentinel.
 #pragma once
 
 #include <array>
@@ -36,7 +36,8 @@ struct Topology {
   bool is_master_down = false;
   flotilla::Term term;
   std::size_t quorum = 1;
-  std::map<Address, Other> others;
+  std::map<Address, Other> others;    ///< all members but this one
+  std::map<Address, Other> replicas;  ///< all members but the master
 
   /// The events of Sentinel that lead here, for each name of the master. Requires: there is a master.
   std::vector<Change> changes_since(const Topology& before, const std::set<std::string>& names) const;
