@@ -6,10 +6,14 @@ usage: import_sources.py FLOTILLA [ARGUMENT OF unittest...]
 import contextlib
 import os
 import pathlib
+import re
+import select
 import shutil
+import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import unittest
 
@@ -101,6 +105,27 @@ class Sources(unittest.TestCase):
         self.target.ask('SET', f'flotilla:import:{source.address}', run + b' done')
         self.copy(source.address, '--continue')
         self.assertEqual(self.target.ask('KEYS', '*'), [b'late'])
+
+    def growing(self, source):
+        """Returns the address of a proxy for one connection, which adds a key to the source before each request."""
+        listener = self.enterContext(socket.create_server(('127.0.0.1', 0)))
+
+        def relay():
+            with listener.accept()[0] as near, socket.create_connection(('127.0.0.1', source.port)) as far:
+                while data := (sender := select.select([near, far], [], [])[0][0]).recv(65536):
+                    if sender is near:
+                        source.ask('SET', source.ask('DBSIZE'), 1)
+                    (far if sender is near else near).sendall(data)
+        threading.Thread(target=relay, daemon=True).start()
+        return f'127.0.0.1:{listener.getsockname()[1]}'
+
+    def test_keys_that_arrive_during_the_copy_fail_only_the_final_one(self):
+        source = self.start()
+        there, here = re.search(r'counts (\d+) keys, and (\d+)', self.copy(self.growing(source))).groups()
+        self.assertGreater(int(there), int(here))
+        self.assertIn('keeps getting new keys', self.copy(self.growing(source), '--delete', status=1))
+        self.copy(source.address, '--delete')
+        self.assertEqual(self.target.ask('DBSIZE'), source.ask('DBSIZE'))
 
     def test_what_redis_8_has_added_is_copied_or_fails_the_copy(self):
         source = self.start(program=self.newest('redis-server'))

@@ -22,7 +22,8 @@ using namespace redis_copy;
 
 constexpr auto import_details =
     R"(SOURCE is HOST:PORT or redis://[USER[:PASSWORD]@]HOST[:PORT][/DATABASE]. It may be one server, any server of a cluster of Redis
-or Valkey, or a Sentinel. At the end, the numbers of keys are compared, and the copy fails if one is missing.
+or Valkey, or a Sentinel. At the end, the numbers of keys are compared, and the copy fails if one is missing. Keys that clients
+add during the copy count as missing only with --delete.
 
 The cluster must run with `flotilla serve --redis`. The other server goes on to work, and loses nothing. Keys that clients
 change there in the meantime may be copied before or after the change. So copy once while they work, then stop them, and copy
@@ -212,6 +213,16 @@ class WholeImport {
     return {};
   }
 
+  Result<void> count_source() {
+    compared_.in_source = 0;
+    for (RedisClient* const server : servers_) {
+      const auto all = wanted_databases(*server);
+      if (!all) return fail(all.error());
+      for (const auto& [database, keys] : *all) compared_.in_source += keys;
+    }
+    return {};
+  }
+
   /// Returns whether no key is missing. The source also counts keys that have expired, so a difference needs a closer look.
   Result<bool> complete() {
     for (int number = 0; number < database_count; ++number) {
@@ -219,11 +230,7 @@ class WholeImport {
       if (source_.database.value_or(database) != database) continue;
       if (const auto compared = compare_database(database); !compared) return fail(compared.error());
     }
-    for (RedisClient* const server : servers_) {
-      const auto all = wanted_databases(*server);
-      if (!all) return fail(all.error());
-      for (const auto& [database, keys] : *all) compared_.in_source += keys;
-    }
+    if (const auto counted = count_source(); !counted) return fail(counted.error());
     // Keys may have moved to a new server meanwhile.
     const auto again = servers_.size() > 1 ? find_source(words_.source) : RedisSource();
     if (!again) return fail(again.error());
@@ -236,6 +243,7 @@ class WholeImport {
       const std::uint64_t before = counts_.copied;
       if (const auto copied = copy_all(true); !copied) return fail(copied.error());
       compared_.in_both += counts_.copied - before;
+      if (const auto counted = count_source(); !counted) return fail(counted.error());
       if (counts_.copied == before) return true;
     }
     return false;
@@ -275,7 +283,9 @@ class WholeImport {
     say(counts_.refused > 0,
         fmt::format("Refused writes: {}. Their keys are missing or incomplete here, including:", counts_.refused));
     for (const std::string& key : counts_.first_refused) say(true, "  " + key);
-    if (has_all && functions && !source_.why_part && counts_.refused + counts_.left_out == 0) return said;
+    // A scan finds every key that existed when it began. Only the final copy promises more.
+    const bool has_enough = has_all || !words_.removes;
+    if (has_enough && functions && !source_.why_part && counts_.refused + counts_.left_out == 0) return said;
     return fail(Errc::command_failed, said + "The copy is not complete.");
   }
 
