@@ -315,16 +315,6 @@ Finding timer_is_overdue(const Assessment& facts, const MemberHealth&, const Sta
   return std::nullopt;
 }
 
-Problems commands_lack_versions(const Assessment&, const MemberHealth&, const Status& status) {
-  Problems problems;
-  for (const std::string& command : status.commands_without_version) {
-    problems.push_back(
-        {fmt::format("Some or all calls of '{}' fail, or its timers wait: the voters' programs differ.", command),
-         "A voter lacks the command, a common version or a new field. Restart it with the right program."});
-  }
-  return problems;
-}
-
 Finding has_diverged(const Assessment&, const MemberHealth& member, const Status& status) {
   if (status.diverged) {
     const std::string_view what = *status.diverged == Errc::damaged           ? "reports damaged data"
@@ -432,10 +422,10 @@ Finding time_is_ahead(const Assessment&, const MemberHealth&, const Status& stat
 
 /// All that apply are reported, in this order.
 constexpr Rule<MemberHealth> member_warning_rules[] = {
-    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands, is_called_by_another_cluster,
-    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue, commands_lack_versions,
-    has_diverged,        catches_up,          is_not_ready,        is_unfit_to_lead, cannot_checkpoint,
-    disk_fills,          clock_differs,       time_is_ahead,
+    sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands,  is_called_by_another_cluster,
+    has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue,  has_diverged,
+    catches_up,          is_not_ready,        is_unfit_to_lead,    cannot_checkpoint, disk_fills,
+    clock_differs,       time_is_ahead,
 };
 
 // --- An address that the configuration lacks

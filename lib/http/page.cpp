@@ -93,13 +93,14 @@ std::string member_json(const MemberHealth& member, const Survey::Result& result
     }
   }
   return fmt::format(R"({{"address":{},"role":{},"works":{},"behind_entries":{},"sync_p99_us":{},)"
-                     R"("disk_free_bytes":{},"memory_bytes":{},"snapshot":{}}})",
+                     R"("disk_free_bytes":{},"memory_bytes":{},"snapshot":{},"release":{}}})",
                      json(member.info.address), json(role_of(member)), member.works,
                      number(member.behind.has_value() && role_of(member) != "leader", member.behind.value_or(0)),
                      number(known && metrics != result.metrics.end(),
                             metrics == result.metrics.end() ? 0 : microseconds(metrics->second.log_sync.p99)),
                      number(known, known ? member.status->free_disk_bytes : 0),
-                     number(known, known ? member.status->memory_bytes : 0), snapshot);
+                     number(known, known ? member.status->memory_bytes : 0), snapshot,
+                     known ? json(member.status->release) : "null");
 }
 
 }  // namespace

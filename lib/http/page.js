@@ -178,6 +178,7 @@ const columns = {
   'Disk sync, last 10 min': (member, slowest) => sparkline((sample) => sample.sync_us[member.address], slowest),
   'Free disk': (member) => bytes(member.disk_free_bytes),
   'Memory': (member) => bytes(member.memory_bytes),
+  'Release': (member) => member.release ?? none,
 };
 
 function memberRow(member, slowest) {

@@ -171,6 +171,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("consumers", status.consumers);
   visit("checks_done", status.checks_done);
   visit("checked_bytes", status.checked_bytes);
+  visit("release", status.release);
 }
 
 template <Is<Distribution> T, class Visit>

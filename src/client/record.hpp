@@ -71,6 +71,8 @@ void decode_value(Decoder& in, T& value) {
       const std::string_view name = record.bytes();
       fields[name] = record.bytes();
     }
+    // Releases that do not send their number differ in the fields that they send.
+    if constexpr (std::is_same_v<T, Status>) value.release = fields.contains("not_ready") ? "1.1" : "1.0";
     visit_fields(value, [&](std::string_view name, auto& field) {
       const auto found = fields.find(name);
       if (found == fields.end()) return;

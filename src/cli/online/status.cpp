@@ -30,7 +30,7 @@ It also shows the steps of `flotilla migrate` that run or are pending. Only a fa
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
 of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.
 
-JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems (what, next), steps and members. Each
+JSON has the names condition, summary, voters, working, needed, may_fail, cluster_id, leader, problems and notes (what, next), steps and members. Each
 member has address, node_id, voter, works, behind, and status and metrics as in flotilla/status.hpp and
 flotilla/metrics.hpp. What is not known is null.
 
@@ -67,7 +67,13 @@ std::string journal_table(const Survey::Result& survey) {
 }
 
 std::string member_table(const Survey::Result& survey) {
-  Table table({{"member"}, {"role"}, {"behind", true}, {"sync p99", true}, {"disk free", true}, {"database", true}});
+  Table table({{"member"},
+               {"role"},
+               {"behind", true},
+               {"sync p99", true},
+               {"disk free", true},
+               {"database", true},
+               {"release"}});
   for (const MemberHealth& member : survey.health.members) {
     const Metrics* metrics = metrics_of(survey, member);
     std::vector<std::string> row{member.info.address, std::string(role_of(member))};
@@ -78,6 +84,7 @@ std::string member_table(const Survey::Result& survey) {
     row.push_back(member.status ? size_of(member.status->state_bytes) : "-");
     if (member.status && member.status->buffered_bytes > 0)
       row.back() += " + " + size_of(member.status->buffered_bytes) + " buffered";
+    row.push_back(member.status ? member.status->release : "-");
     table.add(std::move(row));
   }
   return table.text("  ") + journal_table(survey);
@@ -142,6 +149,7 @@ std::string json_of(const Survey::Result& survey) {
                  {"cluster_id", health.cluster_id ? json_text(health.cluster_id.text()) : "null"},
                  {"leader", to_json(health.leader)},
                  {"problems", list(health.problems, problem)},
+                 {"notes", list(health.notes, problem)},
                  {"steps", to_json(health.steps)},
                  {"members", list(health.members, member)}}) +
          "\n";

@@ -116,6 +116,8 @@ void CommandSets::compare() {
 }
 
 void CommandSets::refused(std::string_view command) {
+  // These are optional, so a voter that lacks one does not run the wrong program. The caller's error is enough.
+  if (command == tokens_command || command == consumers_command || command == detail::duplicates_import) return;
   if (const auto at = partial_.find(command); at != partial_.end())
     without_version_.push_back(std::move(partial_.extract(at).value()));
 }

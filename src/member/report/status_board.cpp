@@ -3,6 +3,7 @@
 #include <chrono>
 #include <utility>
 
+#include "flotilla/version.h"
 #include "member/driver/driver.hpp"
 
 namespace flotilla::member {
@@ -22,6 +23,7 @@ void StatusBoard::begin(const datadir::Identity& identity, Address listen, std::
   status_.cluster_id = identity.cluster_id;
   status_.node_id = identity.node_id;
   status_.incarnation = identity.incarnation;
+  status_.release = FLOTILLA_VERSION_STRING;
   status_.listen = std::move(listen);
   status_.members = std::move(members);
 }

@@ -52,6 +52,19 @@ TEST_CASE("a cluster in which a command always fails is not healthy") {
   CHECK(says(assess(cluster.answers), "calls of 'pay' fail"));
 }
 
+TEST_CASE("a call that comes too early in an upgrade leaves the cluster healthy, but a lost command does not") {
+  Cluster cluster;
+  cluster[0].commands_without_version = {"pay"};
+  cluster[0].release = cluster[1].release = "1.9.0";
+  cluster[2].release = "1.10.0";
+  cluster[2].typed_commands = {"pay"};
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::healthy);
+  CHECK(health.notes.at(0).what.starts_with("Calls of 'pay' are refused"));
+  std::swap(cluster[0].typed_commands, cluster[2].typed_commands);
+  CHECK(assess(cluster.answers).condition == Condition::degraded);
+}
+
 TEST_CASE("a cluster is unavailable until a majority has accepted the log of a new leader") {
   Cluster cluster;
   cluster[0].last_index = Index{101};

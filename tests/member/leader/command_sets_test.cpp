@@ -96,6 +96,14 @@ TEST_CASE("a refused command is reported until all voters have it, even if anoth
   CHECK(sets.without_version().empty());
 }
 
+TEST_CASE("a refused call of an optional command of the library is not reported") {
+  CommandSets sets({});
+  const std::vector<std::string> optional{"__consumers", "__tokens", "import_duplicates"};
+  sets.update(voters({1, 2}), nodes_of({{NodeId{1}, optional}, {NodeId{2}, {"a"}}}));
+  for (const std::string& command : optional) sets.refused(command);
+  CHECK(sets.without_version().empty());
+}
+
 TEST_CASE("a command gets the newest version that all voters have") {
   CommandSets sets({});
   const auto nodes = nodes_of({{NodeId{1}, {"a", "a@2", "a@3", "b@2"}}, {NodeId{2}, {"a", "a@2", "b"}}});
