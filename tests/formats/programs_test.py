@@ -20,6 +20,7 @@ ROOT = HERE.parent.parent
 PATIENCE_SECONDS = 300
 # Each release built its examples with these.
 WARNINGS = ['-Wall', '-Wextra', '-Wpedantic', '-Werror', '-Wno-missing-field-initializers']
+INCLUDES = ['-Iexamples/catalog', '-iquote', 'examples', '-iquote', 'examples/bench']
 RECORDS = ''.join(f'Package: p{number}\nVersion: 1\nArchitecture: all\nSection: s{number % 7}\n'
                   f'Depends: p{number // 2}\nDescription: a package\n\n' for number in range(3000))
 
@@ -30,6 +31,8 @@ def package(what):
 
 
 class Programs(unittest.TestCase):
+    objects = {}  # for each compiler command: the files of the examples that it has read, and the object file
+
     def setUp(self):
         temporary = tempfile.TemporaryDirectory()
         self.addCleanup(temporary.cleanup)
@@ -47,14 +50,27 @@ class Programs(unittest.TestCase):
         self.run_program(sys.executable, '-m', 'tarfile', '-e', HERE / f'examples/{version}.tar.xz', '.')
         (self.work / 'records.txt').write_text(RECORDS)
 
+    def compile_once(self, stem, *flags):
+        """Reuses the object file of another release if the source and its headers are the same."""
+        def contents(names):
+            return {name: (self.work / name).read_bytes() for name in names if (self.work / name).is_file()}
+        words = (*compiler, *flags, '-MD', '-c', f'{stem}.cpp', '-o', f'{stem}.o')
+        output = self.work / f'{stem}.o'
+        inputs, code = self.objects.get(words, ({}, b''))
+        if inputs and contents(inputs) == inputs:
+            output.write_bytes(code)
+            return
+        self.run_program(*words)
+        names = [name for name in output.with_suffix('.d').read_text().split() if name.startswith('examples/')]
+        self.objects[words] = contents(names), output.read_bytes()
+
     def build(self, programs, *flags):
         """`programs` has the sources of each program in examples/, without their suffix."""
         ours = [flag.replace(f'-I{ROOT}/', '-Iflotilla/') for flag in package('--cflags')]
         libraries = package('--libs')
 
         def compile_source(source):
-            self.run_program(*compiler, '-std=c++20', *WARNINGS, *flags, *ours, '-Iexamples/catalog', '-MD', '-c',
-                             f'examples/{source}.cpp', '-o', f'examples/{source}.o')
+            self.compile_once(f'examples/{source}', '-std=c++20', *WARNINGS, *flags, *ours, *INCLUDES)
 
         def link(name):
             objects = [f'examples/{source}.o' for source in programs[name]]
@@ -90,16 +106,31 @@ class Programs(unittest.TestCase):
         self.assertEqual(self.run_program('examples/one_member'), 'alice has not enough\nalice 0\nbob 20000\n')
         self.check_catalog_and_worker()
 
-    def test_examples_of_1_0_0(self):
-        self.unpack('1.0.0')
+    def check_examples_since_1_0(self, added):
         ladder = {name: [name] for name in 'hello indexes job_queue locks scores chat protocol web'.split()}
         ladder.update(bank_demo=['bank/main'], bank_server=['bank/server'], bank_test=['bank/test'],
                       redis_bank=['redis/bank'], timers=['bench/timers'], port=['bench/port'])
-        self.build_examples(['package', 'catalog', 'loader', 'member_process'], ladder)
+        self.build_examples(['package', 'catalog', 'loader', 'member_process'], {**ladder, **added})
         (self.work / 'src').symlink_to(build / 'src')
         self.run_program(sys.executable, ROOT / 'tests/docs/sessions.py', '.', 'examples/README.md')
         self.run_program(sys.executable, ROOT / 'tests/examples/asio.py', 'examples/chat', 'examples/web')
         self.check_catalog_and_worker()
+
+    def test_examples_of_1_0_0(self):
+        self.unpack('1.0.0')
+        self.check_examples_since_1_0({})
+
+    def test_examples_of_1_1_0(self):
+        self.unpack('1.1.0')
+        benchmarks = 'distance import index journal queries domain/on_flotilla'.split()
+        self.check_examples_since_1_0({
+            'auction/auction': ['auction/auction'],
+            'tpcc/tpcc': [f'tpcc/{name}' for name in 'main population program terminals workload'.split()],
+            **{f'bench/{name}': [f'bench/{name}'] for name in benchmarks}})
+        self.run_program(sys.executable, ROOT / 'tests/examples/auction_test.py', 'examples/auction/auction')
+        for month in '12':
+            self.run_program('examples/tpcc/tpcc', '--data', 'shop', '--seconds', '1', '--month', month,
+                             '--items', '100', '--customers', '30')
 
     def output_of_program(self, *flags):
         shutil.copy(HERE / '0.1.0/program.cpp', self.work / 'examples')

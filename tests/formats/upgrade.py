@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Runs two builds in one cluster, and checks what docs/compatibility.md promises. `./dev upgrade --help` says more."""
+"""Takes one cluster through a chain of builds, and checks what docs/compatibility.md promises. `./dev upgrade --help` says more."""
 import argparse
 import contextlib
 import http.client
 import json
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
@@ -13,7 +14,7 @@ import threading
 sys.dont_write_bytecode = True
 import contents
 import workload
-from program import Member, Program, free_ports, require, wait_until
+from program import PATIENCE, Member, Program, free_ports, require, wait_until
 
 
 class Counter(threading.Thread):
@@ -55,9 +56,10 @@ class Counter(threading.Thread):
 
 
 class Cluster:
-    """Three members under load, which begin with the old program."""
+    """Three members under load, which begin with the old program. The newest one judges their health."""
 
-    def __init__(self, old, directory, stack):
+    def __init__(self, old, newest, directory, stack):
+        self.newest = newest
         # The log of a restored member begins after the backup, so each member with an empty directory needs a snapshot.
         with Member(old, directory / 'origin') as origin:
             origin.wait()
@@ -90,6 +92,31 @@ class Cluster:
             differed = member.status()['diverged'] or (member.directory / 'quarantine').exists()
             require(not differed, f'{member.directory.name} has found that commands have different effects on the members')
         print(f'ok  {what}', flush=True)
+
+    def check_healthy(self, judge):
+        def is_healthy():
+            report = json.loads(judge.attempt('status', '--json', '-c', self.members[0].address).stdout)
+            # Other tests may be filling the disk.
+            problems = [one['what'] for one in report['problems'] if not one['what'].startswith('The disk of')]
+            require(not any('programs differ' in what for what in problems), f'{judge.path} reports {problems}')
+            return not problems
+        wait_until('the cluster is healthy', is_healthy)
+
+    def check_releases(self):
+        def release(member):
+            version = member.program.run('--version').split()[1]
+            return version if 'release' in member.status() else version.rsplit('.', 1)[0]
+
+        def status(*words):
+            return self.newest.attempt('status', '--wait', '-c', self.members[0].address, *words).stdout
+        wanted = {member.address: release(member) for member in self.members}
+        shown = [{one['address']: one['status'].get('release') for one in json.loads(status('--json'))['members']},
+                 dict(re.findall(r'^  (\S+) +(?:leader|follower) .* (\S+)$', status(), re.MULTILINE))]
+        require(shown == [wanted] * 2, f'the status shows {shown} instead of {wanted}')
+        for member in self.members:
+            if member.program is self.newest:
+                wait_until('the status page shows the releases', lambda: releases_on_page(member) == wanted)
+        print('ok  the status shows the releases', *wanted.values(), flush=True)
 
     def lead(self, member):
         def leads():
@@ -128,6 +155,13 @@ class Cluster:
         return sum(counter.count for counter in self.counters)
 
 
+def releases_on_page(member):
+    with contextlib.closing(http.client.HTTPConnection('127.0.0.1', member.port, timeout=PATIENCE)) as connection:
+        connection.request('GET', '/status/events')
+        line = next(line for line in connection.getresponse() if b'"members":' in line)
+    return dict(re.findall(r'"address":"([^"]*)"[^}]*"release":"([^"]*)"', line.decode()))
+
+
 def use_as_client(program, member):
     program.run('put', '-c', member.address, 'clients', 'last', member.address)
     require(program.run('get', '-c', member.address, '--raw', 'clients', 'last') == member.address, 'get has a wrong value')
@@ -153,11 +187,19 @@ def check_refused_by_1_0(cluster, old, new):
         ran = new.program.attempt(verb, '-c', member.address, *words)
         require(ran.returncode == 1 and not ran.stdout, f'{verb} is not refused: {ran.stdout}{ran.stderr}')
         return ran.stderr
+    rows = new.directory.with_name('rows.csv')
+    rows.write_text('key,value\na,b\n')
     for leader in old, new:
         cluster.lead(leader)
         for member in old, new:
             why = refusal(member, 'token', 'create', 'early')
             require('needs version 1.1' in why, f'a token is refused with: {why}')
+            refusal(member, 'consumer', 'create', 'early', '--table', 'clients')
+            refusal(member, 'import', 'early', rows, '--duplicates')
+        cluster.check(f'tokens, consumers and duplicates are refused while {leader.directory.name} leads')
+        cluster.check_healthy(cluster.newest)
+        if leader.program is cluster.newest:
+            cluster.check_healthy(old.program)
     why = refusal(old, 'query')
     require('queries work only with a member of version 1.1' in why, f'queries are refused with: {why}')
     why = refusal(old, 'call', '--typed', 'noop')
@@ -169,7 +211,8 @@ def check_refused_by_1_0(cluster, old, new):
 def check_named_token(cluster):
     first = cluster.members[0]
     file = first.directory.with_name('token')
-    file.write_text(first.run('token', 'create', 'late', '--write', 'clients'))
+    if not file.exists():  # otherwise the token must have survived an upgrade
+        file.write_text(first.run('token', 'create', 'late', '--write', 'clients'))
     for member in cluster.members:
         member.run('query', '--token', file)
         member.run('put', '--token', file, 'clients', 'last', member.address)
@@ -189,7 +232,7 @@ def check_token_beside_1_0(cluster, new):
 
 
 def check_forming(programs, steps, directory):
-    directory.mkdir()
+    directory.mkdir(parents=True)
     ports = sorted(free_ports(len(programs)))
     addresses = ','.join(f'127.0.0.1:{port}' for port in ports)
     with contextlib.ExitStack() as stack:
@@ -214,15 +257,23 @@ def check_restore_for_1_0(old, new, directory):
     print('ok  version 1.0 opens a restored directory only after its first start', flush=True)
 
 
+def is_1_0(program):
+    return program.run('--version').startswith('flotilla 1.0.')
+
+
+def leaves_1_0(old, new):
+    return is_1_0(old) and not is_1_0(new)
+
+
 def upgrade(cluster, old, new, back):
     first, second, third = cluster.members
     steps = cluster.steps
     cluster.check('three members run the old build')
     cluster.restart(third, new)
     cluster.check('a follower is closed and upgraded')
+    cluster.check_releases()
     check_mixed(cluster, {'old': first, 'new': third}, steps)
-    is_from_1_0 = old.run('--version').startswith('flotilla 1.0.')
-    if is_from_1_0:
+    if leaves_1_0(old, new):
         check_refused_by_1_0(cluster, first, third)
     cluster.lead(second)
     cluster.restart(second, new, Member.kill)
@@ -237,33 +288,48 @@ def upgrade(cluster, old, new, back):
         cluster.check('an old member with an empty directory becomes a voter among new ones')
         cluster.restart(third, new)
         cluster.check('it is upgraded again')
-    check_named_token(cluster)
-    if back:
-        for member, end in zip(cluster.members, (Member.close, Member.kill, Member.close)):
-            workload.run(member, steps)
-            cluster.restart(member, old, end)
-            cluster.check(f'{member.directory.name} goes back to the old build')
-            if is_from_1_0 and member is first:
-                check_token_beside_1_0(cluster, third)
+    if not is_1_0(new):
+        check_named_token(cluster)
+
+
+def go_back(cluster, old, new):
+    first, _, third = cluster.members
+    for member, end in zip(cluster.members, (Member.close, Member.kill, Member.close)):
+        workload.run(member, cluster.steps)
+        cluster.restart(member, old, end)
+        cluster.check(f'{member.directory.name} goes back to the old build')
+        if member is first and leaves_1_0(old, new):
+            check_token_beside_1_0(cluster, third)
+
+
+def follow_chain(cluster, programs, back, directory):
+    pairs = list(zip(programs, programs[1:]))
+    for old, new in pairs:
+        print(f'from {old.path} to {new.path}', flush=True)
+        upgrade(cluster, old, new, back)
+    for old, new in reversed(pairs) if back else ():
+        print(f'back to {old.path}', flush=True)
+        go_back(cluster, old, new)
     count = cluster.finish()
-    directory = first.directory.parent
-    check_forming((old, new, new), steps, directory / 'old')
-    check_forming((new, old, old), steps, directory / 'new')
-    if is_from_1_0:
-        check_restore_for_1_0(old, new, directory)
+    for number, (old, new) in enumerate(pairs):
+        check_forming((old, new, new), cluster.steps, directory / f'forming{number}/old')
+        check_forming((new, old, old), cluster.steps, directory / f'forming{number}/new')
+        if leaves_1_0(old, new):
+            check_restore_for_1_0(old, programs[-1], directory)
     return count
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument('old', type=Program)
-    parser.add_argument('new', type=Program)
+    parser.add_argument('older', type=Program, nargs='+', help='the oldest first')
+    parser.add_argument('newest', type=Program)
     parser.add_argument('--back', action='store_true')
     words = parser.parse_args()
     directory = pathlib.Path(tempfile.mkdtemp(prefix='flotilla-upgrade-'))
     try:
         with contextlib.ExitStack() as stack:
-            count = upgrade(Cluster(words.old, directory, stack), words.old, words.new, words.back)
+            cluster = Cluster(words.older[0], words.newest, directory, stack)
+            count = follow_chain(cluster, [*words.older, words.newest], words.back, directory)
     except Exception as failure:
         sys.exit(f'{type(failure).__name__}: {failure}\nupgrade: FAILED. The directories and logs are in {directory}')
     shutil.rmtree(directory)
