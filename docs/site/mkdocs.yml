@@ -55,6 +55,7 @@ nav:
   - Reference:
       - docs/api.md
       - docs/compatibility.md
+      - docs/programs-for-0.1.md
       - CHANGELOG.md
   - Internals:
       - docs/design.md
