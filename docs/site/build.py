@@ -62,7 +62,7 @@ def broken_links(site):
 
 
 def build(directory):
-    listed = {ROOT / name for name in re.findall(r"[\w/]+\.(?:md|svg|css)\b", (HERE / "mkdocs.yml").read_text())}
+    listed = {ROOT / name for name in re.findall(r"[\w/-]+\.(?:md|svg|css)\b", (HERE / "mkdocs.yml").read_text())}
     for page in set(ROOT.glob("docs/*.md")) - listed:
         sys.exit(f"{page} is not in the navigation. Add it to {HERE}/mkdocs.yml.")
     pages = directory / "pages"

@@ -10,6 +10,8 @@ import sys
 
 
 def literal(text):
+    # Doxygen can cut a long summary at a dot inside a list of characters, and then misses the end of the code span.
+    text = re.sub(r"(?<= )`([-_@]*\.[-_@]*)`", r"'\1'", text)
     return re.sub(r"`[^`]*`|\"[^\"]*\"|([<>@\\#&%*])", lambda found: "\\" + found[1] if found[1] else found[0], text)
 
 
