@@ -16,44 +16,47 @@ markdown_extensions:
   - toc: {permalink: true}
 nav:
   - Overview: README.md
-  - Start:
+  - Tutorial:
       - docs/start.md
-      - docs/install.md
       - docs/concepts.md
       - examples/README.md
-  - Build:
-      - docs/commands.md
-      - docs/tables.md
-      - docs/schema-changes.md
-      - docs/reading.md
-      - docs/queries.md
-      - docs/consumers.md
-      - docs/tokens.md
-      - docs/services.md
-      - docs/testing.md
-      - docs/upgrading.md
+  - Guides:
+      - Building:
+          - docs/install.md
+          - docs/commands.md
+          - docs/tables.md
+          - docs/schema-changes.md
+          - docs/reading.md
+          - docs/queries.md
+          - docs/consumers.md
+          - docs/tokens.md
+          - docs/services.md
+          - docs/testing.md
+          - docs/c.md
+          - docs/python.md
+          - docs/migrating.md
+      - Operating:
+          - docs/operate.md
+          - SECURITY.md
+          - docs/upgrading.md
+          - docs/import.md
+          - docs/integrations.md
+          - docs/tuning.md
+          - docs/scaling.md
+      - Recovering:
+          - docs/troubleshooting.md
+          - docs/recovery.md
+          - docs/journal.md
+          - docs/disasters.md
+  - Reference:
+      - docs/api.md
+      - docs/cli.md
       - docs/http.md
       - docs/redis.md
-      - docs/c.md
-      - docs/python.md
-  - Run:
-      - docs/operate.md
-      - docs/import.md
-      - docs/troubleshooting.md
-      - docs/recovery.md
-      - docs/journal.md
-      - docs/disasters.md
-      - SECURITY.md
-      - docs/tuning.md
-      - docs/scaling.md
-  - Evaluate:
       - docs/guarantees.md
       - docs/limits.md
       - docs/performance.md
       - docs/comparison.md
-      - docs/migrating.md
-  - Reference:
-      - docs/api.md
       - docs/compatibility.md
       - docs/programs-for-0.1.md
       - CHANGELOG.md

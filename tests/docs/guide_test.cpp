@@ -16,6 +16,14 @@ using namespace std::chrono_literals;
 
 namespace {
 
+constexpr auto visits = model::table<std::string, long>("visits");
+constexpr Command<long(std::string)> greet{"greet"};
+
+long run_greet(WriteTxn& txn, const std::string& name) {
+  visits(txn).put(name, visits(txn).get(name).value_or(0) + 1);
+  return visits(txn).at(name);
+}
+
 Result<Bytes> append(WriteTxn& txn, const Args& args) {
   if (auto ok = args.expect(2); !ok) return fail(ok.error());
   WriteTable notes = txn.table("notes");
@@ -46,10 +54,41 @@ struct Bank {
 
 }  // namespace
 
+TEST_CASE("a snapshot shows the result of cas, and no later command") {
+  const test::TempDir directory;
+  const Options options{.data_dir = directory / "data", .command_timeout = 1min};
+  auto db = flotilla::DB::open(options, flotilla::standard_commands()).value();
+  auto future = db.command("cas", {"locks", "printer", "alice"});  // sets the key if it is absent
+  const std::string owner = future.get().value();                  // "alice", unless the lock was taken
+
+  const auto snapshot = db.read().value();  // local, and unaffected by later commands
+  const std::string_view stored = snapshot.table("locks").get("printer").value();
+  CHECK(owner == "alice");
+  CHECK(stored == "alice");
+
+  CHECK(db.command("cas", {"locks", "printer", "bob"}).get().value() == "alice");
+  CHECK(db.command("cas", {"locks", "printer", "alice", "bob"}).get().value() == "bob");
+  CHECK(snapshot.table("locks").get("printer").value() == "alice");
+}
+
+TEST_CASE("a snapshot shows the result of a typed future") {
+  const test::TempDir directory;
+  DB db =
+      DB::open({.data_dir = directory / "data", .command_timeout = 1min}, Commands().add(visits).add(greet, run_greet))
+          .value();
+  REQUIRE(db.migrate());
+  auto future = db.command(greet, "bob");
+  const long count = future.get().value();
+  const auto snapshot = db.read().value();
+  const long stored = visits(snapshot).at("bob");  // equal to count
+  CHECK(count == 1);
+  CHECK(stored == count);
+}
+
 TEST_CASE_FIXTURE(Bank, "each form of a call runs its command once") {
   Result<Cents> now = db.call(deposit, "bob", 1);                  // blocks
   FutureOf<Cents> later = db.command(deposit, "bob", 1);           // returns a future
-  db.command(deposit("bob", 1), [](Result<Cents>) { /* ... */ });  // runs a completion
+  db.command(deposit("bob", 1), [](Result<Cents>) { /* ... */ });  // runs a callback
   CHECK(now.value() == 1);
   CHECK(later.get());
   CHECK(test::eventually([&] { return db.get(accounts, "bob").value() == 3; }));

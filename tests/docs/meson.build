@@ -1,6 +1,8 @@
 # Links, anchors, code excerpts and cited tests of all Markdown pages.
 test('docs', find_program('pages.py'), suite: 'style')
 test('docs_self', find_program('pages_test.py'), suite: 'style')
+# The command-line reference matches the program's help.
+test('docs_cli', find_program('cli_reference.py'), args: flotilla_program, suite: 'release')
 # The code of the guides that is not part of an example.
 test('docs_guide', executable('test_guide', 'guide_test.cpp', 'queries_guide_test.cpp', 'tables_guide_test.cpp',
   dependencies: [flotilla_testing_dep, test_dep],

@@ -49,7 +49,7 @@ def problems(page, build):
     host = "127.%d.%d.%d" % tuple(random.randrange(1, 255) for _ in range(3))
     environment = {**os.environ, "PATH": f"{build}/examples:{build}/src/cli:{os.environ['PATH']}", "FLOTILLA": f"{host}:7481",
                    "REPO": str(Path(__file__).resolve().parents[2]), "no_proxy": "*"}
-    page = page.replace("127.0.0.1", host).replace("$REPO/build/release", str(build))
+    page = page.replace("127.0.0.1", host).replace("$REPO/build/quick", str(build))
     page = page.replace("$ redis-cli", f"$ redis-cli --no-raw -h {host}")  # it then prints as on a terminal
     with tempfile.TemporaryDirectory(ignore_cleanup_errors=True) as directory:
         shell = subprocess.Popen("bash", bufsize=0, stdin=subprocess.PIPE, stdout=subprocess.PIPE, cwd=directory,
