@@ -50,6 +50,7 @@ Plan write_out_plan;
 Plan page_sync_plan;
 Plan map_page_plan;
 bool fails_at_meta_page = false;  ///< once commit_plan has struck, LMDB refuses all transactions
+int requests_for_room = 0;
 std::function<void(MDB_txn*)> before_commit;
 std::function<void()> after_commit;  ///< runs after the next successful commit
 std::function<void()> during_page_sync;
@@ -115,6 +116,7 @@ void* __wrap_mmap64(void* at, std::size_t bytes, int access, int flags, int desc
 int __real_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags);
 int __wrap_mdb_put(MDB_txn* txn, MDB_dbi dbi, MDB_val* key, MDB_val* data, unsigned flags) {
   if (const int code = put_plan.next(); code != 0) return code;
+  ++requests_for_room;  // all other puts use a cursor
   return __real_mdb_put(txn, dbi, key, data, flags);
 }
 int __real_mdb_cursor_put(MDB_cursor* cursor, MDB_val* key, MDB_val* data, unsigned flags);
@@ -496,6 +498,17 @@ TEST_CASE("a command that fills its transaction runs again, wherever that happen
   put_plan = commit_plan = {};
   CHECK(counted == "2");
   CHECK(rig.table("t")->get("n") == "2");
+}
+
+TEST_CASE("after full transactions, each write asks for room, until one commits") {
+  Rig rig(test_commands(), [](StoreOptions& options) { options.buffer = {}; });
+  REQUIRE(rig.command("count", {"t", "n"}));
+  requests_for_room = 0;
+  put_plan = {0, MDB_TXN_FULL, 4};
+  REQUIRE(rig.command("count", {"t", "n"}));
+  CHECK(std::exchange(requests_for_room, 0) >= 3);  // the pair, the checksum of its table, and the applied index
+  REQUIRE(rig.command("count", {"t", "n"}));
+  CHECK(requests_for_room == 0);
 }
 
 TEST_CASE("a flush that fills its transaction runs again") {
