@@ -33,7 +33,7 @@ from clang.cindex import CompilationDatabase
 
 ROOT = Path(__file__).resolve().parents[1]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "flotilla/lint"
-PARTS = ["include/|lib/flotilla/", "src/cli/", "src/", "lib/", "examples/(bench/)?tpcc/", "examples/",
+PARTS = ["include/|lib/flotilla/", "src/cli/", "src/", "lib/", "examples/(bench/)?tpcc/",
          "tests/(model|docs|testing|examples)/", "tests/(member|sim|journal|crash)/", "tests/"]
 INCLUDE = r"(?m)^#include .*\n"
 UNUSED_SECONDS = 30 * 24 * 3600
@@ -167,7 +167,9 @@ def shared_flags(run: Run) -> list[str]:
 
 def part_of(run: Run) -> list[str]:
     """Files of one part can be joined although their targets differ."""
-    return [next((part for part in PARTS if re.match(part, run.file)), os.path.dirname(run.file))]
+    part = next((part for part in PARTS if re.match(part, run.file)), None)
+    clashes = str(ROOT / "tests/support/eventually.hpp") in run.inputs  # db_fixture.hpp has a function of the same name
+    return [part, str(clashes)] if part else shared_flags(run)
 
 
 def groups_of(runs: list[Run], likeness: Callable[[Run], list[str]]) -> list[list[Run]]:

@@ -25,14 +25,11 @@ if sanitized
   doctest_args += '-DFLOTILLA_SANITIZED'
 endif
 if get_option('unity') != 'on'
-  doctest_args += '-Wno-shadow'  # in test programs that are compiled as one (as_one), a name may hide another source's
+  doctest_args += '-Wno-shadow'  # a local name of a test may hide one of its fixtures
 endif
 test_main = static_library('test_main', 'support/main.cpp', dependencies: [doctest_dep])
 test_dep = declare_dependency(link_with: test_main, compile_args: doctest_args, dependencies: [doctest_dep],
   include_directories: [include_directories('.'), source_include])
-
-# For the test programs with the most sources, in the builds that compile each source of the library alone.
-as_one = ['unity=on', 'unity_size=8']
 
 # The linker keeps the first copy of each inline function. Tests that compute much in such functions list these `objects`,
 # which come before their own. So they run the optimised copies, and take half of the time.

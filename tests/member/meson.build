@@ -5,7 +5,6 @@ member_tests = executable('test_member', 'apply/applier_test.cpp', 'apply/calls_
   '../datadir/sync_order_test.cpp', '../db/thread_executor_test.cpp', '../services/transfer_test.cpp',
   link_args: ['-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_txn_commit',  # applier_test.cpp
   '-Wl,--wrap=fsync', '-Wl,--wrap=fdatasync'],  # sync_order_test.cpp
-  override_options: as_one,
   dependencies: [db_dep, files_testing_dep, test_dep], include_directories: include_directories('.'))
 test('member', beside, args: [member_tests, sanitized ? '1' : '4'],
      suite: ['unit', 'threads'], timeout: 300, priority: 1)

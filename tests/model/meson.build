@@ -4,8 +4,8 @@ model_tests = {
   'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
 }
 foreach name, sources : model_tests
-  test(name, executable('test_' + name, sources, override_options: as_one, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)
+  test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)
 endforeach
 test('model_calls', executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'tokens_test.cpp',
-  override_options: as_one, dependencies: [flotilla_testing_dep, db_dep, test_dep]),
+  dependencies: [flotilla_testing_dep, db_dep, test_dep]),
   suite: ['unit', 'threads'], timeout: 120)

@@ -1,15 +1,14 @@
 state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests_test.cpp', 'txn/txn_test.cpp', 'rows/sessions_test.cpp', 'store_test.cpp', 'apply/batch_test.cpp', 'apply/digest_test.cpp',
   'checkpoints/checkpoint_test.cpp', 'txn/ended_test.cpp', 'txn/environment_test.cpp', 'apply/observed_commands_test.cpp', 'copies/snapshot_test.cpp', 'checkpoints/crash_test.cpp',
   'rows/timers_test.cpp', 'lmdb/tree_search_test.cpp', 'checkpoints/install_test.cpp', 'store_format_test.cpp',
-  override_options: as_one,
   dependencies: [state_dep, files_testing_dep, test_dep])
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads'], timeout: 120)
 # Apart from the others, because it tolerates one leak of LMDB's.
 test('views', executable('test_views', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
-test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp', override_options: as_one,
+test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
   dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
-test('buffer', executable('test_buffer', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp', override_options: as_one,
+test('buffer', executable('test_buffer', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'threads'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')
 test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),
