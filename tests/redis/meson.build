@@ -13,7 +13,7 @@ test('redis_import', find_program('import.sh'), args: flotilla_program, suite: '
 test('redis_import_sources', find_program('import_sources.py'), args: flotilla_program, suite: 'release', timeout: 180)
 test('redis_one_server', find_program('one_server.py'), args: flotilla_program, suite: 'release', timeout: 180)
 if lua_dep.found()
-  # `./dev test redis` runs all units of Redis' own tests, CI only the quick ones.
+  # These are the quick units of Redis' own tests. `./dev test --redis-clients` runs all.
   test('redis_suite', find_program('suite.sh'), suite: 'release', timeout: 300, priority: 2,
     args: [flotilla_program, 'unit/type/string', 'unit/type/incr', 'unit/type/hash', 'unit/keyspace', 'unit/multi', 'unit/protocol',
       'unit/functions', 'unit/tracking', 'unit/slowlog'])

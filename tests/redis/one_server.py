@@ -16,7 +16,7 @@ import unittest
 from member import Client, Cluster, redis_server
 
 CLIENTS = pathlib.Path(__file__).resolve().parent / 'clients'
-with_node = unittest.skipUnless((CLIENTS / 'node_modules/redis-newest').exists(), '`./dev test redis` installs these')
+with_node = unittest.skipUnless((CLIENTS / 'node_modules/redis-newest').exists(), '`./dev test` installs these')
 with_predis = unittest.skipUnless(pathlib.Path('/usr/share/php/Predis').exists(), 'it needs the package php-predis')
 
 
