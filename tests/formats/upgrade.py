@@ -194,8 +194,9 @@ def check_refused_by_1_0(cluster, old, new):
         for member in old, new:
             why = refusal(member, 'token', 'create', 'early')
             require('needs version 1.1' in why, f'a token is refused with: {why}')
-            refusal(member, 'consumer', 'create', 'early', '--table', 'clients')
-            refusal(member, 'import', 'early', rows, '--duplicates')
+        for words in ('consumer', 'remove', 'early'), ('import', 'early', rows, '--duplicates'):
+            why = refusal(new, *words)
+            require('has no command' in why, f'{words[0]} is refused with: {why}')
         cluster.check(f'tokens, consumers and duplicates are refused while {leader.directory.name} leads')
         cluster.check_healthy(cluster.newest)
         if leader.program is cluster.newest:
