@@ -21,6 +21,7 @@ constexpr std::uint8_t shortage_frame = 67;
 constexpr std::uint8_t fenced_frame = 68;
 constexpr std::uint8_t candidacy_frame = 69;
 constexpr std::uint16_t candidacy_since = 8;  ///< the protocol version
+constexpr std::uint16_t map_bytes_since = 9;
 
 net::Frame number_to_frame(std::uint8_t type, std::uint64_t number) {
   std::string body;
@@ -134,6 +135,7 @@ void Consensus::connect(const MemberInfo& member, bool unlisted) {
     receiver.link->send(number_to_frame(shortage_frame, shortage_));
     receiver.link->send(number_to_frame(fenced_frame, fenced_));
     receiver.hears_candidacy = hello.version >= candidacy_since;
+    receiver.hears_map_bytes = hello.version >= map_bytes_since;
     tell_candidacy(receiver);
   };
   net::Link::Events events{
@@ -214,6 +216,7 @@ void Consensus::tell_candidacy(const Receiver& receiver) const {
   if (!receiver.hears_candidacy) return;  // it would take the frame for a malformed one, and disconnect
   std::string body;
   Encoder(body).u32(candidacy_.priority).u8(candidacy_.is_fit ? 1 : 0);
+  if (receiver.hears_map_bytes) Encoder(body).u64(candidacy_.map_bytes);
   receiver.link->send(net::to_frame(candidacy_frame, std::move(body)));
 }
 
@@ -278,7 +281,7 @@ void Consensus::dial_back(const net::Hello& hello) {
 bool Consensus::receive_news(NodeId from, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
   if (frame.type == candidacy_frame) {
-    const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1};
+    const Candidacy candidacy{.priority = in.u32(), .is_fit = in.u8() == 1, .map_bytes = in.done() ? 0 : in.u64()};
     if (in.done()) candidacies_[from] = candidacy;
     return in.done();
   }

@@ -29,8 +29,9 @@ bool follows(const state::Run& run, const std::vector<std::uint64_t>& earlier_se
 
 /// What a member says about how well it could lead. Members before protocol version 8 say nothing.
 struct Candidacy {
-  std::uint32_t priority = 0;  ///< see Options::priority
-  bool is_fit = true;          ///< it has caught up, and knows of nothing that would make it a poor leader
+  std::uint32_t priority = 0;   ///< see Options::priority
+  bool is_fit = true;           ///< it has caught up, and knows of nothing that would make it a poor leader
+  std::uint64_t map_bytes = 0;  ///< Options::map_size; 0 before protocol version 9
 
   friend bool operator==(const Candidacy&, const Candidacy&) = default;
 };
@@ -107,6 +108,7 @@ class Consensus final : public Service {
     bool unlisted = false;         ///< see set_members()
     bool asked = false;            ///< it has accepted the hello, or could not be reached
     bool hears_candidacy = false;  ///< its protocol version has that frame
+    bool hears_map_bytes = false;  ///< and that field
   };
   void connect(const MemberInfo& member, bool unlisted);
   bool is_connected(NodeId id) const;

@@ -51,15 +51,17 @@ TEST_SUITE_BEGIN("services.consensus");
 TEST_CASE("a member tells its candidacy only to members whose protocol has that frame") {
   testing::SimScheduler scheduler;
   testing::SimNetwork network{scheduler};
-  Member sender(network, scheduler, 1, 8);
+  Member sender(network, scheduler, 1, 9);
   Member old(network, scheduler, 2, 7);
-  Member current(network, scheduler, 3, 8);
-  sender.consensus.set_members({sender.info(), old.info(), current.info()});
+  Member current(network, scheduler, 3, 9);
+  Member without_map(network, scheduler, 4, 8);
+  sender.consensus.set_members({sender.info(), old.info(), current.info(), without_map.info()});
   scheduler.run_for(1s);
-  const Candidacy candidacy{.priority = 5, .is_fit = false};
+  const Candidacy candidacy{.priority = 5, .is_fit = false, .map_bytes = 1u << 20};
   sender.consensus.tell(candidacy);
   scheduler.run_for(1s);
   CHECK(current.consensus.candidacy_of(NodeId{1}) == candidacy);
+  CHECK(without_map.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 5, .is_fit = false});
   CHECK(old.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 0, .is_fit = true});
 }
 

@@ -50,6 +50,8 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   command_sets_.examine(name, payload);
   const auto removes = [&] { return parts_.store.removes(name, *version); };
   if (auto full = parts_.space.refuse(payload.size(), removes, parts_.driver.core())) {
+    if (*full == Errc::map_full && parts_.find_larger_map(payload.size()))
+      return fail(Errc::proposal_dropped, "the command waits for another leader, whose map may have room for it");
     return fail(std::move(*full));
   }
   return static_cast<std::uint16_t>(*version - 1);

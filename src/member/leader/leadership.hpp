@@ -3,9 +3,11 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/executor.hpp"
@@ -34,13 +36,14 @@ class Leadership {
     Timekeeper& timekeeper;
     const Agreement& agreement;
     const SecondCluster& second_cluster;
+    std::function<bool(std::size_t command_bytes)> find_larger_map;  ///< see Placement
   };
   /// `advertised`: this member's address, once it is known.
   Leadership(Parts parts, const Options& options, const Address& advertised)
-      : parts_(parts),
+      : parts_(std::move(parts)),
         options_(options),
         advertised_(advertised),
-        command_sets_(parts.store.command_labels(), parts.store.command_shapes()) {}
+        command_sets_(parts_.store.command_labels(), parts_.store.command_shapes()) {}
 
   /// Prepares admit() for calls of this process, and returns the log time for their entries.
   std::uint64_t begin_appending();

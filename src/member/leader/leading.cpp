@@ -15,7 +15,8 @@ Leading::Leading(const Context& context, Driver& driver, const Agreement& agreem
                    .space = space,
                    .timekeeper = timekeeper_,
                    .agreement = agreement,
-                   .second_cluster = second_cluster},
+                   .second_cluster = second_cluster,
+                   .find_larger_map = [this](std::size_t bytes) { return placement_.find_larger_map(bytes); }},
                   context.options, context.address),
       timers_({.loop = context.platform.loop,
                .apply = context.platform.apply,
@@ -26,15 +27,16 @@ Leading::Leading(const Context& context, Driver& driver, const Agreement& agreem
               context.options),
       join_requests_(context, driver, context.data_dir.store(), leadership_),
       fitness_(context, driver.core()),
-      placement_(context, driver.core(), leadership_) {}
+      placement_(context, driver.core(), leadership_, space) {}
 
 void Leading::tick(bool has_caught_up) {
   if (timekeeper_.tick() && context_.peers.consensus) context_.peers.consensus->tell_clock();
   leadership_.tick();
   timers_.advance();
   fitness_.tick();
-  const bool is_fit = has_caught_up && fitness_.why_unfit().empty() && !space_.refusal();
-  if (context_.peers.consensus) context_.peers.consensus->tell(services::Candidacy{context_.options.priority, is_fit});
+  const bool is_fit = has_caught_up && fitness_.why_unfit().empty() && !space_.refusal() && !placement_.is_outgrown();
+  if (context_.peers.consensus)
+    context_.peers.consensus->tell(services::Candidacy{context_.options.priority, is_fit, context_.options.map_size});
   placement_.tick(fitness_.why_unfit());
 }
 

@@ -18,17 +18,45 @@ constexpr int pause_elections_max = 300;
 
 void Placement::tick(const std::string& why_unfit) {
   FLOTILLA_ASSERT_ON(context_.platform.loop);
+  if (!is_outgrown()) passed_on_bytes_.reset();
   if (core_.role() != Role::leader || !context_.peers.consensus) return;
   watch_members();
-  // A change of the members needs a leader that stays.
-  if (core_.transfer_pending() || core_.configuration().joint() || core_.configuration_index() > core_.commit_index())
-    return;
+  if (core_.transfer_pending() || must_stay()) return;
   replace_dead_voter();
   if (why_unfit.empty()) {
     give_way("that member has a higher priority", steady_elections * context_.options.election_timeout, true);
   } else {
     give_way(why_unfit, context_.options.heartbeat_interval, false);
   }
+}
+
+/// A change of the members needs a leader that stays.
+bool Placement::must_stay() const {
+  return core_.configuration().joint() || core_.configuration_index() > core_.commit_index();
+}
+
+bool Placement::find_larger_map(std::size_t command_bytes) {
+  FLOTILLA_ASSERT_ON(context_.platform.loop);
+  if (!context_.peers.consensus) return false;
+  if (core_.role() != Role::leader || core_.transfer_pending()) return true;
+  const std::uint64_t needed = space_.map_needed_for(command_bytes);
+  if (needed <= context_.options.map_size) return false;  // another limit is the cause, which SpaceWatch handles
+  std::multimap<std::uint32_t, MemberInfo, std::greater<>> by_priority;
+  for (const MemberInfo& member : core_.configuration().members) {
+    const services::Candidacy said = context_.peers.consensus->candidacy_of(member.id);
+    if (member.voter && said.is_fit && said.map_bytes >= needed && !is_paused(member.id))
+      by_priority.emplace(said.priority, member);
+  }
+  if (must_stay()) return !by_priority.empty();
+  const bool has_begun = std::ranges::any_of(by_priority, [this](const auto& voter) {
+    return transfer(voter.second, "a command needs the larger Options::map_size of that member", {}, LogLevel::warning);
+  });
+  if (has_begun) passed_on_bytes_ = command_bytes;
+  return has_begun;
+}
+
+bool Placement::is_outgrown() const {
+  return passed_on_bytes_ && space_.map_needed_for(*passed_on_bytes_) > context_.options.map_size;
 }
 
 void Placement::watch_members() {
@@ -46,7 +74,6 @@ void Placement::watch_members() {
 }
 
 void Placement::give_way(std::string_view why, Duration steady_min, bool needs_priority) {
-  const Duration now = context_.platform.loop.now();
   const auto priority = [this](const MemberInfo& member) {
     return context_.peers.consensus->candidacy_of(member.id).priority;
   };
@@ -54,19 +81,29 @@ void Placement::give_way(std::string_view why, Duration steady_min, bool needs_p
   for (const MemberInfo& member : core_.configuration().members) {
     if (!member.voter || member.id == core_.id() || steady_[member.id] < steady_min) continue;
     if (needs_priority && priority(member) <= context_.options.priority) continue;
-    if (const Attempt& last = attempts_[member.id]; now < last.at + last.pause) continue;
+    if (is_paused(member.id)) continue;
     if (best == nullptr || priority(member) > priority(*best)) best = &member;
   }
-  if (best == nullptr) return;
-  const MemberInfo successor = *best;
-  if (leadership_.carry_out(Change::transfer(successor.id)).verdict != ChangeAnswer::Verdict::begun) return;
+  if (best != nullptr) transfer(*best, why, steady_min, needs_priority ? LogLevel::info : LogLevel::warning);
+}
+
+bool Placement::is_paused(NodeId member) {
+  const Duration now = context_.platform.loop.now();
+  const Attempt& last = attempts_[member];
+  return now < last.at + last.pause;
+}
+
+bool Placement::transfer(const MemberInfo& successor, std::string_view why, Duration steady_min, LogLevel level) {
+  const Duration now = context_.platform.loop.now();
+  if (leadership_.carry_out(Change::transfer(successor.id)).verdict != ChangeAnswer::Verdict::begun) return false;
   Attempt& attempt = attempts_[successor.id];
   const Duration timeout = context_.options.election_timeout;
   const bool is_repeated = attempt.pause > Duration{} && now - attempt.at < 2 * attempt.pause + 6 * steady_min;
   attempt = {now, is_repeated ? std::min(2 * attempt.pause, pause_elections_max * timeout)
                               : pause_elections_min * timeout + steady_min};
-  log_line(context_.options.log_sink, needs_priority ? LogLevel::info : LogLevel::warning,
-           "this member transfers its leadership to {}, because {}", successor.address, why);
+  log_line(context_.options.log_sink, level, "this member transfers its leadership to {}, because {}",
+           successor.address, why);
+  return true;
 }
 
 void Placement::replace_dead_voter() {

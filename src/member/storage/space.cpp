@@ -66,6 +66,7 @@ Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& opt
   }
   // While the file is small, its size is a good enough estimate of its contents, and costs nothing to read.
   const std::uint64_t contents = buffered + (file_bytes <= options.map_size / 2 ? file_bytes : store.contents_bytes());
+  found.contents = contents;
   found.room = options.map_size - std::min(contents, options.map_size);
   if (found.room < room_min) found.database = no_room(contents, options.map_size);
   return found;
@@ -124,6 +125,10 @@ std::optional<Error> Space::refuse(std::size_t bytes, const raft::Core& core) co
   if (needed > found_.room) return no_room(options_.map_size - found_.room, options_.map_size);
   if (needed + room_per_byte * core.bytes_after(found_.as_of) <= found_.room) return std::nullopt;
   return Error(Errc::proposal_dropped, "the database is nearly full: the command waits until others are applied");
+}
+
+std::uint64_t Space::map_needed_for(std::size_t bytes) const {
+  return found_.contents + std::max(room_min, room_per_byte * bytes);
 }
 
 bool Space::tick() {

@@ -74,6 +74,8 @@ class Space {
     auto why = refuse(bytes, core);
     return why && !unwritable() && removes() ? std::nullopt : why;
   }
+  /// Returns the smallest Options::map_size with which the database would have room for a command of this size.
+  std::uint64_t map_needed_for(std::size_t bytes) const;
 
  private:
   struct Findings {
@@ -82,6 +84,7 @@ class Space {
     std::optional<Error> disk;      ///< why no command may be written to the log
     std::optional<Error> database;  ///< why only commands that remove data are accepted
     std::uint64_t room = std::numeric_limits<std::uint64_t>::max();  ///< free bytes in the map
+    std::uint64_t contents = 0;                                      ///< used bytes, which may exceed the map
     Index as_of;  ///< `room` takes account of the entries up to this one
   };
   static Findings look(const datadir::DataDir& data_dir, const Options& options);

@@ -33,7 +33,52 @@ void prefer_the_third(MemberOptions& options) {
   options.priority = options.host == "10.0.0.3" ? 2 : 0;
 }
 
+/// The first member is preferred, and has a map of 1 MiB. The others have 2 and 4 MiB.
+void prefer_the_smallest_map(MemberOptions& options) {
+  options.priority = options.bootstrap ? 1 : 0;
+  options.map_size = std::size_t{1} << (20 + options.host.back() - '1');
+}
+
+/// Returns the error of a call that needs room for twice `bytes`. It stores hardly anything, so no map becomes full.
+std::optional<Errc> error_of_large_call(Members& members, SimMember& at, std::size_t bytes) {
+  const std::string padding(bytes, 'x');
+  const std::string operation = std::to_string(members.history.ask(at.session(), "list", false));
+  const std::vector<std::string_view> args{"list", operation, padding};
+  const auto result = std::make_shared<std::optional<Result<Bytes>>>();
+  at.member().command("append", args,
+                      member::Done(Completion([result](Result<Bytes> done) { *result = std::move(done); })),
+                      {.timeout = 20s});
+  REQUIRE(members.scheduler.run_until([&] { return result->has_value(); }, 30s));
+  return **result ? std::nullopt : std::optional((*result)->error().errc());
+}
+
 TEST_SUITE_BEGIN("member.placement");
+
+TEST_CASE("a leader hands over to a voter whose map has room for a command, and stays if none has") {
+  for (const std::size_t caller : {0u, 1u, 2u}) {
+    CAPTURE(caller);
+    Members members(prefer_the_smallest_map);
+    SimMember& at = *members.all[caller];
+    REQUIRE(members.leader() == members.all[0].get());
+    const Term term = at.status().term;
+    CHECK(error_of_large_call(members, at, 2'200'000) == Errc::map_full);
+    CHECK(at.status().term == term);
+    CHECK_FALSE(error_of_large_call(members, at, 1'200'000));
+    CHECK(error_of_large_call(members, at, 2'200'000) == Errc::map_full);
+    members.scheduler.run_for(60s);
+    CHECK(members.leader() == members.all[2].get());  // no priority brings the small map back
+    CHECK(at.status().term.value == term.value + 1);
+  }
+}
+
+TEST_CASE("a leader refuses a command if the only map with room for it is out of reach") {
+  Members members(prefer_the_smallest_map);
+  SimMember& leader = *members.all[0];
+  members.cut_off(*members.all[2]);
+  CHECK(error_of_large_call(members, leader, 1'200'000) == Errc::map_full);
+  CHECK_FALSE(error_of_large_call(members, leader, 1000));
+  CHECK(members.leader() == &leader);
+}
 
 TEST_CASE("a leader whose disk is far slower than the others gives way, says why, and returns once it is sound") {
   Members members([](MemberOptions& options) { options.priority = options.bootstrap ? 1 : 0; });

@@ -130,7 +130,7 @@ TEST_CASE("a follower whose map is full waits and reports it, and catches up whe
   constexpr std::size_t small = 1u << 20;
   std::size_t opened = 0;
   Cluster cluster(3, [&](Options& options) { options.map_size = opened++ == 2 ? small : 512u << 20; });
-  // It must win no election, because a leader refuses what does not fit into its own map.
+  // It must win no election, so that it is a follower when its map fills.
   eventually([&] { return cluster[2].barrier().get(); });
   cluster.stop(2);
   cluster.options(2).election_timeout = 10min;

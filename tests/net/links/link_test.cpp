@@ -295,11 +295,11 @@ TEST_CASE("a member that speaks only a later protocol version is refused, and on
     world.scheduler.run_for(50ms);
     return connection;
   };
-  const auto later = speak(protocol_version_max + 1, 9);
+  const auto later = speak(protocol_version_max + 1, protocol_version_max + 1);
   CHECK(later->gone());
   CHECK(later->received.find("no protocol version in common") != std::string::npos);
   CHECK(far.ups.empty());
-  CHECK_FALSE(speak(1, 9)->gone());
+  CHECK_FALSE(speak(1, protocol_version_max + 1)->gone());
   CHECK(far.ups.size() == 1);
 }
 
