@@ -22,6 +22,7 @@
 #include "db/callers.hpp"
 #include "db/client_session.hpp"
 #include "db/event_reads.hpp"
+#include "db/memory_limit.hpp"
 #include "db/opening.hpp"
 #include "db/option_checks.hpp"
 #include "db/rejoin.hpp"
@@ -94,6 +95,7 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   fill_standard_descriptors();
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   if (auto valid = db::check_options(options); !valid) return fail(valid.error());
+  db::warn_of_memory_limit(options);
   std::error_code code;
   options.data_dir = std::filesystem::absolute(options.data_dir, code);  // the process may change its directory
   if (code) return fail(Errc::io_error, fmt::format("cannot find the current directory: {}", code.message()));

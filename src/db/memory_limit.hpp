@@ -1,0 +1,13 @@
+// Compares a member's options with the memory limit of its cgroup. Under such a limit, allocations do not fail: the kernel
+// kills the process. So the member cannot wait for memory, as it does under other limits.
+#pragma once
+
+#include "flotilla/options.hpp"
+
+namespace flotilla::db {
+
+/// Logs a warning if the options allow more memory than the cgroup of this process, or one of its ancestors.
+/// Requires: check_options() has accepted them.
+void warn_of_memory_limit(const Options& options);
+
+}  // namespace flotilla::db
