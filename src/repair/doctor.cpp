@@ -19,6 +19,7 @@
 #include "datadir/read_only_files.hpp"
 #include "datadir/skip.hpp"
 #include "raft/configuration.hpp"
+#include "repair/live_content.hpp"
 #include "repair/salvage.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
@@ -131,7 +132,7 @@ class Examiner {
   void look_at_live() {
     found_.running = state::CommandTrace::read_running(files_, datadir::trace_path(dir()));
     if (!look_at_directory() || !look_at_checkpoint()) return;
-    auto content = state::read_live_content(database());
+    auto content = live_content(database());
     if (!content) return problem("database", content.error());
     found_.content = std::move(*content);
   }

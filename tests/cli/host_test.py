@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Secrets, owners and locks, as other users and containers have them. Needs root, and mounts in a namespace of its own.
 
-usage: host_test.py FLOTILLA
+usage: DECLARED_TABLES=PROGRAM host_test.py FLOTILLA
 """
+import json
 import os
 import pathlib
 import re
@@ -34,14 +35,14 @@ class Host(ProgramCase):
         os.chown(self.home, USER, USER)
         self.service = self.behind(AS_SERVICE)
 
-    def behind(self, prefix):
+    def behind(self, prefix, path=None):
         """The program, started by `prefix`. Descriptors let it reach files whose directories it may not enter."""
         script = self.scripts / f'program{len(list(self.scripts.iterdir()))}'
         script.write_text(f'''#!/bin/sh
             if [ -n "$FLOTILLA_REACHED" ]; then
               chmod 666 "$FLOTILLA_REACHED"; exec 7<>"$FLOTILLA_REACHED"; FLOTILLA_REACHED=/proc/self/fd/7
             fi
-            exec {prefix} /proc/self/fd/8 "$@" 8<"{self.program.path}"''')
+            exec {prefix} /proc/self/fd/8 "$@" 8<"{path or self.program.path}"''')
         script.chmod(0o755)
         return Program(script)
 
@@ -191,6 +192,46 @@ class Host(ProgramCase):
             for words in (['serve'], ['doctor'], ['recover', '--yes'], ['skip', '--yes', '4711-9f3a01c26b7c']):
                 done = program.attempt(*words, member.directory)
                 self.assertIn('process 1 of another container', ' '.join((done.stdout + done.stderr).split()))
+
+    def test_doctor_reads_a_running_member_that_has_its_own_process_id(self):
+        container = self.behind('env VERSION=indexes unshare --pid --fork --kill-child', os.environ['DECLARED_TABLES'])
+        member = self.serve(container)
+        self.assertEqual(member.http('POST', '/commands/fill', '[10]')[0], 200)
+        self.program.run('migrate', '-c', member.address)
+        inside, outside = (json.loads(one.run('doctor', '--json', member.directory)) for one in (container, self.program))
+        self.assertIn('by_email', str(inside['content']))
+        self.assertEqual(inside['content'], outside['content'])
+        self.assertEqual(member.http('POST', '/commands/fill', '[20]')[0], 200)
+
+    def memory_warning(self, cgroup, mount, limits, *options):
+        """What a member logs if its /proc describes a cgroup with these files. `mount` has {} for the mount point."""
+        place = pathlib.Path(tempfile.mkdtemp(dir=self.files))
+        mounts = '1 1 8:1 / / rw - ext4 /dev/sda rw\n2 1 0:2 ' + mount.format(rf'{place}/c\040groups')
+        files = {'cgroup': cgroup, 'mountinfo': mounts} | {f'c groups/{name}': text for name, text in limits.items()}
+        for name, text in files.items():
+            (place / name).parent.mkdir(parents=True, exist_ok=True)
+            (place / name).write_text(f'{text}\n')
+        binds = ''.join(f'mount --bind {place}/{name} /proc/$$/{name}; ' for name in ('cgroup', 'mountinfo'))
+        with Member(self.behind(f"unshare --mount sh -ec '{binds}exec \"$@\"' sh"), place / 'data', *options) as member:
+            member.wait()
+            return ''.join(line for line in member.log.read_text().splitlines() if 'its cgroup' in line)
+
+    def test_a_member_warns_if_its_options_exceed_the_memory_of_its_cgroup(self):
+        v2 = '0::/pod/db', '/ {} rw shared:4 - cgroup2 cgroup2 rw'
+        v1 = '5:cpu:/other\n4:blkio,memory:/pod/db\n0::/', '/pod {} rw - cgroup cgroup rw,blkio,memory'
+        small, large = 512 << 20, 1408 << 20
+        for system, limits in [(v2, {'pod/db/memory.max': small, 'pod/memory.max': 'max'}),
+                               (v2, {'pod/memory.max': small, 'pod/db/memory.max': large}),
+                               (('0::/', v2[1]), {'memory.max': small}),
+                               (v1, {'db/memory.limit_in_bytes': small}),
+                               (v1, {'memory.limit_in_bytes': small, 'db/memory.limit_in_bytes': 2**63 - 4096}),
+                               (v1, {'db/memory.stat': f'cache 0\nhierarchical_memory_limit {small}'})]:
+            self.assertRegex(self.memory_warning(*system, limits), f'use 1408 MiB .* allows 512 MiB .*groups/{list(limits)[0]}')
+        self.assertEqual(self.memory_warning(*v2, {'memory.max': large, 'other/memory.max': small}), '')
+        self.assertEqual(self.memory_warning('4:memory:/elsewhere', v1[1], {'memory.limit_in_bytes': small}), '')
+        self.assertEqual(self.memory_warning(*v2, {'memory.max': small}, '--set', 'client_memory_bytes_max=128MiB'), '')
+        more = '--write-buffer', '64MiB', '--journal', self.files / 'archive'
+        self.assertIn('use 1824 MiB', self.memory_warning(*v2, {'memory.max': large}, *more))
 
 
 if __name__ == '__main__':

@@ -9,8 +9,6 @@ test('cli_repairs', find_program('repairs_test.py'), args: flotilla_program, sui
 test('cli_rescue', find_program('rescue_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_cluster', find_program('cluster_test.py'), args: flotilla_program, suite: 'process', timeout: 120, priority: 2)
 test('cli_usage', find_program('usage_test.py'), args: flotilla_program, suite: 'process', timeout: 120)
-test('cli_host', find_program('host_test.py'), args: flotilla_program, env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process',
-  timeout: 180)
 # Sanitizers need more address space than these tests allow.
 other_lmdb = shared_module('other_lmdb', 'other_lmdb.cpp', build_by_default: false,
   dependencies: lmdb_dep.partial_dependency(compile_args: true, includes: true))
@@ -22,6 +20,8 @@ test('cli_skip', find_program('skip_test.py'), args: fatal_commands, suite: 'pro
 test('cli_waiting', find_program('waiting_test.py'), args: fatal_commands, suite: 'process', timeout: 180, priority: 2)
 declared_tables = executable('declared_tables', 'declared_tables.cpp', link_with: cli_lib, include_directories: lib_include,
   dependencies: db_dep)
+test('cli_host', find_program('host_test.py'), args: flotilla_program, depends: declared_tables,
+  env: {'DECLARED_TABLES': declared_tables.full_path(), 'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 test('cli_typed_rows', find_program('typed_rows_test.py'), args: [flotilla_program, declared_tables],
   env: {'PYTHONDONTWRITEBYTECODE': '1'}, suite: 'process', timeout: 180)
 test('cli_callers', find_program('callers_test.py'), args: [flotilla_program, declared_tables],
