@@ -17,6 +17,9 @@ import backend
 LIBRARY = "packaging/libflotilla-python.so"
 # Python loads its own C library and OpenSSL into the same process, and the system keeps them up to date.
 FROM_THE_SYSTEM = re.compile(r"ld-|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto)\.")
+# The mark in the symbols of each bundled library, and what replaces it in the wheel. One letter is raised by 1 and the next
+# is lowered by 33. That keeps the GNU hash of each symbol (h * 33 + c), so the libraries' hash tables stay valid.
+PRIVATE_MARKS = {b"mdb_": b"nCb_", b"XXH": b"Y7H", b"3fmt": b"3gLt"}
 
 
 def output_of(*command: str | Path) -> str:
@@ -39,17 +42,40 @@ def notices_for(library: Path) -> list[Path]:
     return [path for path in paths if path.exists()]
 
 
+def private_name(library: str) -> str:
+    return "flo" + library[3:]  # replaces "lib", because the length must stay
+
+
+def isolated(library: Path, bundled: list[str]) -> bytes:
+    """Returns the library with private names for all bundled libraries and their symbols.
+
+    The dynamic linker prefers a loaded library of the same name, and a global symbol of the same name. RTLD_DEEPBIND would
+    prevent only the latter, and would bypass a preloaded malloc().
+    """
+    sections = output_of("objdump", "-h", library)
+    table = re.search(r" \.dynstr +(\w+) +\w+ +\w+ +(\w+)", sections)
+    if not table or " .gnu.hash " not in sections:
+        sys.exit(f"{library} cannot be bundled, because it has no GNU hash table. Link it with -Wl,--hash-style=gnu.")
+    size, start = (int(number, 16) for number in table.groups())
+    content = library.read_bytes()
+    names = content[start:start + size]
+    for old, new in (PRIVATE_MARKS | {name.encode(): private_name(name).encode() for name in bundled}).items():
+        names = names.replace(old, new)
+    return content[:start] + names + content[start + size:]
+
+
 def wheel_of(build: Path, directory: str) -> str:
     library = build / LIBRARY
     licenses = f"{backend.name}.dist-info/licenses"
-    paths = {f"{licenses}/LICENSE": backend.root / "LICENSE"}
-    for name, path in libraries_for(library).items():
-        paths[f"flotilla/libraries/{name}"] = path
-        paths |= {f"{licenses}/{notice.parent.name}": notice for notice in notices_for(path)}
+    files = {f"{licenses}/LICENSE": (backend.root / "LICENSE").read_bytes()}
+    bundled = libraries_for(library)
+    for name, path in bundled.items():
+        files[f"flotilla/libraries/{private_name(name)}"] = isolated(path, list(bundled))
+        files |= {f"{licenses}/{notice.parent.name}": notice.read_bytes() for notice in notices_for(path)}
     with tempfile.TemporaryDirectory() as work:
-        stripped = paths[f"flotilla/libraries/{library.name}"] = Path(work, library.name)
+        stripped = Path(work, library.name)
         output_of("strip", "--strip-unneeded", "-o", stripped, library)
-        files = {name: path.read_bytes() for name, path in paths.items()}
+        files[f"flotilla/libraries/{library.name}"] = isolated(stripped, list(bundled))
     return backend.write_wheel(directory, re.sub(r"\W", "_", sysconfig.get_platform()), files)
 
 

@@ -29,7 +29,20 @@ import flotilla.remote
 assert importlib.resources.files(flotilla).joinpath("py.typed").is_file()
 assert importlib.metadata.version("flotilla-db") == flotilla.__version__
 with open("/proc/self/maps") as maps:
-    loaded = set(re.findall(r"/.*/lib(?:flotilla|fmt|lmdb|lua|xxhash).*", maps.read()))
+    loaded = set(re.findall(r"/.*/(?:lib|flo)(?:flotilla|fmt|lmdb|lua|xxhash).*", maps.read()))
 assert loaded and all(path.startswith(sys.prefix) for path in loaded), loaded
 PYTHON
+
+# The process may have loaded other builds of the bundled libraries. These have the same names, and each function aborts.
+mkdir others
+for bundled in venv/lib/*/site-packages/flotilla/libraries/*.so.*; do
+  name=$(basename "$bundled" | sed 's/^.../lib/')
+  nm -D --defined-only "$(cc -print-file-name="$name")" |
+    awk '$2 == "T" && $3 !~ /^_(init|fini)$/ { print "void " $3 "(void) { __builtin_abort(); }" }' |
+    cc -x c -shared -fPIC -Wl,-soname,"$name" -o "others/$name" -
+  for mode in RTLD_LOCAL RTLD_GLOBAL; do
+    program="import ctypes, runpy, sys; ctypes.CDLL('others/$name', ctypes.$mode); runpy.run_path(sys.argv.pop(), run_name='__main__')"
+    [ "$(venv/bin/python -c "$program" "$source/tests/install/hello.py")" = "hello, visit number $((++run))" ]
+  done
+done
 echo "wheel: ok"
