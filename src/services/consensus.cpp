@@ -6,12 +6,14 @@
 
 #include "base/codec.hpp"
 #include "base/log_sink.hpp"
+#include "raft/configuration.hpp"
 #include "services/raft_message.hpp"
 
 namespace flotilla::services {
 namespace {
 
-constexpr std::ptrdiff_t unlisted_max = 16;
+/// A new member lists nobody yet. All others call it, and the leader may be the last.
+constexpr std::ptrdiff_t unlisted_max = raft::members_max;
 // The sender's clock, digests of what its commands did, a request for a copy of the receiver's database, the sender's
 // lack of space, whether it is fenced, and its Candidacy. All other frames are Raft messages.
 constexpr std::uint8_t clock_frame = 64;

@@ -65,6 +65,19 @@ TEST_CASE("a member tells its candidacy only to members whose protocol has that 
   CHECK(old.consensus.candidacy_of(NodeId{1}) == Candidacy{.priority = 0, .is_fit = true});
 }
 
+TEST_CASE("a new member answers every member of the largest cluster") {
+  testing::SimScheduler scheduler;
+  testing::SimNetwork network{scheduler};
+  Member newcomer(network, scheduler, 64, 9);
+  std::vector<std::unique_ptr<Member>> others;
+  for (std::uint64_t id = 1; id < 64; ++id) {
+    Member& other = *others.emplace_back(std::make_unique<Member>(network, scheduler, id, 9));
+    other.consensus.set_members({other.info(), newcomer.info()});
+    scheduler.run_for(100ms);
+    REQUIRE(other.consensus.all_connected());
+  }
+}
+
 TEST_SUITE_END();
 
 }  // namespace consensus_test
