@@ -17,8 +17,8 @@ import backend
 LIBRARY = "packaging/libflotilla-python.so"
 # Python loads its own C library and OpenSSL into the same process, and the system keeps them up to date.
 FROM_THE_SYSTEM = re.compile(r"ld-|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|ssl|crypto)\.")
-# The mark in the symbols of each bundled library, and what replaces it in the wheel. One letter is raised by 1 and the next
-# is lowered by 33. That keeps the GNU hash of each symbol (h * 33 + c), so the libraries' hash tables stay valid.
+# The mark in the symbols of each bundled library, and what replaces it in the wheel. One letter is raised by 1 and
+# the next is lowered by 33. That keeps the GNU hash of each symbol (h * 33 + c), so the hash tables stay valid.
 PRIVATE_MARKS = {b"mdb_": b"nCb_", b"XXH": b"Y7H", b"3fmt": b"3gLt"}
 
 
@@ -49,8 +49,8 @@ def private_name(library: str) -> str:
 def isolated(library: Path, bundled: list[str]) -> bytes:
     """Returns the library with private names for all bundled libraries and their symbols.
 
-    The dynamic linker prefers a loaded library of the same name, and a global symbol of the same name. RTLD_DEEPBIND would
-    prevent only the latter, and would bypass a preloaded malloc().
+    The dynamic linker prefers a loaded library of the same name, and a global symbol of the same name. RTLD_DEEPBIND
+    would prevent only the latter, and would bypass a preloaded malloc().
     """
     sections = output_of("objdump", "-h", library)
     table = re.search(r" \.dynstr +(\w+) +\w+ +\w+ +(\w+)", sections)

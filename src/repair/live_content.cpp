@@ -61,8 +61,8 @@ Result<state::Content> decode_live(std::string_view bytes) {
     content.tables.push_back({std::string(in.bytes()), static_cast<TableKind>(in.u8()), in.u64()});
   const auto schema = in.done() ? nullptr : std::make_shared<state::StoredSchema>();
   while (in.ok() && !in.done()) {
-    std::string name(in.bytes());
-    if (auto table = state::decode_stored_table(in.bytes())) schema->set(std::move(name), std::move(*table));
+    const std::string name(in.bytes());
+    if (auto table = state::decode_stored_table(in.bytes())) schema->set(name, std::move(*table));
   }
   content.schema = schema;
   return content;

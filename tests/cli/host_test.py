@@ -198,7 +198,8 @@ class Host(ProgramCase):
         member = self.serve(container)
         self.assertEqual(member.http('POST', '/commands/fill', '[10]')[0], 200)
         self.program.run('migrate', '-c', member.address)
-        inside, outside = (json.loads(one.run('doctor', '--json', member.directory)) for one in (container, self.program))
+        inside, outside = (json.loads(one.run('doctor', '--json', member.directory))
+                           for one in (container, self.program))
         self.assertIn('by_email', str(inside['content']))
         self.assertEqual(inside['content'], outside['content'])
         self.assertEqual(member.http('POST', '/commands/fill', '[20]')[0], 200)
@@ -226,7 +227,8 @@ class Host(ProgramCase):
                                (v1, {'db/memory.limit_in_bytes': small}),
                                (v1, {'memory.limit_in_bytes': small, 'db/memory.limit_in_bytes': 2**63 - 4096}),
                                (v1, {'db/memory.stat': f'cache 0\nhierarchical_memory_limit {small}'})]:
-            self.assertRegex(self.memory_warning(*system, limits), f'use 1408 MiB .* allows 512 MiB .*groups/{list(limits)[0]}')
+            self.assertRegex(self.memory_warning(*system, limits),
+                             f'use 1408 MiB .* allows 512 MiB .*groups/{list(limits)[0]}')
         self.assertEqual(self.memory_warning(*v2, {'memory.max': large, 'other/memory.max': small}), '')
         self.assertEqual(self.memory_warning('4:memory:/elsewhere', v1[1], {'memory.limit_in_bytes': small}), '')
         self.assertEqual(self.memory_warning(*v2, {'memory.max': small}, '--set', 'client_memory_bytes_max=128MiB'), '')
