@@ -212,8 +212,8 @@ def pass_together(runs: list[Run], build: Path, header_filter: str, begin: int) 
         joined.write(joined_text(runs))
         joined.flush()
         findings, read = tidy(runs[0], header_filter, [joined.name, "--", *joined_flags(runs)], build)
-    if clash := re.search(r"error: (.*) \[clang-diagnostic-error", findings or ""):
-        print(f"lint: this takes longer, because {runs[0].file} and {len(runs) - 1} more cannot be joined: {clash[1]}")
+    if first := re.search(r"error: (.*)", findings or ""):
+        print(f"lint: {runs[0].file} and {len(runs) - 1} more do not pass together: {first[1]}", flush=True)
     passed = findings is None and all(compiles_alone(run, build) for run in runs if run.stands_alone)
     if passed:
         remember(runs, read, begin)

@@ -20,7 +20,8 @@ run() {
     upgrade)
       # Release 0.1.0 cannot share a cluster with a later one.
       mapfile -t releases < <(awk '/^[1-9]/ { print $2 }' tests/release/commits.txt)
-      ./dev upgrade "${releases[@]}"
+      # Only the second run has the oldest release beside this build.
+      ./dev upgrade "${releases[@]}" && ./dev upgrade "${releases[0]}"
       ;;
     limits) ./dev test --preset release limits ;;
     sources) ./dev lint && tests/lint_test.sh && ./dev lint --workflows && ./dev docs && ./dev build clang ;;
