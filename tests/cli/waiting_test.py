@@ -36,6 +36,20 @@ class Waiting(ProgramCase):
         member.wait()
         self.assertEqual(len(json.loads(member.http('GET', '/tables/t')[1])['rows']), 25)
 
+    def test_a_call_that_outlasts_its_timeout_says_how_to_learn_its_outcome(self):
+        member = self.member('member')
+        call = ('call', '-c', member.address, '--request-id', 'once')
+        refusal = self.refusal(*call, '--timeout', '2s', 'hang', 'key')
+        self.assertRegex(' '.join(refusal.split()), 'the same --request-id.*a larger --timeout')
+        member.kill()
+        self.program.environment['REPAIRED'] = '1'
+        member.start(self.program)
+        member.wait()
+        self.program.run(*call, '--timeout', '5m', 'hang', 'key')
+        self.assertEqual(member.http('GET', '/tables/t/key')[1], 'written')
+        member.run('call', 'put', 't', 'key', '--timeout')
+        self.assertEqual(member.http('GET', '/tables/t/key')[1], '--timeout')
+
     def test_a_comparison_ends_if_a_member_never_reaches_its_entry(self):
         self.program.environment['REPAIRED'] = '1'
         first = self.member('first')

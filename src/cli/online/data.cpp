@@ -55,6 +55,7 @@ struct DataWords {
   std::string value;
   std::vector<std::string> arguments;
   std::string request_id;
+  Seconds timeout = ClientOptions().timeout;
   std::size_t count_max = 0;
   bool local = false;
   bool json = false;
@@ -69,15 +70,18 @@ struct DataWords {
 /// Runs a command, and words its error for the command line.
 Result<Bytes> run_command(Client& client, const DataWords& words, std::string_view name,
                           const std::vector<std::string>& arguments) {
-  auto result = client.command(name, arguments, {.request_id = words.request_id}).get();
-  if (result || !detail::cause_of(result.error()).has(detail::Cause::needs_request_id)) return result;
-  return fail(
-      Errc::outcome_unknown,
-      detail::cause_of(result.error())
-          .reworded(detail::Cause::needs_request_id,
-                    words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
-                                               "the first attempt on, which makes a repetition safe."
-                                             : "Repeat it with the same --request-id to learn its outcome."));
+  const auto timeout = std::chrono::ceil<std::chrono::milliseconds>(words.timeout);
+  auto result = client.command(name, arguments, {.timeout = timeout, .request_id = words.request_id}).get();
+  if (result || result.error() != Errc::outcome_unknown) return result;
+  const std::string advice =
+      fmt::format("{} A long command needs a larger --timeout.",
+                  words.request_id.empty() ? "Check the data before you repeat it. Next time, use --request-id from "
+                                             "the first attempt on, which makes a repetition safe."
+                                           : "Repeat it with the same --request-id to learn its outcome.");
+  const auto cause = detail::cause_of(result.error());
+  return fail(Errc::outcome_unknown, cause.has(detail::Cause::needs_request_id)
+                                         ? cause.reworded(detail::Cause::needs_request_id, advice)
+                                         : fmt::format("{}. {}", result.error().message(), advice));
 }
 
 std::string json_of(const DataWords& words, std::string_view value) {
@@ -309,6 +313,9 @@ void add_data(Program& program) {
         .add_option("--request-id", part.words.request_id,
                     "a name for this call. Calls with the same name take effect once")
         ->option_text("ID");
+    add_duration(part.verb, "--timeout", part.words.timeout,
+                 fmt::format("how long to wait for the result. Default: {}s", part.words.timeout.count()),
+                 Seconds(0.001));
     return part;
   };
 
