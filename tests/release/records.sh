@@ -11,7 +11,7 @@ lacks() {
 }
 
 released=$(awk -v version="$version" '$1 == version { print $2 }' tests/release/commits.txt)
-[ -z "$released" ] || lacks "version $version is already released. Raise the version in meson.build"
+[ -z "$released" ] || { lacks "version $version is already released. Raise the version in meson.build"; exit 1; }
 [ -z "$(git status --porcelain)" ] || lacks "some changes are not committed"
 [[ $(grep -m 1 '^## ' CHANGELOG.md) == "## $version ("????-??-??")" ]] || lacks "CHANGELOG.md does not begin with \"## $version (DATE)\""
 [ -f "tests/formats/sets/$version.tar.xz" ] || lacks "the golden set is missing. Record it with ./dev golden"

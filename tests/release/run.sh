@@ -74,6 +74,7 @@ wanted=() mode=resume
 for word in "$@"; do
   case $word in
     --list | --again) mode=$word ;;
+    -*) echo "dev: release has no option $word. ./dev release --help says more" >&2 && exit 1 ;;
     ports) wanted+=("${ports[@]}") ;;
     long) wanted+=("${long[@]}") ;;
     *)

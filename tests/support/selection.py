@@ -22,15 +22,14 @@ def main(what: str, build: Path, words: list[str]) -> None:
     meanings.update({name: {name} for name in meanings["all"]})
     chosen: set[str] = set()
     for word in words:
-        if word.startswith("-"):
-            chosen -= meanings.get(word[1:], set())
-        elif word in meanings:
-            chosen |= meanings[word]
-        else:
-            similar = "".join(f" Did you mean {name}?" for name in difflib.get_close_matches(word, meanings, 1))
-            sys.exit(f'dev: {build} has no test "{word}".{similar} ./dev test --list names them.')
-    if what == "names":
-        print(*sorted(chosen), sep="\n")
+        name = word.removeprefix("-")
+        if name not in meanings:
+            similar = "".join(f" Did you mean {near}?" for near in difflib.get_close_matches(name, meanings, 1))
+            sys.exit(f'dev: {build} has no test "{name}".{similar} ./dev test --list names them.')
+        chosen = chosen | meanings[name] if name == word else chosen - meanings[name]
+    if what == "names":  # Meson starts them in this order
+        print(*(test["name"] for test in sorted(tests, key=lambda test: -test["priority"]) if test["name"] in chosen),
+              sep="\n")
         return
     needed = {target for test in tests if test["name"] in chosen for target in test["depends"]}
     for target in targets:
