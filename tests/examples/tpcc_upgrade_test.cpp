@@ -47,6 +47,11 @@ struct LoadedCluster {
     const flotilla::ReadTxn txn = cluster.read(member).value();
     CHECK(programs.at(member)->stock_level(txn, in) < small.items);
   }
+  void pay(std::size_t member) {
+    auto input = next_input(random, small);
+    while (!std::holds_alternative<PaymentIn>(input)) input = next_input(random, small);
+    run(member, std::get<PaymentIn>(input));
+  }
 
   struct Calls {
     std::size_t succeeded = 0;
@@ -88,6 +93,7 @@ struct LoadedCluster {
       if (step.state == Step::State::pending) {
         cluster.begin_step(
             *leader, [](const flotilla::Result<flotilla::Bytes>&) {}, 40);
+        pay(*leader);  // until a step meets another command, it runs at full speed, and may end unseen
       } else if (kills[step.kind] < 2 && 3 * step.rows_done > (kills[step.kind] + 1) * step.rows_total) {
         ++kills[step.kind];
         REQUIRE(restart(*leader, two));
