@@ -1,7 +1,7 @@
 # As for the HTTP server, the thread sanitizer cannot follow its coroutines.
 redis_tests = executable('test_redis', 'redis_test.cpp', 'collections_test.cpp', 'exit_test.cpp', 'rows_test.cpp', 'sum_test.cpp', 'sweep_test.cpp', 'upgrade_test.cpp',
   include_directories: include_directories('../../lib'),
-  dependencies: [flotilla_testing_dep, test_dep])
+  dependencies: [servers_dep, test_dep])
 test('redis', redis_tests, args: '--test-suite-exclude=redis.sum', suite: 'unit', timeout: 120)
 test('float_sums', redis_tests, args: '--test-suite=redis.sum', suite: 'unit', timeout: 120)
 # The same random commands for a real redis-server.
