@@ -2,7 +2,7 @@
 # Includes point downward only, and third-party headers stay where they belong.
 #
 #   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/{convert, journal}
-#   -> src/{log, state, net} -> src/{raft, files} -> src/base
+#   -> src/{log, state, net} -> src/{raft, files, encoding} -> src/base
 #
 # src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
@@ -14,22 +14,24 @@ root=${1:-.}
 allowed() {
   case $1 in
     include/flotilla) echo 'flotilla' ;;
-    lib) echo 'flotilla http redis' ;;
+    lib) echo 'flotilla encoding' ;;
     examples) echo 'flotilla' ;;
     src/base) echo 'flotilla base' ;;
+    src/encoding) echo 'flotilla base encoding' ;;
     src/files) echo 'flotilla base files' ;;
     src/raft) echo 'flotilla base raft' ;;
-    src/log | src/state) echo "flotilla base raft files ${1#src/}" ;;
+    src/log) echo 'flotilla base raft files log' ;;
+    src/state) echo 'flotilla base encoding raft files state' ;;
     src/convert) echo 'flotilla base files raft log state convert' ;;
     src/journal) echo 'flotilla base files state journal' ;;
     src/net) echo 'flotilla base raft net' ;;
     src/services) echo 'flotilla base raft state net services' ;;
-    src/client) echo 'flotilla base files raft state net services client' ;;
+    src/client) echo 'flotilla base encoding files raft state net services client' ;;
     src/datadir) echo 'flotilla base files raft log state journal convert net/wire datadir' ;;
-    src/repair) echo 'flotilla base files raft log state journal convert services datadir repair' ;;
+    src/repair) echo 'flotilla base encoding files raft log state journal convert services datadir repair' ;;
     src/member) echo 'flotilla base files raft log state journal net services datadir member' ;;
-    src/db) echo 'flotilla base files raft log state journal net services client datadir repair member db' ;;
-    src/cli) echo 'flotilla base files raft log state journal net client datadir repair db cli' ;;
+    src/db) echo 'flotilla base encoding files raft log state journal net services client datadir repair member db' ;;
+    src/cli) echo 'flotilla base encoding files raft log state journal net client datadir repair db cli' ;;
     src/testing) echo 'flotilla base files raft log state net services datadir member db testing' ;;
   esac
 }
@@ -57,8 +59,8 @@ declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp examples/bench/domain/on_lmdb.cpp'
   ['boost/(asio|beast)']='src/net/tcp/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
-  ['nlohmann']='lib/http/'
-  ['msgpack']='src/state/values/encoding.cpp include/flotilla/deprecated.hpp'
+  ['nlohmann']='src/encoding/'
+  ['msgpack']='src/encoding/encoding.cpp include/flotilla/deprecated.hpp'
   ['fmt/']='src/ examples/ lib/'
   ['xxh']='src/ lib/redis/'
   ['lua\.h']='lib/redis/lua/'
@@ -80,7 +82,7 @@ check() {
   check_inner_folders
   check_messages
   local folder files file line number text target
-  for folder in include/flotilla lib examples src/base src/files src/raft src/log src/state src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
+  for folder in include/flotilla lib examples src/base src/encoding src/files src/raft src/log src/state src/convert src/journal src/net src/services src/client src/datadir src/repair src/member src/db src/cli src/testing; do
     [ -d "$root/$folder" ] || continue
     local may
     may=" $(allowed $folder) "

@@ -8,12 +8,12 @@
 
 #include "common/access.hpp"
 #include "flotilla/http.hpp"
-#include "http/admission.hpp"
-#include "http/exchange.hpp"
-#include "http/origins.hpp"
-#include "http/page.hpp"
-#include "http/request_line.hpp"
-#include "http/sign_in.hpp"
+#include "http/exchange/exchange.hpp"
+#include "http/exchange/sign_in.hpp"
+#include "http/page/page.hpp"
+#include "http/request/admission.hpp"
+#include "http/request/origins.hpp"
+#include "http/request/request_line.hpp"
 
 namespace flotilla {
 namespace http {

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <cmath>
 
+#include "encoding/text.hpp"
+#include "encoding/typed_value.hpp"
 #include "flotilla/value_text.hpp"
-#include "http/text.hpp"
-#include "http/typed_value.hpp"
 
 namespace flotilla::detail::rows {
 namespace {

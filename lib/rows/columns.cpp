@@ -4,8 +4,8 @@
 #include <cmath>
 #include <set>
 
+#include "encoding/typed_value.hpp"
 #include "flotilla/value_text.hpp"
-#include "http/typed_value.hpp"
 
 namespace flotilla::detail::rows {
 namespace {

@@ -1,8 +1,8 @@
 // Reads CSV (RFC 4180) as spreadsheets save it. The names of the table's columns show which line is the header, and so the delimiter.
 #include <algorithm>
 
+#include "encoding/text.hpp"
 #include "flotilla/value_text.hpp"
-#include "http/text.hpp"
 #include "rows/columns.hpp"
 #include "rows/text_input.hpp"
 

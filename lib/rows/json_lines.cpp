@@ -1,8 +1,8 @@
 // Reads JSON objects, one after the other or in an array. An object may have any number of lines.
 #include <algorithm>
 
+#include "encoding/typed_value.hpp"
 #include "flotilla/value_text.hpp"
-#include "http/typed_value.hpp"
 #include "rows/columns.hpp"
 #include "rows/text_input.hpp"
 

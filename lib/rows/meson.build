@@ -1,3 +1,3 @@
 rows_sources = files('cells.cpp', 'columns.cpp', 'commands.cpp', 'csv.cpp', 'json_lines.cpp', 'text_input.cpp', 'writing.cpp')
 rows_lib = static_library('rows', rows_sources, override_options: small_units[rows_sources.length()],
-  include_directories: [flotilla_include, lib_include], dependencies: [expected_dep, fmt_dep, json_dep], cpp_args: outer_args)
+  include_directories: lib_include, dependencies: encoding_dep, cpp_args: outer_args)

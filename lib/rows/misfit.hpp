@@ -8,8 +8,8 @@
 
 #include <fmt/format.h>
 
+#include "encoding/value.hpp"
 #include "flotilla/error.hpp"
-#include "http/value.hpp"
 
 namespace flotilla::detail::rows {
 

@@ -1,7 +1,7 @@
 // Writes stored pairs in the forms that read() takes back.
+#include "encoding/text.hpp"
+#include "encoding/typed_value.hpp"
 #include "flotilla/value_text.hpp"
-#include "http/text.hpp"
-#include "http/typed_value.hpp"
 #include "rows/columns.hpp"
 
 namespace flotilla::detail::rows {

@@ -13,10 +13,10 @@
 #include <string_view>
 
 #include "base/fork.hpp"
-#include "db/job_queue.hpp"
-#include "db/live_queries.hpp"
-#include "db/queries.hpp"
-#include "db/thread_executor.hpp"
+#include "db/queries/live_queries.hpp"
+#include "db/queries/queries.hpp"
+#include "db/threads/job_queue.hpp"
+#include "db/threads/thread_executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
 #include "net/port/port.hpp"

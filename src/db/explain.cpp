@@ -9,7 +9,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
-#include "db/replay_thread.hpp"
+#include "db/threads/replay_thread.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
 #include "state/apply/observed_commands.hpp"

@@ -6,8 +6,8 @@
 #include <fmt/format.h>
 
 #include "datadir/start.hpp"
-#include "db/option_checks.hpp"
-#include "db/replay_thread.hpp"
+#include "db/open/option_checks.hpp"
+#include "db/threads/replay_thread.hpp"
 #include "repair/history.hpp"
 #include "repair/restore.hpp"
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "db/job_queue.hpp"
+#include "db/threads/job_queue.hpp"
 #include "files/file.hpp"
 #include "flotilla/backup.hpp"
 

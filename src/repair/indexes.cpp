@@ -10,12 +10,12 @@
 
 #include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "encoding/type_tree.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/schema/fit.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
-#include "state/values/type_tree.hpp"
 
 namespace flotilla::repair {
 namespace {

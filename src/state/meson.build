@@ -3,6 +3,6 @@ foreach folder : ['values', 'lmdb', 'pairs', 'buffer', 'rows', 'copies', 'txn', 
   subdir(folder)
 endforeach
 state_lib = static_library('state', state_sources, override_options: large_units[state_sources.length()],
-  dependencies: [files_dep, raft_dep, lmdb_dep, msgpack_dep, xxhash_dep])
-state_dep = declare_dependency(link_with: state_lib, dependencies: [files_dep, raft_dep, lmdb_dep, xxhash_dep])
+  dependencies: [encoding_dep, files_dep, raft_dep, lmdb_dep, xxhash_dep])
+state_dep = declare_dependency(link_with: state_lib, dependencies: [encoding_dep, files_dep, raft_dep, lmdb_dep, xxhash_dep])
 flotilla_parts += [state_lib]

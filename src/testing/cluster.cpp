@@ -8,7 +8,7 @@
 
 #include <fmt/format.h>
 
-#include "db/option_checks.hpp"
+#include "db/open/option_checks.hpp"
 #include "flotilla/testing.hpp"
 #include "state/schema/migration.hpp"
 #include "state/schema/verify.hpp"

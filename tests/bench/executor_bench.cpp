@@ -5,7 +5,7 @@
 
 #include <benchmark/benchmark.h>
 
-#include "db/thread_executor.hpp"
+#include "db/threads/thread_executor.hpp"
 #include "net/port/port.hpp"
 
 namespace {

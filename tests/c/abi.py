@@ -26,8 +26,8 @@ for code in re.findall(r"(?m)^  (\w+ = \d+),", read("include/flotilla/error.hpp"
 for kind, name in re.findall(r"(?m)^  ([\w:<>]+) (\w+)", read("include/flotilla/options.hpp").split("struct Options {")[1]):
     if name == "found":  # the deprecated name of `bootstrap`
         continue
-    if kind not in ("Dial", "LogSink", "EventHandler", "CancelCheck") and f"&Options::{name}>" not in read("src/db/option_names.cpp"):
-        problems.append(f"src/db/option_names.cpp lacks the option {name}")
+    if kind not in ("Dial", "LogSink", "EventHandler", "CancelCheck") and f"&Options::{name}>" not in read("src/db/open/option_names.cpp"):
+        problems.append(f"src/db/open/option_names.cpp lacks the option {name}")
 header = read("include/flotilla/version.h")
 version = ".".join(re.findall(r"(?:MAJOR|MINOR|PATCH) (\d+)", header))
 for path in ["include/flotilla/version.h", "meson.build"]:

@@ -8,7 +8,7 @@
 
 #include "client/protocol.hpp"
 #include "client/record.hpp"
-#include "db/job_queue.hpp"
+#include "db/threads/job_queue.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "net/links/mux.hpp"

@@ -11,7 +11,7 @@
 #include <limits>
 #include <type_traits>
 
-#include "db/option_checks.hpp"
+#include "db/open/option_checks.hpp"
 #include "files/file.hpp"
 #include "support/db_fixture.hpp"
 

@@ -1,4 +1,4 @@
-#include "db/thread_executor.hpp"
+#include "db/threads/thread_executor.hpp"
 
 #include <csignal>
 #include <future>

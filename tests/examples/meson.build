@@ -11,7 +11,7 @@ foreach name : ['asio', 'backup', 'client', 'command', 'db', 'error', 'event', '
   snippet_headers += files('../../include/flotilla' / name + '.hpp')
 endforeach
 snippet_source = custom_target('snippets', output: 'snippets.cpp', capture: true,
-  command: [snippets, snippet_headers, files('../../lib/flotilla/call_json.hpp', '../../lib/flotilla/health.hpp', '../../lib/flotilla/http.hpp', '../../lib/flotilla/redis.hpp', '../../lib/flotilla/standard.hpp', '../../lib/flotilla/survey.hpp')])
+  command: [snippets, snippet_headers, files('../../include/flotilla/call_json.hpp', '../../lib/flotilla/health.hpp', '../../lib/flotilla/http.hpp', '../../lib/flotilla/redis.hpp', '../../lib/flotilla/standard.hpp', '../../lib/flotilla/survey.hpp')])
 snippet_program = executable('snippets', snippet_source, dependencies: [standard_dep, flotilla_testing_dep, boost_dep],
   cpp_args: cpp.get_supported_arguments('-O0', '-Wno-shadow', '-Wno-shadow=local') + coroutine_args)
 test('snippets', snippets, args: ['--run', snippet_program], suite: 'process')

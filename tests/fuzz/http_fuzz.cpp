@@ -9,15 +9,15 @@
 #include <boost/beast/http/empty_body.hpp>
 #include <boost/beast/http/parser.hpp>
 
+#include "encoding/value.hpp"
 #include "flotilla/call_json.hpp"
 #include "fuzz/seeds.hpp"
 #include "fuzz/wire.hpp"
-#include "http/admission.hpp"
-#include "http/input.hpp"
-#include "http/origins.hpp"
-#include "http/routes.hpp"
-#include "http/text.hpp"
-#include "http/value.hpp"
+#include "http/exchange/routes.hpp"
+#include "http/request/admission.hpp"
+#include "http/request/input.hpp"
+#include "http/request/origins.hpp"
+#include "http/request/text.hpp"
 
 using namespace flotilla;
 using test::check;

@@ -9,7 +9,7 @@
 #include <xxhash.h>
 
 #include "base/codec.hpp"
-#include "db/event_pages.hpp"
+#include "db/consumers/event_pages.hpp"
 #include "journal/backlog.hpp"
 #include "journal/random_work.hpp"
 

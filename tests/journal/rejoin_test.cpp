@@ -1,4 +1,4 @@
-#include "db/rejoin.hpp"
+#include "db/open/rejoin.hpp"
 
 #include <algorithm>
 

@@ -5,7 +5,7 @@
 #include <random>
 #include <set>
 
-#include "db/span_index.hpp"
+#include "db/queries/span_index.hpp"
 #include "flotilla/model/functions.hpp"
 #include "model/remote.hpp"
 #include "model/shop.hpp"

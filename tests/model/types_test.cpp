@@ -5,9 +5,9 @@
 #include <set>
 #include <variant>
 
+#include "encoding/type_tree.hpp"
 #include "model/support.hpp"
 #include "state/values/row_errors.hpp"
-#include "state/values/type_tree.hpp"
 
 namespace flotilla::model_test::types {
 

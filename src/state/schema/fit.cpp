@@ -4,7 +4,7 @@
 
 #include <fmt/format.h>
 
-#include "state/values/type_tree.hpp"
+#include "encoding/type_tree.hpp"
 
 namespace flotilla::state {
 namespace {

@@ -12,11 +12,11 @@
 
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
+#include "encoding/type_tree.hpp"
 #include "state/schema/fit.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
-#include "state/values/type_tree.hpp"
 
 namespace flotilla::state {
 namespace {

@@ -6,10 +6,10 @@
 
 #include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "encoding/typed_json.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/stored_schema.hpp"
-#include "state/values/typed_json.hpp"
 
 std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, std::string_view only) {
   std::vector<std::string> rows;

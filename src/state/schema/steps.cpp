@@ -9,12 +9,12 @@
 
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
+#include "encoding/type_tree.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/pieces.hpp"
 #include "state/txn/table_access.hpp"
-#include "state/values/type_tree.hpp"
 
 namespace flotilla::state {
 namespace {

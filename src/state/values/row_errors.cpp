@@ -5,8 +5,8 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "encoding/type_tree.hpp"
 #include "flotilla/encoding.hpp"
-#include "state/values/type_tree.hpp"
 
 namespace flotilla::state {
 namespace {

@@ -16,9 +16,9 @@
 
 #include "flotilla/call_json.hpp"
 #include "flotilla/typed.hpp"
-#include "http/type_schema.hpp"
+#include "http/openapi/openapi_text.hpp"
+#include "http/openapi/type_schema.hpp"
 #include "lib/json_schema.hpp"
-#include "openapi_text.hpp"
 
 using namespace flotilla;
 

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "http/text.hpp"
+#include "http/request/text.hpp"
 #include "lib/http_server.hpp"
 #include "lib/json_schema.hpp"
 #include "support/program.hpp"

@@ -5,8 +5,8 @@
 #include <utility>
 #include <vector>
 
-#include "http/admission.hpp"
-#include "http/routes.hpp"
+#include "http/exchange/routes.hpp"
+#include "http/request/admission.hpp"
 #include "lib/http/shop.hpp"
 
 namespace flotilla::test::shop {

@@ -10,7 +10,7 @@
 #include <nlohmann/json.hpp>
 
 #include "flotilla/call_json.hpp"
-#include "http/text.hpp"
+#include "http/request/text.hpp"
 #include "support/eventually.hpp"
 #include "support/program.hpp"
 

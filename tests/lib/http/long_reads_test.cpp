@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "db/job_queue.hpp"
+#include "db/threads/job_queue.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "lib/http_server.hpp"
 #include "redis/keyspace/space.hpp"

@@ -1,0 +1,58 @@
+// /commands: calls any command of the application.
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/call_json.hpp"
+#include "flotilla/model/function_json.hpp"
+#include "http/exchange/exchange.hpp"
+#include "http/openapi/descriptions.hpp"
+
+namespace flotilla::http {
+namespace {
+
+/// An unknown command has no types.
+model::Function command_named(const DB& db, const std::string& name) {
+  const auto found = std::ranges::lower_bound(db.commands(), name, {}, &CommandInfo::name);
+  if (found == db.commands().end() || found->name != name || !found->types) return {name};
+  return {name, true, found->types->parameter_types, found->types->result_type, found->types->shape};
+}
+
+Result<std::vector<Bytes>> command_arguments(const Exchange& exchange, const model::Function& function) {
+  auto arguments = model::arguments_from_json(function, exchange.request.body());
+  if (arguments || !function.is_typed || !exchange.is_named()) return arguments;
+  // The error describes the parameters, which are not for a token that may not call the command.
+  const auto allowed = read_as(exchange.db, exchange.caller, {model::Permission::Kind::command, function.name});
+  return fail(allowed ? arguments.error() : allowed.error());
+}
+
+Reply command_reply(const Exchange& exchange, const model::Function& function, const Bytes& result) {
+  const Result<std::string> shown =
+      exchange.target.flag("typed") ? model::result_as_json(function, result) : json_result(result, function.is_typed);
+  if (!shown)
+    return make_reply(Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message()));
+  Reply reply = make_reply(beast::status::ok, "application/json", fmt::format("{{\"result\":{}}}\n", *shown));
+  exchange.set_index(reply);
+  return reply;
+}
+
+}  // namespace
+
+asio::awaitable<void> answer_commands(Exchange& exchange) {
+  const std::string& name = exchange.target.second;
+  if (name.empty()) co_return co_await answer_openapi(exchange);
+  if (const auto wrong = exchange.check_parameters("typed")) co_return co_await exchange.send(*wrong);
+  const model::Function function = command_named(exchange.db, name);
+  auto arguments = command_arguments(exchange, function);
+  if (!arguments) co_return co_await exchange.send(arguments.error());
+  Call call(name);
+  call.args = std::move(*arguments);
+  call.options = call_options(exchange);
+  const Result<Bytes> result = co_await async_command(exchange.db, std::move(call), use_awaitable);
+  if (!result) co_return co_await exchange.send(result.error());
+  Reply reply = command_reply(exchange, function, *result);
+  co_await exchange.send(std::move(reply));
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,1 @@
+http_sources += files('commands.cpp', 'live_queries.cpp', 'queries.cpp')

@@ -1,0 +1,88 @@
+// /queries/NAME: runs a query of the application on the threads for queries.
+#include "http/calls/queries.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/model/function_json.hpp"
+
+namespace flotilla::http {
+namespace {
+
+Result<WantedQuery> wanted_query(const Exchange& exchange, const model::Function& function) {
+  auto options = read_options(exchange, exchange.reads() ? "args, consistency, watch" : "consistency, watch");
+  if (!options) return fail(options.error());
+  if (exchange.reads() && !exchange.request.body().empty())
+    return fail(Errc::invalid_argument, "GET takes the arguments in the parameter `args`. To send a body, use POST");
+  const auto given = exchange.target.query.find("args");
+  auto args = model::arguments_from_json(
+      function, given != exchange.target.query.end() ? given->second : exchange.request.body());
+  if (!args) return fail(args.error());
+  return WantedQuery{&function, std::move(*args), std::move(*options)};
+}
+
+asio::awaitable<Result<model::Answer<>>> run_query(DB& db, WantedQuery& wanted) {
+  return detail::initiate<Result<model::Answer<>>>(
+      [&db, &wanted](auto done) { db.query(wanted.function->name, std::move(wanted.args), done, wanted.options); },
+      use_awaitable);
+}
+
+/// Converts in a long job, because megabytes would hold up the other clients of this thread.
+asio::awaitable<Result<std::string>> large_answer_as_json(DB& db, const model::Function& function,
+                                                          model::Answer<> answer) {
+  const auto text = std::make_shared<Result<std::string>>();
+  const std::function<void()> convert = [text, function, answer = std::move(answer)] {
+    *text = answer_as_json(function, answer);
+  };
+  const Result<void> converted = co_await async_long_read(db, convert);
+  if (!converted) co_return fail(converted.error());
+  co_return std::move(*text);
+}
+
+Reply unknown_query(const std::string& name) {
+  Reply reply = make_reply(
+      Error(Errc::unknown_command, fmt::format("this member has no query {}. GET /schema lists them", json(name))));
+  reply.result(beast::status::not_found);
+  return reply;
+}
+
+}  // namespace
+
+Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer) {
+  const Result<std::string> result = model::result_as_json(function, answer.value);
+  if (!result) return fail(result.error());
+  return fmt::format(R"({{"result":{},"index":{}}})", *result, answer.index.value);
+}
+
+asio::awaitable<void> answer_query(Exchange& exchange) {
+  const std::string& name = exchange.target.second;
+  const auto function = std::ranges::lower_bound(exchange.queries, name, {}, &model::Function::name);
+  if (function == exchange.queries.end() || function->name != name) {
+    Reply reply = unknown_query(name);
+    co_return co_await exchange.send(std::move(reply));
+  }
+  Result<WantedQuery> wanted = wanted_query(exchange, *function);
+  if (!wanted) co_return co_await exchange.send(wanted.error());
+  if (exchange.target.flag("watch")) co_return co_await watch_query(exchange, *wanted);
+
+  Result<model::Answer<>> answered = co_await run_query(exchange.db, *wanted);
+  if (!answered) co_return co_await exchange.send(answered.error());
+  const Index index = answered->index;
+  Result<std::string> text;
+  if (answered->value.size() <= piece_bytes) {
+    text = answer_as_json(*function, *answered);
+  } else {
+    asio::awaitable<Result<std::string>> converting =
+        large_answer_as_json(exchange.db, *function, std::move(*answered));
+    text = co_await std::move(converting);
+  }
+  if (!text) co_return co_await exchange.send(text.error());
+  Reply reply = make_reply(beast::status::ok, "application/json", std::move(*text) + '\n');
+  reply.set("Flotilla-Index", std::to_string(index.value));
+  co_await exchange.send(std::move(reply));
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,23 @@
+// What the two forms of /queries/NAME share.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "http/exchange/exchange.hpp"
+
+namespace flotilla::http {
+
+struct WantedQuery {
+  const model::Function* function = nullptr;  ///< one of Exchange::queries
+  std::vector<Bytes> args;
+  model::QueryOptions options;
+};
+
+/// Returns {"result":...,"index":...}, or why JSON cannot carry the result.
+Result<std::string> answer_as_json(const model::Function& function, const model::Answer<>& answer);
+
+/// Sends each new result as an event, until the client goes.
+asio::awaitable<void> watch_query(Exchange& exchange, WantedQuery& wanted);
+
+}  // namespace flotilla::http

@@ -1,0 +1,1 @@
+http_sources += files('backup.cpp', 'members.cpp', 'operations.cpp')

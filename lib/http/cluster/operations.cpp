@@ -1,0 +1,165 @@
+// What an operator or a program that watches members asks: /status, /metrics, /healthz, /readyz.
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/json.hpp"
+#include "http/exchange/exchange.hpp"
+
+namespace flotilla::http {
+namespace {
+
+/// The text format of Prometheus.
+class Exposition {
+ public:
+  void counter(std::string_view name, std::string_view help, std::uint64_t value) { add(name, "counter", help, value); }
+  void gauge(std::string_view name, std::string_view help, std::uint64_t value) { add(name, "gauge", help, value); }
+  void begin_summary(std::string_view name, std::string_view help) { head(name, "summary", help); }
+  void summary(std::string_view name, std::string_view stage, const Distribution& measured) {
+    const auto seconds = [](std::chrono::nanoseconds time) { return std::chrono::duration<double>(time).count(); };
+    for (const auto& [quantile, time] :
+         {std::pair("0.5", measured.p50), std::pair("0.99", measured.p99), std::pair("0.999", measured.p999)}) {
+      text_ += fmt::format("{}{{stage=\"{}\",quantile=\"{}\"}} {}\n", name, stage, quantile, seconds(time));
+    }
+    text_ += fmt::format("{0}_sum{{stage=\"{1}\"}} {2}\n{0}_count{{stage=\"{1}\"}} {3}\n", name, stage,
+                         seconds(measured.sum), measured.count);
+  }
+  void consumers(const Status& status) {
+    constexpr std::string_view name = "flotilla_consumer_behind_entries";
+    if (!status.consumers.empty()) head(name, "gauge", "Entries after the last one that a consumer has acknowledged.");
+    for (const Status::Consumer& one : status.consumers)
+      text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name),
+                           std::max(status.applied_index, one.position) - one.position);
+  }
+  std::string take() { return std::move(text_); }
+
+ private:
+  void head(std::string_view name, std::string_view type, std::string_view help) {
+    text_ += fmt::format("# HELP {0} {1}\n# TYPE {0} {2}\n", name, help, type);
+  }
+  void add(std::string_view name, std::string_view type, std::string_view help, std::uint64_t value) {
+    head(name, type, help);
+    text_ += fmt::format("{} {}\n", name, value);
+  }
+  std::string text_;
+};
+
+/// Empty if the member can serve clients, and can stand in for another one.
+std::string why_not_ready(const Status& status) {
+  return status.fault ? status.fault->message() : status.not_ready;
+}
+
+std::string prometheus(const Status& status, const Metrics& metrics) {
+  Exposition out;
+  out.gauge("flotilla_is_leader", "Whether this member leads.", status.role == Role::leader);
+  out.gauge("flotilla_has_leader", "Whether this member knows a leader.", status.leader.has_value());
+  out.gauge("flotilla_cannot_forward", "Whether this member cannot pass calls on to the leader.",
+            status.cannot_forward.has_value());
+  out.gauge("flotilla_cannot_checkpoint", "Whether a shortage has made the last checkpoint fail.",
+            status.cannot_checkpoint.has_value());
+  out.gauge("flotilla_stopped", "Whether this member has stopped because of a fault.", status.fault.has_value());
+  out.gauge("flotilla_not_ready", "Whether /readyz fails.", !why_not_ready(status).empty());
+  out.gauge("flotilla_second_cluster", "Whether this member refuses commands because it has found a second cluster.",
+            status.second_cluster.has_value());
+  out.gauge("flotilla_unfit_to_lead", "Whether the disk or the network of this member is too poor for a leader.",
+            !status.unfit_to_lead.empty());
+  out.gauge("flotilla_only_on_loopback", "Whether this member listens only on loopback, unlike the others.",
+            !status.only_on_loopback.empty());
+  out.gauge("flotilla_buffered_bytes", "The part of the write buffer that waits to be stored in LMDB.",
+            status.buffered_bytes);
+  out.gauge("flotilla_refusing", "Whether this member refuses new commands.", status.refusing.has_value());
+  out.gauge("flotilla_diverged", "Whether this member knows of damaged or differing data.",
+            status.diverged.has_value());
+  out.gauge("flotilla_credentials_at_risk", "Whether a certificate expires soon, or a changed file cannot be used.",
+            status.bad_credentials || !status.expiring_certificate.empty());
+  out.gauge("flotilla_timers_overdue_seconds", "On the leader, for how long the oldest timer has been due.",
+            static_cast<std::uint64_t>(status.timers_overdue / std::chrono::seconds(1)));
+  out.gauge("flotilla_command_running_seconds", "For how long running commands have held up the log.",
+            static_cast<std::uint64_t>(status.command_running / std::chrono::seconds(1)));
+  out.gauge("flotilla_log_waiting_seconds", "For how long the oldest unfinished write to the log has been waiting.",
+            static_cast<std::uint64_t>(status.log_waiting / std::chrono::seconds(1)));
+  const auto steps = [&](Status::Step::State state) {
+    return std::ranges::count(status.steps, state, &Status::Step::state);
+  };
+  out.gauge("flotilla_steps_pending", "Steps of the stored schema that have not begun.",
+            steps(Status::Step::State::pending));
+  out.gauge("flotilla_steps_running", "Steps of the stored schema that run.", steps(Status::Step::State::running));
+  out.gauge("flotilla_steps_failed", "Steps of the stored schema that have failed.",
+            steps(Status::Step::State::failed));
+  const Status::Journal journal = status.journal.value_or(Status::Journal());
+  out.gauge("flotilla_journal_failing", "Whether the archive fails, is late, or takes no backup.",
+            journal.failure.has_value());
+  out.gauge("flotilla_journal_behind_seconds", "For how long the oldest entry has been waiting for the archive.",
+            static_cast<std::uint64_t>(journal.behind / std::chrono::seconds(1)));
+  out.gauge("flotilla_journal_behind_entries", "Applied entries that are not in the archive.", journal.entries_behind);
+  out.gauge("flotilla_journal_bytes", "Size of this member's files in the archive.", journal.bytes);
+  out.counter("flotilla_journal_gaps_total", "Gaps in the journal of this member.", journal.gaps);
+  out.consumers(status);
+  out.counter("flotilla_checks_total", "Complete background checks of the database.", status.checks_done);
+  out.counter("flotilla_checked_bytes_total", "Bytes that background checks have read.", status.checked_bytes);
+  out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
+  out.gauge("flotilla_term", "The term of this member.", status.term.value);
+  out.gauge("flotilla_commit_index", "Newest log entry that is known to be committed.", status.commit_index.value);
+  out.gauge("flotilla_applied_index", "Newest log entry that this member has applied.", status.applied_index.value);
+  out.gauge("flotilla_log_bytes", "Disk space of the log.", status.log_bytes);
+  out.gauge("flotilla_state_bytes", "Size of the database file.", status.state_bytes);
+  out.gauge("flotilla_pinned_bytes", "Old data that open read transactions keep in use.", status.pinned_bytes);
+  out.gauge("flotilla_readers", "Open read transactions.", status.readers);
+  out.gauge("flotilla_pending_calls", "Commands that wait for their result.", status.pending_calls);
+  out.counter("flotilla_snapshots_installed_total", "Snapshots that this member has installed.",
+              status.snapshots_installed);
+  out.counter("flotilla_logged_entries_total", "Entries written to the log.", metrics.logged_entries);
+  out.counter("flotilla_applied_entries_total", "Entries applied to the database.", metrics.applied_entries);
+  out.gauge("flotilla_free_disk_bytes", "Free space on the disk of the data directory.", status.free_disk_bytes);
+  out.gauge("flotilla_memory_bytes", "Memory of the process, without files.", status.memory_bytes);
+  out.gauge("flotilla_connections", "Open connections on the port.", status.connections.open);
+  out.counter("flotilla_connections_refused_total", "Refused connections.", status.connections.refused);
+  out.counter("flotilla_leader_changes_total", "Elections whose winner this member has learned.",
+              status.leader_changes);
+  out.counter("flotilla_reads_total", "Read transactions.", metrics.reads);
+  out.counter("flotilla_linearizable_reads_total", "Linearizable reads.", metrics.linearizable_reads);
+  out.counter("flotilla_slow_commands_total", "Commands that ran for a second or longer.", metrics.slow_commands);
+  constexpr std::string_view stages = "flotilla_stage_seconds";
+  out.begin_summary(stages, "Time that commands take on this member, stage by stage.");
+  out.summary(stages, "queue", metrics.queue);
+  out.summary(stages, "log_wait", metrics.log_wait);
+  out.summary(stages, "log_write", metrics.log_write);
+  out.summary(stages, "log_sync", metrics.log_sync);
+  out.summary(stages, "quorum", metrics.quorum);
+  out.summary(stages, "apply_wait", metrics.apply_wait);
+  out.summary(stages, "apply", metrics.apply);
+  out.summary(stages, "completion", metrics.completion);
+  out.summary(stages, "command", metrics.command);
+  return out.take();
+}
+
+}  // namespace
+
+/// Takes any parameters, because some load balancers add their own.
+asio::awaitable<void> answer_probe(Exchange& exchange) {
+  const Status status = exchange.db.status();
+  // Alive: restarting the process would not help. Ready: it can serve clients.
+  std::string text = exchange.target.first == "readyz" ? why_not_ready(status)
+                     : status.fault                    ? status.fault->message()
+                                                       : "";
+  const bool good = text.empty();
+  text += good ? "ok\n" : "\n";
+  const auto code = good ? beast::status::ok : beast::status::service_unavailable;
+  co_await exchange.send(code, "text/plain", std::move(text));
+}
+
+asio::awaitable<void> answer_metrics(Exchange& exchange) {
+  if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
+  std::string text = prometheus(exchange.db.status(), exchange.db.metrics());
+  co_await exchange.send(beast::status::ok, "text/plain; version=0.0.4", std::move(text));
+}
+
+asio::awaitable<void> answer_status(Exchange& exchange) {
+  if (const auto wrong = exchange.check_parameters("")) co_return co_await exchange.send(*wrong);
+  std::string body = to_json(exchange.db.status()) + "\n";
+  co_await exchange.send(beast::status::ok, "application/json", std::move(body));
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,1 @@
+http_sources += files('events.cpp', 'exchange.cpp', 'routes.cpp')

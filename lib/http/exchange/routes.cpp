@@ -1,0 +1,156 @@
+// All routes, each with the right that it needs. The server checks that right before it reads the body, open_read() checks it
+// in the transaction that it returns, and Exchange::write() checks it before each part of a stream.
+#include "http/exchange/routes.hpp"
+
+#include <algorithm>
+#include <array>
+
+#include <fmt/format.h>
+
+#include "http/exchange/exchange.hpp"
+
+namespace flotilla::http {
+
+/// Who may use a route.
+class Rule {
+  using Kind = model::Permission::Kind;
+
+ public:
+  static constexpr Rule anybody() { return {Kind::nothing, {}, true}; }
+  /// The answer shows only what the token may use, or the database checks the command that the route calls.
+  static constexpr Rule any_token() { return {Kind::nothing, {}, false}; }
+  /// `action` completes the message of a refusal.
+  static constexpr Rule administer(std::string_view action) { return {Kind::administer, action, false}; }
+  // These are about the name in the second part of the path.
+  static constexpr Rule read() { return {Kind::read, {}, false}; }
+  static constexpr Rule write() { return {Kind::write, {}, false}; }
+  static constexpr Rule query() { return {Kind::query, {}, false}; }
+
+  bool is_open() const { return is_open_; }
+  model::Permission permission(const Target& target) const {
+    return {kind_, kind_ == Kind::administer ? action_ : std::string_view(target.second)};
+  }
+
+ private:
+  constexpr Rule(Kind kind, std::string_view action, bool is_open) : kind_(kind), action_(action), is_open_(is_open) {}
+
+  Kind kind_;
+  std::string_view action_;
+  bool is_open_;
+};
+
+class Route {
+ public:
+  using Handler = asio::awaitable<void>(Exchange&);
+
+  /// A path has up to three parts. `{name}` stands for any text that is not empty, and `{name?}` for any text.
+  constexpr Route(std::string_view its_methods, std::string_view its_path, Rule its_rule, Handler& its_handler)
+      : methods(its_methods), path(its_path), rule(its_rule), handler(&its_handler) {
+    for (std::string_view rest = path; !rest.empty(); ++depth_) {
+      rest.remove_prefix(1);
+      parts_.at(depth_) = rest.substr(0, rest.find('/'));
+      rest.remove_prefix(parts_.at(depth_).size());
+    }
+  }
+
+  bool has_path(const Target& target) const {
+    const std::size_t depth = target.has_rest ? 3 : target.second.empty() ? 1 : 2;
+    return depth == depth_ && parts_[0] == target.first && fits(parts_[1], target.second) &&
+           fits(parts_[2], target.rest);
+  }
+  /// Calls `visit` with each method.
+  void each_method(const auto& visit) const {
+    for (std::size_t at = 0; at < methods.size();) {
+      const std::size_t end = std::min(methods.find(", ", at), methods.size());
+      visit(methods.substr(at, end - at));
+      at = end + 2;
+    }
+  }
+
+  std::string_view methods;
+  std::string_view path;
+  Rule rule;
+  Handler* handler;
+
+ private:
+  static bool fits(std::string_view pattern, std::string_view part) {
+    return pattern.starts_with('{') ? !part.empty() || pattern.ends_with("?}") : pattern == part;
+  }
+
+  std::array<std::string_view, 3> parts_ = {};
+  std::size_t depth_ = 0;
+};
+
+namespace {
+
+constexpr Rule sees_status = Rule::administer("see the status");
+constexpr Rule changes_members = Rule::administer("change the members");
+
+constexpr std::array all_routes{
+    Route("GET, HEAD", "/tables", Rule::any_token(), answer_tables),
+    Route("GET, HEAD", "/tables/{table}", Rule::read(), answer_rows),
+    Route("GET, HEAD", "/tables/{table?}/{key?}", Rule::read(), answer_rows),
+    Route("PUT, DELETE", "/tables/{table?}/{key}", Rule::write(), answer_change),
+    Route("GET, HEAD, POST", "/queries/{name}", Rule::query(), answer_query),
+    Route("POST", "/commands/{name}", Rule::any_token(), answer_commands),
+    Route("POST", "/batch", Rule::any_token(), answer_batch),
+    Route("GET, HEAD", "/commands", Rule::any_token(), answer_commands),
+    Route("GET, HEAD", "/openapi.json", Rule::any_token(), answer_commands),
+    Route("GET, HEAD", "/schema", Rule::any_token(), answer_schema),
+    Route("GET, HEAD", "/consumers", Rule::administer("list the consumers"), answer_consumers),
+    Route("PUT, DELETE", "/consumers/{name}", Rule::administer("create or remove a consumer"), answer_consumers),
+    Route("GET", "/consumers/{name}/events", Rule::any_token(), answer_consumers),
+    Route("POST", "/consumers/{name}/acknowledge", Rule::any_token(), answer_consumers),
+
+    Route("GET, HEAD", "/healthz", Rule::anybody(), answer_probe),
+    Route("GET, HEAD", "/readyz", Rule::anybody(), answer_probe),
+    Route("GET, HEAD", "/status", sees_status, answer_status),
+    Route("GET, HEAD", "/metrics", Rule::administer("see the metrics"), answer_metrics),
+    Route("GET", "/backup", Rule::administer("make a backup"), answer_backup),
+    Route("GET, HEAD", "/members", Rule::administer("list the members"), answer_members),
+    Route("POST, PUT", "/members", changes_members, answer_members),
+    Route("DELETE", "/members/{id}", changes_members, answer_members),
+    Route("POST", "/members/{id}/promote", changes_members, answer_members),
+    Route("POST", "/members/{id}/replace", changes_members, answer_members),
+    Route("POST", "/transfer", Rule::administer("transfer the leadership"), answer_members),
+
+    Route("GET, HEAD", "/", Rule::any_token(), answer_page),
+    Route("GET, HEAD", "/status/events", sees_status, answer_page_events),
+    Route("GET, HEAD", "/status/tables", sees_status, answer_page_tables),
+    Route("GET, HEAD", "/status/tables/{table?}", sees_status, answer_page_tables),
+};
+
+asio::awaitable<void> answer_without_route(Exchange& exchange) {
+  if (!exchange.routing.other_methods.empty())
+    co_return co_await exchange.refuse_method(exchange.routing.other_methods);
+  co_await exchange.send(Error(Errc::not_found, "there is no such path; GET /openapi.json describes all requests"));
+}
+
+}  // namespace
+
+Routing find_route(std::string_view method, const Target& target) {
+  Routing none;
+  for (const Route& route : all_routes) {
+    if (!route.has_path(target)) continue;
+    bool takes_method = false;
+    route.each_method([&](std::string_view one) { takes_method = takes_method || one == method; });
+    if (takes_method) return {&route, route.rule.is_open(), route.rule.permission(target)};
+    none.is_open = route.rule.is_open();
+    none.other_methods.append(none.other_methods.empty() ? "" : ", ").append(route.methods);
+  }
+  return none;
+}
+
+std::vector<std::string> route_names() {
+  std::vector<std::string> names;
+  for (const Route& route : all_routes)
+    route.each_method([&](std::string_view method) { names.push_back(fmt::format("{} {}", method, route.path)); });
+  return names;
+}
+
+asio::awaitable<void> answer(Exchange& exchange) {
+  const Route* const route = exchange.routing.route;
+  return route != nullptr ? route->handler(exchange) : answer_without_route(exchange);
+}
+
+}  // namespace flotilla::http

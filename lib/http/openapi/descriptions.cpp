@@ -1,0 +1,91 @@
+#include "http/openapi/descriptions.hpp"
+
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "http/openapi/openapi.hpp"
+
+namespace flotilla::http {
+namespace {
+
+Result<Offer> offered_functions(const Exchange& exchange) {
+  return model::functions_of(exchange.db, exchange.caller).map([](model::Functions&& functions) {
+    return Offer{.functions = std::move(functions)};
+  });
+}
+
+Result<Offer> offer_in(const Exchange& exchange, const ReadTxn& txn) {
+  using Kind = model::Permission::Kind;
+  auto tables = model::recorded_tables(txn);
+  if (!tables) return fail(tables.error());
+  std::erase_if(*tables, [&](const model::RecordedTable& table) {
+    return !exchange.caller.check(txn, {Kind::read, table.name()});
+  });
+  Result<Offer> offer = offered_functions(exchange);
+  if (!offer) return offer;
+  offer->tables = std::move(*tables);
+  offer->may_administer = exchange.caller.check(txn, {Kind::administer}).has_value();
+  return offer;
+}
+
+template <class Items, class Describe>
+std::string json_array_of(const Items& items, Describe describe) {
+  std::string list;
+  for (const auto& item : items) list += (list.empty() ? "" : ",") + describe(item);
+  return '[' + list + ']';
+}
+
+std::string function_description(const model::Function& function) {
+  return fmt::format(R"({{"name":{},"typed":{},"parameters":{},"result":{}}})", json(function.name), function.is_typed,
+                     json_array_of(function.parameters, json),
+                     function.result.empty() ? "null" : json(function.result));
+}
+
+Reply schema_reply(const Exchange& exchange, const ReadTxn& txn) {
+  const Result<Offer> offer = offer_in(exchange, txn);
+  if (!offer) return make_reply(offer.error());
+  const auto table_description = [](const model::RecordedTable& table) { return table.description(); };
+  return make_reply(
+      beast::status::ok, "application/json",
+      fmt::format("{{\"tables\":{},\"commands\":{},\"queries\":{}}}\n", json_array_of(offer->tables, table_description),
+                  json_array_of(offer->functions.commands, function_description),
+                  json_array_of(offer->functions.queries, function_description)));
+}
+
+Reply openapi_reply(const Exchange& exchange, const Result<Offer>& offer) {
+  if (!offer) return make_reply(offer.error());
+  return make_reply(
+      beast::status::ok, "application/json",
+      exchange.target.flag("typed") ? typed_openapi(*offer) : plain_openapi(*offer, exchange.db.commands()));
+}
+
+Reply openapi_reply_in(const Exchange& exchange, const ReadTxn& txn) {
+  return openapi_reply(exchange, offer_in(exchange, txn));
+}
+
+}  // namespace
+
+asio::awaitable<void> answer_schema(Exchange& exchange) {
+  Result<ReadTxn> txn = co_await open_read(exchange);
+  Reply reply = read_reply(exchange, txn, schema_reply);
+  co_await exchange.send(std::move(reply));
+}
+
+asio::awaitable<void> answer_openapi(Exchange& exchange) {
+  Reply reply;
+  if (exchange.target.flag("typed")) {
+    Result<ReadTxn> txn = co_await open_read(exchange, "consistency, typed");
+    reply = read_reply(exchange, txn, openapi_reply_in);
+  } else if (const auto wrong = exchange.check_parameters("typed")) {
+    reply = make_reply(*wrong);
+  } else if (exchange.is_named()) {
+    Result<ReadTxn> txn = exchange.read();
+    reply = read_reply(exchange, txn, openapi_reply_in);
+  } else {  // this needs neither a leader nor a database that works
+    reply = openapi_reply(exchange, offered_functions(exchange));
+  }
+  co_await exchange.send(std::move(reply));
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,192 @@
+#include "http/openapi/openapi.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/model/function_json.hpp"
+#include "http/openapi/openapi_text.hpp"
+#include "http/openapi/type_schema.hpp"
+
+namespace flotilla::http {
+namespace {
+
+std::string percent_encode(std::string_view text) {
+  std::string encoded;
+  for (const char byte : text) {
+    const bool plain = (byte >= '0' && byte <= '9') || (byte >= 'A' && byte <= 'Z') || (byte >= 'a' && byte <= 'z') ||
+                       std::string_view("-._~").find(byte) != std::string_view::npos;
+    encoded += plain ? std::string(1, byte) : fmt::format("%{:02X}", static_cast<unsigned char>(byte));
+  }
+  return encoded;
+}
+
+Json parameter_references(std::initializer_list<std::string_view> names) {
+  Json list = Json::array();
+  for (const std::string_view name : names) list.push_back(reference_to("parameters", name));
+  return list;
+}
+
+Json& body_schema(Json& operation) {
+  return operation["requestBody"]["content"]["application/json"]["schema"];
+}
+
+Json& answer_schema_of(Json& operation) {
+  return operation["responses"]["200"]["content"]["application/json"]["schema"];
+}
+
+Json refusal_response(std::string_view description) {
+  Json response = reference_to("responses", "Error");
+  response["description"] = description;
+  return response;
+}
+
+/// A generator gives an answer the union of the types of all its contents, so a caller would have to rule out the streams.
+void leave_out_streams(Json& operation, std::string_view description) {
+  Json& answer = operation["responses"]["200"];
+  answer["description"] = description;
+  answer["content"].erase("text/event-stream");
+  answer["content"].erase("application/x-ndjson");
+}
+
+class OpenApi {
+ public:
+  explicit OpenApi(const Offer& offer) : document_(Json::parse(openapi_text)), paths_(document_["paths"]) {
+    for (auto path = paths_.begin(); path != paths_.end();) {
+      path = !offer.may_administer && path->value("x-right", "") == "administer" ? paths_.erase(path) : std::next(path);
+    }
+    for (Json& path : paths_) {
+      for (Json& operation : path) {
+        if (!operation.contains("responses") || operation.contains("security")) continue;
+        operation["responses"]["401"] = refusal_response("The token is missing, unknown or revoked.");
+        operation["responses"]["403"] = refusal_response("The token lacks a right, or the origin is not accepted.");
+      }
+    }
+    for (const model::Function& query : offer.functions.queries) add_query(query);
+  }
+
+  std::string text() const { return document_.dump(2, ' ', false, Json::error_handler_t::replace) + "\n"; }
+
+  void add_plain_command(const CommandInfo& command) {
+    Json& post = add_command(command.name);
+    if (!command.types) return;
+    Json parameters = Json::array();
+    for (const std::string& schema : command.types->parameters) parameters.push_back(Json::parse(schema));
+    post["requestBody"]["required"] = !parameters.empty();
+    body_schema(post) = tuple_schema(std::move(parameters));
+    answer_schema_of(post)["properties"]["result"] = Json::parse(command.types->result);
+  }
+
+  void add_typed_command(const model::Function& command) {
+    Json& post = add_command(command.name);
+    if (!command.is_typed) return;
+    post["parameters"].push_back(reference_to("parameters", "always_typed"));
+    add_types(post, command, "command_");
+  }
+
+  void add_table(const model::RecordedTable& table) {
+    const Json described = Json::parse(table.description());
+    const std::string owner = "table_" + table.name();
+    Json row = document_["components"]["schemas"]["TypedRow"];
+    row.erase("description");
+    row["properties"]["key"] = schema_of_type(described["key"], owner);
+    Json& value = row["properties"]["value"] = schema_of_type(described["row"], owner);
+    if (const Json& previous = described["previous_row"]; previous.is_string())
+      value = any_of_schemas({value, schema_of_type(previous, owner)});
+    row["required"].push_back("value");
+    row = add_component(document_, owner + "_row", std::move(row));
+
+    const std::string path = "/tables/" + percent_encode(table.name());
+    Json& list = copy_operation("/tables/{table}", path, "get", "list_table_" + table.name(),
+                                fmt::format("Returns rows of the table {}.", table.name()));
+    list["parameters"] =
+        parameter_references({"always_typed", "consistency", "typed_key", "from", "to", "limit", "reverse", "next"});
+    if (table.has_text_keys()) list["parameters"].push_back(reference_to("parameters", "prefix"));
+    Json index = document_["components"]["parameters"]["index"];
+    for (const Json& one : described["indexes"]) {
+      if (one["ready"] == true) index["schema"]["enum"].push_back(one["name"]);
+    }
+    if (index["schema"].contains("enum")) list["parameters"].push_back(std::move(index));
+    answer_schema_of(list)["properties"]["rows"]["items"] = row;
+    leave_out_streams(list, "A page of rows.");
+
+    Json& get = copy_operation("/tables/{table}/{key}", path + "/{key}", "get", "get_row_" + table.name(),
+                               fmt::format("Returns a row of the table {}.", table.name()));
+    get["parameters"] = parameter_references({"key", "always_typed", "consistency"});
+    get["responses"].erase("304");
+    get["responses"]["200"]["content"].erase("application/octet-stream");
+    answer_schema_of(get) = row;
+  }
+
+ private:
+  Json schema_of_type(const std::string& type, const std::string& owner) { return type_schema(document_, type, owner); }
+
+  Json& copy_operation(const char* general, const std::string& path, const char* method, std::string id,
+                       std::string summary) {
+    Json& operation = paths_[path][method] = paths_[general][method];
+    operation["operationId"] = std::move(id);
+    operation["summary"] = std::move(summary);
+    return operation;
+  }
+
+  Json& add_command(const std::string& name) {
+    Json& post = copy_operation("/commands/{name}", "/commands/" + percent_encode(name), "post", "command_" + name,
+                                fmt::format("Runs the command {}.", name));
+    post["parameters"] = parameter_references({"idempotency_key"});
+    return post;
+  }
+
+  void add_types(Json& post, const model::Function& function, const std::string& prefix) {
+    const std::string owner = prefix + function.name;
+    Json parameters = Json::array();
+    for (const std::string& type : function.parameters) parameters.push_back(schema_of_type(type, owner));
+    post["requestBody"]["required"] = !parameters.empty();
+    body_schema(post) = detail::takes_one_structure(function)
+                            ? any_of_schemas({parameters[0], tuple_schema(parameters)})
+                            : tuple_schema(parameters);
+    answer_schema_of(post)["properties"]["result"] =
+        function.result.empty() ? Json{{"type", "null"}} : schema_of_type(function.result, owner);
+  }
+
+  void add_query(const model::Function& query) {
+    const std::string path = "/queries/" + percent_encode(query.name);
+    Json& post = copy_operation("/queries/{name}", path, "post", "query_" + query.name,
+                                fmt::format("Runs the query {}.", query.name));
+    Json& get = copy_operation("/queries/{name}", path, "get", "get_query_" + query.name,
+                               fmt::format("Runs the query {}, or follows its result.", query.name));
+    answer_schema_of(post)["properties"]["result"] = reference_to("schemas", "Text");
+    if (query.is_typed) add_types(post, query, "query_");
+    get["responses"] = post["responses"];
+    post["parameters"] = parameter_references({"consistency"});
+    leave_out_streams(post, "The result.");
+    if (query.parameters.empty()) return;
+    Json args = document_["components"]["parameters"]["args"];
+    args["required"] = true;
+    args["content"]["application/json"]["schema"] = body_schema(post);
+    std::replace(get["parameters"].begin(), get["parameters"].end(), reference_to("parameters", "args"), args);
+  }
+
+  Json document_;
+  Json& paths_;
+};
+
+}  // namespace
+
+std::string plain_openapi(const Offer& offer, const std::vector<CommandInfo>& all) {
+  OpenApi document(offer);
+  for (const CommandInfo& command : all) {
+    if (std::ranges::binary_search(offer.functions.commands, command.name, {}, &model::Function::name))
+      document.add_plain_command(command);
+  }
+  return document.text();
+}
+
+std::string typed_openapi(const Offer& offer) {
+  OpenApi document(offer);
+  for (const model::Function& command : offer.functions.commands) document.add_typed_command(command);
+  for (const model::RecordedTable& table : offer.tables) document.add_table(table);
+  return document.text();
+}
+
+}  // namespace flotilla::http

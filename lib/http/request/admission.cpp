@@ -1,0 +1,137 @@
+#include "http/request/admission.hpp"
+
+#include <algorithm>
+#include <cctype>
+
+#include <arpa/inet.h>
+
+#include "common/access.hpp"
+#include "flotilla/model/tokens.hpp"
+#include "http/request/origins.hpp"
+#include "http/request/text.hpp"
+
+namespace flotilla::http {
+namespace {
+
+/// Compares without regard to case.
+bool is_same_word(std::string_view left, std::string_view right) {
+  return left.size() == right.size() && std::equal(left.begin(), left.end(), right.begin(), [](char one, char other) {
+           return std::tolower(static_cast<unsigned char>(one)) == std::tolower(static_cast<unsigned char>(other));
+         });
+}
+
+std::string_view field_of(const beast::request_header<>& request, beast::field name) {
+  const auto value = request[name];
+  return {value.data(), value.size()};
+}
+
+bool is_ipv6(std::string_view text) {
+  in6_addr address{};
+  return ::inet_pton(AF_INET6, std::string(text.substr(0, text.find('%'))).c_str(), &address) == 1;
+}
+
+/// An IP address cannot be given another meaning by a name server, but a name can.
+bool is_known(std::string_view host, const std::vector<std::string>& hosts) {
+  if (host.empty()) return true;  // HTTP/1.0; browsers always send it
+  if (const std::size_t port = host.rfind(':'); port != std::string_view::npos && !host.ends_with(']')) {
+    if (host.find_first_not_of("0123456789", port + 1) != std::string_view::npos) return false;
+    host = host.substr(0, port);
+  }
+  if (host.starts_with('[') && host.ends_with(']')) return is_ipv6(host.substr(1, host.size() - 2));
+  const bool is_number = host.find_first_not_of("0123456789.") == std::string_view::npos;
+  return is_number || is_same_word(host, "localhost") ||
+         std::any_of(hosts.begin(), hosts.end(), [&](const std::string& known) { return is_same_word(known, host); });
+}
+
+bool is_from_other_site(const beast::request_header<>& request, std::string_view host) {
+  const std::string_view origin = field_of(request, beast::field::origin);
+  const std::size_t scheme = origin.find("://");
+  if (!origin.empty() && (scheme == std::string_view::npos || !is_same_word(origin.substr(scheme + 3), host)))
+    return true;
+  // A page can also make a browser load an address as an image or frame, which sends no Origin. To follow a link is
+  // allowed.
+  const auto site = request["Sec-Fetch-Site"];
+  const bool follows_link = request.method() == beast::verb::get && request["Sec-Fetch-Dest"] == "document";
+  return (site == "cross-site" || site == "same-site") && !follows_link;
+}
+
+constexpr std::string_view bearer = "Bearer ";
+
+bool is_bearer(std::string_view authorization) {
+  return is_same_word(authorization.substr(0, bearer.size()), bearer);
+}
+
+/// Returns an empty string if there is none.
+std::string token_in(std::string_view authorization) {
+  constexpr std::string_view basic = "Basic ";
+  if (is_bearer(authorization)) return std::string(authorization.substr(bearer.size()));
+  if (!is_same_word(authorization.substr(0, basic.size()), basic)) return {};
+  const auto user = base64_decode(authorization.substr(basic.size()));
+  const std::size_t colon = user ? user->find(':') : std::string::npos;
+  return colon == std::string::npos ? std::string() : user->substr(colon + 1);
+}
+
+/// Returns why the request is refused whatever token it has, or nullopt.
+std::optional<Objection> objection_to(const beast::request_header<>& request, bool is_open, bool is_listed,
+                                      const HttpOptions& options) {
+  const std::string_view encoding = field_of(request, beast::field::transfer_encoding);
+  if (request.count(beast::field::transfer_encoding) > 1 || (!encoding.empty() && !is_same_word(encoding, "chunked"))) {
+    return Objection{beast::status::not_implemented, "the only transfer encoding is `chunked`"};
+  }
+  const std::string_view host = field_of(request, beast::field::host);
+  const bool one_host = request.count(beast::field::host) == 1 || (request.version() < 11 && host.empty());
+  if (!one_host || request.count(beast::field::origin) > 1) {
+    return Objection{beast::status::bad_request, "a request has one header `Host`, and at most one `Origin`"};
+  }
+  if (!is_open && !is_known(host, options.hosts)) {
+    return Objection{beast::status::misdirected_request,
+                     "this member is not known under the name in `Host`; add that name, without a port, to "
+                     "HttpOptions::hosts or --http-hosts"};
+  }
+  if (!is_listed && is_from_other_site(request, host)) {
+    return Objection{beast::status::forbidden,
+                     "web pages on another host or port must not use this member, unless their origin is in "
+                     "HttpOptions::origins or --http-origins"};
+  }
+  return std::nullopt;
+}
+
+}  // namespace
+
+Admission admit(const beast::request_header<>& request, bool is_open, const Address& remote,
+                const HttpOptions& options) {
+  using As = Admission::As;
+  const bool is_listed = listed_origin(request, options) != nullptr;
+  if (const auto objection = objection_to(request, is_open, is_listed, options)) return {.objection = objection};
+  if (is_listed && request.method() == beast::verb::options) return {As::preflight};
+  if (is_open) return {As::stranger};
+
+  const Objection lacks_token{beast::status::unauthorized, "send the header `Authorization: Bearer TOKEN`"};
+  const std::string_view authorization = field_of(request, beast::field::authorization);
+  // A browser adds the password that its user has given to the status page, also to the requests of other pages.
+  if (is_listed && !is_bearer(authorization)) return {.objection = lacks_token};
+  std::string token = token_in(authorization);
+  if (!options.token.empty() && is_equal_secret(token, options.token)) return {As::application};
+  if (detail::is_named_token(token)) return {.as = As::holder, .named_token = std::move(token)};
+  const Objection wrong_token{beast::status::unauthorized,
+                              "this member does not know the token. Check that it was copied completely"};
+  if (!options.token.empty() || is_listed) return {.objection = token.empty() ? lacks_token : wrong_token};
+  if (is_this_machine(remote)) return {As::application};
+  // A browser asks for a password only after a 401.
+  const bool can_ask = field_of(request, beast::field::accept).starts_with("text/html");
+  return {.objection = Objection{can_ask ? beast::status::unauthorized : beast::status::forbidden,
+                                 "this member has no token, so it serves only loopback clients and named tokens: send "
+                                 "one, or set --http-token or HttpOptions::token"}};
+}
+
+void address_reply(const beast::request_header<>& request, const HttpOptions& options,
+                   beast::response_header<>& reply) {
+  const std::string* const origin = listed_origin(request, options);
+  if (origin != nullptr) share_with(*origin, reply);
+  if (reply.result() != beast::status::unauthorized) return;
+  // After `Basic`, a browser would ask its user for a password although a script has sent the request.
+  const bool is_script = origin != nullptr || is_bearer(field_of(request, beast::field::authorization));
+  reply.set(beast::field::www_authenticate, is_script ? R"(Bearer realm="flotilla")" : R"(Basic realm="flotilla")");
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,1 @@
+http_sources += files('admission.cpp', 'input.cpp', 'origins.cpp', 'text.cpp')

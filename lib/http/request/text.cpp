@@ -1,0 +1,74 @@
+#include "http/request/text.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <cstdint>
+
+namespace flotilla::http {
+namespace {
+
+int hex_digit(char digit) {
+  if (digit >= '0' && digit <= '9') return digit - '0';
+  if (digit >= 'a' && digit <= 'f') return digit - 'a' + 10;
+  if (digit >= 'A' && digit <= 'F') return digit - 'A' + 10;
+  return -1;
+}
+
+}  // namespace
+
+std::optional<std::string> percent_decode(std::string_view text) {
+  std::string decoded;
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    if (text[at] != '%') {
+      decoded += text[at];
+      continue;
+    }
+    if (at + 2 >= text.size()) return std::nullopt;
+    const int high = hex_digit(text[at + 1]);
+    const int low = hex_digit(text[at + 2]);
+    if (high < 0 || low < 0) return std::nullopt;
+    decoded += static_cast<char>(high * 16 + low);
+    at += 2;
+  }
+  return decoded;
+}
+
+std::optional<std::uint64_t> parse_number(std::string_view text) {
+  std::uint64_t number = 0;
+  const char* const end = text.data() + text.size();
+  const auto read = std::from_chars(text.data(), end, number);
+  return read.ec == std::errc() && read.ptr == end ? std::optional(number) : std::nullopt;
+}
+
+std::optional<Target> parse_target(std::string_view target) {
+  if (!target.starts_with('/')) return std::nullopt;
+  Target parsed;
+  const std::size_t question = target.find('?');
+  std::string_view path = target.substr(1, question == std::string_view::npos ? question : question - 1);
+  for (std::string* part : {&parsed.first, &parsed.second}) {
+    const std::size_t end = std::min(path.find('/'), path.size());
+    auto decoded = percent_decode(path.substr(0, end));
+    if (!decoded) return std::nullopt;
+    *part = std::move(*decoded);
+    parsed.has_rest = end < path.size();
+    path.remove_prefix(parsed.has_rest ? end + 1 : end);
+  }
+  auto rest = percent_decode(path);
+  if (!rest) return std::nullopt;
+  parsed.rest = std::move(*rest);
+  std::string spaced(question == std::string_view::npos ? std::string_view() : target.substr(question + 1));
+  std::replace(spaced.begin(), spaced.end(), '+', ' ');  // as forms and URLSearchParams write it
+  std::string_view query = spaced;
+  while (!query.empty()) {
+    const std::string_view pair = query.substr(0, query.find('&'));
+    query.remove_prefix(std::min(pair.size() + 1, query.size()));
+    const std::size_t equals = std::min(pair.find('='), pair.size());
+    auto name = percent_decode(pair.substr(0, equals));
+    auto value = percent_decode(pair.substr(std::min(equals + 1, pair.size())));
+    if (!name || !value) return std::nullopt;
+    parsed.query.insert_or_assign(std::move(*name), std::move(*value));
+  }
+  return parsed;
+}
+
+}  // namespace flotilla::http

@@ -1,0 +1,1 @@
+http_sources += files('batch.cpp', 'consumers.cpp', 'rows.cpp', 'tables.cpp', 'typed_rows.cpp', 'watch.cpp')

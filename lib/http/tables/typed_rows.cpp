@@ -1,0 +1,98 @@
+#include "http/tables/typed_rows.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <utility>
+
+#include <fmt/format.h>
+
+namespace flotilla::http {
+namespace {
+
+std::optional<Bytes> key_of_token(std::string_view token) {
+  Bytes key;
+  for (; token.size() >= 2; token.remove_prefix(2)) {
+    unsigned char byte = 0;
+    if (std::from_chars(token.data(), token.data() + 2, byte, 16).ptr != token.data() + 2) return std::nullopt;
+    key += static_cast<char>(byte);
+  }
+  return token.empty() && !key.empty() ? std::optional(key) : std::nullopt;
+}
+
+void narrow(model::StoredRange& range, const Bytes& low, const std::optional<Bytes>& high) {
+  range.low = std::max(range.low, low);
+  if (high && (!range.high || *high < *range.high)) range.high = high;
+}
+
+Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_view index) {
+  for (const std::string_view name : {"from", "to"}) {
+    const auto word = target.value(name);
+    if (!word) continue;
+    const auto bound = rows.table.select(*word, index);
+    if (!bound) return fail(bound.error());
+    name == "from" ? narrow(rows.range, bound->low, std::nullopt) : narrow(rows.range, {}, bound->low);
+  }
+  const auto token = target.value("next");
+  if (!token) return {};
+  const auto key = key_of_token(*token);
+  if (!key) return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
+  target.flag("reverse") ? narrow(rows.range, {}, *key + '\0') : narrow(rows.range, *key, std::nullopt);
+  return {};
+}
+
+}  // namespace
+
+Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view name) {
+  const auto tables = model::recorded_tables(txn, name);
+  if (!tables) return fail(tables.error());
+  if (!tables->empty()) return tables->front();
+  return fail(Errc::invalid_argument,
+              "the stored schema has no such table, so leave out `typed`. GET /schema lists its tables");
+}
+
+Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is_listing) {
+  const auto table = typed_table(txn, target.second);
+  if (!table) return fail(table.error());
+  const std::string index = target.value("index").value_or("");
+  if (target.has("index") && index.empty()) return fail(Errc::invalid_argument, "the name of the index is empty");
+  const auto key = target.rest.empty() ? target.value("key") : target.rest;
+  if (!target.rest.empty() && target.has("key"))
+    return fail(Errc::invalid_argument, "the path and the query both have a key. Use only one");
+  const auto range = table->select(key, index);
+  if (!range) return fail(range.error());
+  TypedRows rows{*table, *range};
+  if (const auto prefix = target.value("prefix")) {
+    if (!table->has_text_keys() || range->is_index)
+      return fail(Errc::invalid_argument, "with `typed`, `prefix` is only for a table whose keys are texts. Use `key`");
+    narrow(rows.range, *prefix, end_of_prefix(*prefix));
+  }
+  if (auto narrowed = is_listing ? narrow_listing(rows, target, index) : Result<void>(); !narrowed)
+    return fail(narrowed.error());
+  return rows;
+}
+
+std::string next_token(std::string_view key) {
+  std::string token;
+  for (const char byte : key) token += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return token;
+}
+
+Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn) {
+  if (exchange.has_condition())
+    return make_reply(Error(Errc::invalid_argument, "with `typed`, a request takes no If-Match or If-None-Match"));
+  const auto rows = select_typed(txn, exchange.target, false);
+  if (!rows) return make_reply(rows.error());
+  if (!rows->range.is_one_row)
+    return make_reply(
+        Error(Errc::invalid_argument, "the key lacks parts. To list the rows that begin with these, use `key`"));
+  const auto row = txn.table(rows->range.table).get(rows->range.low);
+  if (txn.error()) return make_reply(*txn.error());
+  if (!row) return make_reply(Error(Errc::not_found, "there is no such key"));
+  Reply reply =
+      make_reply(beast::status::ok, "application/json", rows->table.json(rows->range.low, row).object() + "\n");
+  reply.set("Flotilla-Index", std::to_string(txn.index().value));
+  return reply;
+}
+
+}  // namespace flotilla::http

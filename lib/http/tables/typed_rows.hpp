@@ -1,0 +1,26 @@
+// The requests that use the stored schema: /tables with the parameter `typed`.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "flotilla/model/recorded.hpp"
+#include "http/exchange/exchange.hpp"
+
+namespace flotilla::http {
+
+struct TypedRows {
+  model::RecordedTable table;
+  model::StoredRange range;
+};
+
+/// Error: invalid_argument, if the stored schema lacks the table.
+Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view name);
+/// Returns what the parameters `key`, `index` and `prefix` select. With `is_listing`, also `from`, `to` and `next`.
+Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is_listing);
+/// The value of `next` for a page that begins with this pair.
+std::string next_token(std::string_view key);
+
+Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn);
+
+}  // namespace flotilla::http

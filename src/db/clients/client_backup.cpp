@@ -1,0 +1,68 @@
+#include "db/clients/client_backup.hpp"
+
+#include <chrono>
+#include <string>
+
+#include "client/protocol.hpp"
+#include "db/db_impl.hpp"
+#include "db/unsent_backup.hpp"
+
+namespace flotilla::db {
+namespace {
+
+constexpr std::size_t part_bytes = 1u << 20;
+
+}  // namespace
+
+void ClientBackup::start() {
+  auto done = [self = shared_from_this()](Result<Backup> made) {
+    const auto shared = std::make_shared<Result<Backup>>(std::move(made));
+    self->frames_->post([self, shared] { self->begin_to_send(std::move(*shared)); });
+  };
+  make_backup(db_, Job::Kind::copy, std::move(done), [frames = frames_] { return !frames->is_open(); });
+}
+
+void ClientBackup::begin_to_send(Result<Backup> made) {
+  if (ended_) return;
+  std::string head;
+  Encoder(head).u64(id_).u32(made ? 0 : static_cast<std::uint32_t>(made.error().code().value()));
+  std::string size;
+  if (made) {
+    Encoder(size).u64(made->size());
+    backup_ = std::make_shared<const Backup>(std::move(*made));
+    watch(sent_);
+  }
+  frames_->send(client::answer_frame, head, backup_ ? size : made.error().message());
+}
+
+void ClientBackup::watch(std::uint64_t sent) {
+  db_.later(stall_max, [weak = weak_from_this(), sent] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->frames_->post([self, sent] {
+      if (!self->backup_) return;
+      self->sent_ == sent && !self->is_reading_ ? self->frames_->close() : self->watch(self->sent_);
+    });
+  });
+}
+
+void ClientBackup::go_on() {
+  if (!backup_ || std::exchange(is_reading_, true)) return;
+  const auto done = [self = shared_from_this()](Result<Bytes> part) {
+    self->frames_->post([self, part = std::move(part)] { self->send(part); });
+  };
+  db_.jobs().submit({.run = [backup = backup_, offset = sent_, done](
+                                const JobTerms&, const Job::Room&) { done(backup->read(offset, part_bytes)); },
+                     .fail = [done](const Error& why) { done(fail(why)); }});
+}
+
+void ClientBackup::send(const Result<Bytes>& part) {
+  is_reading_ = false;
+  if (!backup_) return;
+  if (!part) return frames_->close();
+  sent_ += part->size();
+  if (sent_ == backup_->size()) backup_.reset();
+  frames_->send(client::data_frame, *part);
+}
+
+}  // namespace flotilla::db

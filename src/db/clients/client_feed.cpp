@@ -1,0 +1,236 @@
+#include "db/clients/client_feed.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <mutex>
+#include <utility>
+
+#include "client/protocol.hpp"
+#include "db/db_impl.hpp"
+#include "state/lmdb/read_ahead.hpp"
+
+namespace flotilla::db {
+namespace {
+
+constexpr std::size_t frame_bytes = 256u << 10;  ///< about the size of one frame
+
+/// Collects events for one frame.
+class FrameBuilder {
+ public:
+  void add(const Event& event) {
+    client::encode(event, events_);
+    ++count_;
+  }
+  std::size_t bytes() const { return events_.size(); }
+  bool empty() const { return count_ == 0; }
+  std::string finish(const FeedPosition& position, bool reset) {
+    std::string frame = client::encode_events_head(position, reset, std::exchange(count_, 0));
+    frame += std::exchange(events_, {});
+    return frame;
+  }
+
+ private:
+  std::string events_;
+  std::size_t count_ = 0;
+};
+
+/// Several frames if there is much to say. Each ends with the last event of a log entry, so the client can continue from
+/// any of them. Ends after about `bytes_max`, and then lowers `position` to the last entry that was encoded.
+std::vector<std::string> encode_changes(const News& news, std::size_t bytes_max, FeedPosition& position) {
+  std::size_t bytes = 0;
+  std::vector<std::string> frames;
+  FrameBuilder frame;
+  for (std::size_t i = 0; i < news.events.size(); ++i) {
+    frame.add(news.events[i]);
+    const bool last = i + 1 == news.events.size();
+    if (last || frame.bytes() < std::min(frame_bytes, bytes_max) || news.events[i + 1].index == news.events[i].index)
+      continue;
+    const FeedPosition reached = news.after(news.events[i]);
+    bytes += frames.emplace_back(frame.finish(reached, false)).size();
+    if (bytes < bytes_max) continue;
+    position = reached;
+    return frames;
+  }
+  frames.push_back(frame.finish(news.position, false));
+  return frames;
+}
+
+}  // namespace
+
+/// The content of the tables that a client wants to hear about, as of one moment.
+class ClientFeed::Content {
+ public:
+  Content(ReadTxn txn, const Subscribe& wanted, const ClusterId& cluster_id)
+      : txn_(std::move(txn)), prefix_(wanted.prefix), position_{cluster_id, txn_.index(), txn_.digest()} {
+    if (!wanted.table.empty()) {
+      tables_ = {wanted.table};
+    } else if (wanted.topic.empty()) {
+      tables_ = txn_.tables();
+    }
+  }
+
+  const FeedPosition& position() const { return position_; }
+  /// Returns the next frame. Only the last one has a position from which the client can continue.
+  /// Returns nullopt if the frame needs another turn.
+  std::optional<std::string> next(const Turn& turn) {
+    while (frame_.bytes() < frame_bytes && (range_ || open_table())) {
+      if (*at_ == std::default_sentinel) {
+        at_.reset();
+        range_.reset();
+        continue;
+      }
+      const auto [key, value] = **at_;
+      state::read_ahead(value);
+      frame_.add({position_.index, LogTime(), Write::Operation::put, tables_[table_ - 1], key, value});
+      ++*at_;
+      if (frame_.bytes() < frame_bytes && turn.is_over()) return std::nullopt;
+    }
+    done_ = !range_ && table_ == tables_.size();
+    return frame_.finish(done_ ? position_ : FeedPosition(), std::exchange(first_, false));
+  }
+  bool done() const { return done_; }
+  const std::optional<Error>& error() const { return txn_.error(); }
+
+ private:
+  bool open_table() {
+    if (table_ == tables_.size()) return false;
+    range_ = std::make_unique<Range>(txn_.table(tables_[table_++]).prefix(prefix_));
+    at_ = range_->begin();
+    return true;
+  }
+
+  ReadTxn txn_;
+  std::vector<std::string> tables_;
+  std::string prefix_;
+  FeedPosition position_;
+  std::size_t table_ = 0;  ///< the next one in tables_
+  std::unique_ptr<Range> range_;
+  std::optional<Range::Iterator> at_;
+  FrameBuilder frame_;
+  bool first_ = true;
+  bool done_ = false;
+};
+
+/// What a subscription has found: the whole content, or changes.
+struct ClientFeed::Found {
+  explicit Found(const Stream& stream) : memory(stream) {}
+
+  detail::HeldMemory memory;  ///< of the frames
+  FeedPosition position;
+  std::unique_ptr<Content> content;
+  std::vector<std::string> frames;
+};
+
+/// A subscription for the next changes only. Any thread may use it.
+struct ClientFeed::Wait {
+  std::mutex mutex;
+  bool over = false;
+  Subscription subscription;
+
+  /// Returns false if it was over before.
+  bool end() {
+    Subscription ended;  // ends after the lock is released, because it waits for its handler
+    const std::lock_guard lock(mutex);
+    ended = std::move(subscription);
+    return !std::exchange(over, true);
+  }
+  void hold(Subscription begun) {
+    const std::lock_guard lock(mutex);
+    if (!over) subscription = std::move(begun);
+  }
+};
+
+ClientFeed::ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted,
+                       detail::Caller caller)
+    : db_(db), frames_(std::move(frames)), wanted_(std::move(wanted)), caller_(std::move(caller)) {}
+
+ClientFeed::~ClientFeed() = default;
+
+void ClientFeed::go_on() {
+  if (ended_ || wait_ || awaits_turn_) return;
+  ++steps_;
+  content_ ? send_content() : wait();
+}
+
+void ClientFeed::end() {
+  ended_ = true;
+  content_.reset();
+  if (const auto waiting = std::exchange(wait_, nullptr)) waiting->end();
+}
+
+void ClientFeed::wait() {
+  const auto wait = std::make_shared<Wait>();
+  wait_ = wait;
+  // Runs on the feed thread, which all subscriptions share.
+  const auto tell = [self = shared_from_this(), wait, wanted = wanted_](const News& news) {
+    if (!wait->end()) return;
+    auto found = std::make_shared<Found>(self->frames_->stream());
+    found->position = news.position;
+    // A client that is expelled for these frames would come back and ask for the same ones.
+    const std::size_t limit = detail::client_memory_limit(self->db_.streams());
+    if (news.view == nullptr) found->frames = encode_changes(news, limit / 16, found->position);
+    std::size_t bytes = 0;
+    for (const std::string& frame : found->frames) bytes += frame.size();
+    if (news.view != nullptr || bytes > limit / 2) {
+      found->frames.clear();
+      auto txn = self->db_.read_local();
+      if (!txn) return self->frames_->close();  // the client tries again
+      found->content = std::make_unique<Content>(std::move(*txn), wanted, news.position.cluster_id);
+    } else {
+      found->memory.set(bytes);
+      if (found->memory.is_expelled()) return;
+    }
+    // After the news were collected, so that they have nothing from after a revocation.
+    const auto is_valid = [&](const ReadTxn& txn) {
+      return self->caller_.check(txn, {detail::Permission::Kind::nothing});
+    };
+    if (!self->caller_.name().empty() && !self->db_.read_local().and_then(is_valid)) return self->frames_->close();
+    self->frames_->post([self, found] { self->take(*found); });
+  };
+  auto subscription = db_.subscribe(wanted_, tell);
+  if (!subscription) return frames_->close();
+  wait->hold(std::move(*subscription));
+}
+
+void ClientFeed::take(Found& found) {
+  if (ended_) return;
+  wait_ = nullptr;
+  if (found.content) {
+    content_ = std::move(found.content);
+    watch(steps_);
+    return send_content();
+  }
+  wanted_.from = found.position;
+  found.memory.set(0);  // the stream counts them from now on
+  for (const std::string& frame : found.frames) frames_->send(client::news_frame, frame);
+}
+
+void ClientFeed::send_content() {
+  const auto frame = content_->next(Turn());
+  if (content_->error()) return frames_->close();
+  if (!frame) {
+    awaits_turn_ = true;
+    return frames_->post([self = shared_from_this()] {
+      self->awaits_turn_ = false;
+      self->go_on();
+    });
+  }
+  if (content_->done()) {
+    wanted_.from = content_->position();
+    content_.reset();
+  }
+  frames_->send(client::news_frame, *frame);
+}
+
+void ClientFeed::watch(std::uint64_t steps) {
+  db_.later(stall_max, [weak = weak_from_this(), steps] {
+    const auto self = weak.lock();
+    if (!self) return;
+    self->frames_->post([self, steps] {
+      if (!self->content_) return;
+      self->steps_ == steps ? self->frames_->close() : self->watch(self->steps_);
+    });
+  });
+}
+
+}  // namespace flotilla::db

@@ -1,0 +1,53 @@
+// Sends a client what commands change (DB::subscribe()), as fast as the client reads.
+#pragma once
+
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/frame_stream.hpp"
+#include "db/clients/client_flow.hpp"
+#include "flotilla/caller.hpp"
+#include "flotilla/feed.hpp"
+#include "flotilla/txn.hpp"
+
+namespace flotilla::detail {
+class DbImpl;
+}
+
+namespace flotilla::db {
+
+/// Waits for changes only when the client has received the last ones. What changes meanwhile stays in the memory of the
+/// feed. If that is too short, the client gets the whole content again. Thread: that of the stream.
+class ClientFeed final : public ClientFlow, public std::enable_shared_from_this<ClientFeed> {
+ public:
+  ClientFeed(detail::DbImpl& db, std::shared_ptr<client::FrameStream> frames, Subscribe wanted, detail::Caller caller);
+  ~ClientFeed() override;
+
+  void go_on() override;
+  void end() override;
+
+ private:
+  class Content;
+  struct Wait;
+  struct Found;
+
+  void wait();
+  void take(Found& found);
+  void send_content();
+  void watch(std::uint64_t steps);
+
+  detail::DbImpl& db_;
+  const std::shared_ptr<client::FrameStream> frames_;
+  Subscribe wanted_;
+  const detail::Caller caller_;
+  std::unique_ptr<Content> content_;  ///< set while the client gets the whole content
+  std::shared_ptr<Wait> wait_;        ///< set while there is nothing to send
+  std::uint64_t steps_ = 0;           ///< how often the client was ready for more
+  bool awaits_turn_ = false;
+  bool ended_ = false;
+};
+
+}  // namespace flotilla::db

@@ -1,0 +1,185 @@
+// The functions of flotilla/model/consumers.hpp.
+#include "flotilla/model/consumers.hpp"
+
+#include <algorithm>
+#include <array>
+#include <future>
+#include <thread>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+#include "client/for_verbs.hpp"
+#include "db/consumers/event_pages.hpp"
+#include "db/consumers/event_reads.hpp"
+#include "db/db_impl.hpp"
+#include "flotilla/encoding.hpp"
+
+namespace flotilla {
+namespace {
+
+using ConsumerAction = detail::ConsumerRequest::Action;
+
+/// An acknowledgement is an entry too, so a few entries without events are not worth one.
+constexpr std::uint64_t unacknowledged_entries_max = 1024;
+
+Result<Bytes> all_consumers(const ReadTxn& txn) {
+  std::vector<model::ConsumerInfo> all;
+  for (const auto [name, row] : txn.table(state::consumers_table).all()) {
+    if (const auto one = state::decode_consumer(row))
+      all.push_back(
+          {std::string(name), one->interest, one->position, txn.index().value - one->position, one->acknowledged});
+  }
+  return encode_value(all);
+}
+
+/// The member checks the caller's rights, and then calls the command with its own.
+Result<std::vector<std::string>> change_for(detail::DbImpl& db, const detail::ConsumerRequest& request,
+                                            const detail::Caller& caller) {
+  if (request.action == ConsumerAction::remove) return state::consumer_removal_args(request.name);
+  if (request.action == ConsumerAction::create) {
+    if (db.journal() != nullptr) return state::consumer_creation_args(request.name, request.interest);
+    return fail(Errc::invalid_argument,
+                "this member writes no journal, so no consumer was created. Start the members with "
+                "Options::journal_dir (--journal), or ask one that has it");
+  }
+  if (request.action != ConsumerAction::acknowledge)
+    return fail(Errc::version_unsupported, "this member does not know the request; update it");
+  return db::consumer_for(db, caller, request.name)
+      .and_then([&](const auto&) { return db::index_of_position(request.read.after, db.cluster_id()); })
+      .map([&](Index index) { return state::acknowledgement_args(request.name, index); });
+}
+
+void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
+                    const Completion& done) {
+  if (request.action != ConsumerAction::acknowledge) {
+    const auto txn = db.read_local();
+    const auto allowed =
+        txn ? caller.check(*txn, {detail::Permission::Kind::administer, "list, create or remove consumers"})
+            : fail(txn.error());
+    if (!allowed) return done(fail(allowed.error()));
+    if (request.action == ConsumerAction::list) return done(all_consumers(*txn));
+  }
+  const auto args = change_for(db, request, caller);
+  if (!args) return done(fail(args.error()));
+  const auto changed = [done](Result<Bytes> result) {
+    if (result || result.error() != Errc::unknown_command) return done(std::move(result));
+    done(fail(Errc::unknown_command,
+              "consumers work only once every voter has model::consumers: " + result.error().message()));
+  };
+  db.command(consumers_command, std::vector<std::string_view>(args->begin(), args->end()),
+             member::Done(Completion(changed)), {});
+}
+
+Result<Bytes> ask_member(DB& db, const detail::ConsumerRequest& request) {
+  const detail::DbImpl* const impl = detail::DbAccess::impl_of(db);
+  if (impl != nullptr && impl->would_block_itself()) return fail(Error(Errc::would_deadlock));
+  const auto promise = std::make_shared<std::promise<Result<Bytes>>>();
+  auto answer = promise->get_future();
+  ask_consumers(db, request, {}, [promise](Result<Bytes> result) { promise->set_value(std::move(result)); });
+  return answer.get();
+}
+
+Result<Bytes> ask_member(Client& client, const detail::ConsumerRequest& request) {
+  return client::ask_about_consumer(client, encode_value(request), request.read.wait);
+}
+
+bool may_pass(const Error& error) {
+  constexpr std::array lasting{
+      Errc::invalid_argument, Errc::not_found, Errc::damaged,        Errc::wrong_cluster, Errc::shutting_down,
+      Errc::closed,           Errc::stopped,   Errc::would_deadlock, Errc::forked,        Errc::version_unsupported};
+  return std::ranges::none_of(lasting, [&](Errc code) { return error == code; });
+}
+
+}  // namespace
+
+void detail::ConsumersDeclaration::add_to(Commands& commands) const {
+  Declarations::to_change(commands).has_consumers = true;
+  // A consumer must get ahead even if the database is full.
+  commands.add_removing(std::string(consumers_command), state::change_consumers);
+}
+
+void detail::ask_consumers(DB& db, const ConsumerRequest& request, const Caller& caller, Completion done) {
+  DbImpl* const impl = DbAccess::impl_of(db);
+  if (impl == nullptr) return done(fail(Errc::closed, "this DB was moved from"));
+  const auto caught_up = [impl, request, caller, done = std::move(done)](const Result<Index>& committed) {
+    if (!committed) return done(fail(committed.error()));
+    if (request.action == ConsumerAction::read || request.action == ConsumerAction::read_here)
+      return impl->event_reads().begin(request, caller, *committed, done);
+    impl->jobs().submit(
+        {.run = [=](const db::JobTerms&, const db::Job::Room&) { serve_consumer(*impl, request, caller, done); },
+         .fail = [done](const Error& why) { done(fail(why)); }});
+  };
+  impl->barrier(caught_up, {});
+}
+
+Result<std::vector<model::ConsumerInfo>> detail::decode_consumers(const Bytes& answer) {
+  std::vector<model::ConsumerInfo> all;
+  if (decode_value(answer, all)) return all;
+  return fail(Errc::version_unsupported, "this program does not understand the consumers; update it");
+}
+
+namespace model {
+
+std::string DurableEvent::id() const {
+  return fmt::format("{}.{}.{:016x}", index.value, number, digest);
+}
+
+Consumer::Consumer(DB& db, std::string name)
+    : ask_([&db](const auto& request) { return ask_member(db, request); }), name_(std::move(name)) {}
+Consumer::Consumer(Client& client, std::string name)
+    : ask_([&client](const auto& request) { return ask_member(client, request); }), name_(std::move(name)) {}
+
+Result<void> Consumer::create(const Interest& interest) const {
+  return ask_({ConsumerAction::create, name_, interest}).map([](const Bytes&) {});
+}
+
+Result<void> Consumer::remove() const {
+  return ask_({ConsumerAction::remove, name_}).map([](const Bytes&) {});
+}
+
+Result<EventPage> Consumer::read(const ReadEvents& options) const {
+  return ask_({ConsumerAction::read, name_, {}, options}).and_then(detail::decode_event_page);
+}
+
+Result<void> Consumer::acknowledge(std::string_view position) const {
+  return ask_({ConsumerAction::acknowledge, name_, {}, {.after = std::string(position)}}).map([](const Bytes&) {});
+}
+
+Result<void> Consumer::follow(const std::function<Result<void>(const EventPage&)>& handler,
+                              const FollowEvents& options) const {
+  ReadEvents next{options.events_max, std::chrono::seconds(options.until_last ? 0 : 1)};
+  Index acknowledged;
+  bool owes = false;  // the handler has had events that are not acknowledged
+  while (!options.stop || !options.stop()) {
+    const auto page = read(next);
+    Result<void> done = page.map([](const EventPage&) {});
+    if (page) {
+      if (auto handled = page->events.empty() ? Result<void>() : handler(*page); !handled) return handled;
+      next.after = page->position;
+      if (owes || !page->events.empty() || page->index - acknowledged > unacknowledged_entries_max) {
+        done = acknowledge(page->position);
+        owes = !done;
+        acknowledged = page->index;
+      }
+    }
+    if (done && page->is_last && options.until_last) break;
+    if (done) continue;
+    if (!may_pass(done.error())) return done;
+    if (options.on_retry) options.on_retry(done.error());
+    std::this_thread::sleep_for(std::chrono::milliseconds(200));
+  }
+  return {};
+}
+
+Result<std::vector<ConsumerInfo>> list_consumers(DB& db) {
+  return ask_member(db, {}).and_then(detail::decode_consumers);
+}
+
+Result<std::vector<ConsumerInfo>> list_consumers(Client& client) {
+  return ask_member(client, {}).and_then(detail::decode_consumers);
+}
+
+}  // namespace model
+}  // namespace flotilla

@@ -1,0 +1,151 @@
+#include "db/consumers/event_pages.hpp"
+
+#include <algorithm>
+#include <charconv>
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/codec.hpp"
+#include "base/printable.hpp"
+
+namespace flotilla::db {
+namespace {
+
+constexpr std::size_t event_page_bytes = 4U << 20;
+constexpr std::size_t event_page_head_bytes = 8 + 8 + 8 + 1;
+/// Stands in place of an operation.
+constexpr std::uint8_t schema_item = 0;
+
+}  // namespace
+
+std::string position_text(const ClusterId& cluster, Index index) {
+  return fmt::format("{}-{}", cluster.text(), index.value);
+}
+
+Result<Index> index_of_position(std::string_view position, const ClusterId& cluster) {
+  const std::size_t dash = position.find('-');
+  const auto found = ClusterId::parse(position.substr(0, dash));
+  Index index;
+  if (dash != std::string_view::npos)
+    std::from_chars(position.data() + dash + 1, position.data() + position.size(), index.value);
+  if (!found || position_text(*found, index) != position)
+    return fail(Errc::invalid_argument,
+                fmt::format("{} is not a position that a read of a consumer has returned", in_quotes(position)));
+  if (*found == cluster) return index;
+  return fail(Errc::wrong_cluster,
+              fmt::format("the position {} is not one of this cluster, which is {}. After a restore, the receiver may "
+                          "have events that the database has lost",
+                          position, cluster.text()));
+}
+
+EventPageWriter::EventPageWriter(model::Interest interest, Index position, std::uint64_t events_max)
+    : interest_(std::move(interest)),
+      position_(position),
+      events_max_(events_max),
+      bytes_(event_page_head_bytes, '\0') {}
+
+bool EventPageWriter::is_full() const {
+  return events_ >= events_max_ || bytes_.size() >= event_page_bytes;
+}
+
+bool EventPageWriter::wants(const state::Deed& deed) const {
+  const bool is_message = deed.kind == state::Deed::Kind::notify;
+  const std::vector<std::string>& names = is_message ? interest_.topics : interest_.tables;
+  if (!interest_.tables.empty() || !interest_.topics.empty())
+    return std::binary_search(names.begin(), names.end(), deed.table);
+  const std::string* const owner = schema_.owner_of(deed.table);
+  return is_message || (!deed.table.starts_with("flotilla:") && (owner == nullptr || *owner == deed.table));
+}
+
+void EventPageWriter::add(const journal::Volume& volume, Index through) {
+  schema_ = volume.schema ? *volume.schema : state::StoredSchema();
+  volume.each([&](Index index, const state::EffectRecord& record, std::string_view) {
+    // A step writes its first rows before it stores their layout or their index, and its last ones before it forgets them.
+    const auto learn_schema = [&](bool is_early) {
+      bool has_any = false;
+      std::string_view rest = record.deeds;
+      for (state::Deed deed; state::take_deed(rest, deed);) {
+        auto stored = deed.kind == state::Deed::Kind::schema ? state::decode_stored_table(deed.value) : std::nullopt;
+        if (!stored) continue;
+        has_any = true;
+        const state::KnownTable* const known = schema_.find(deed.key);
+        const bool forgets =
+            known != nullptr && (!stored->is_guarded() || stored->indexes.size() < known->stored.indexes.size());
+        if (!is_early || !forgets) schema_.set(std::string(deed.key), std::move(*stored));
+      }
+      return has_any;
+    };
+    const bool changes_schema = learn_schema(true);
+    std::string_view rest = index > position_ ? record.deeds : std::string_view();
+    std::uint32_t number = 0;
+    for (state::Deed deed; state::take_deed(rest, deed);) {
+      if (deed.kind > state::Deed::Kind::notify) continue;
+      if (wants(deed)) add_event(index, record, number, deed);
+      ++number;
+    }
+    if (changes_schema) learn_schema(false);
+    position_ = std::max(position_, index);
+    return index < through && !is_full();
+  });
+}
+
+void EventPageWriter::add_event(Index index, const state::EffectRecord& record, std::uint32_t number,
+                                const state::Deed& deed) {
+  Encoder out(bytes_);
+  std::uint32_t table_number = 0;
+  const auto known = schema_.tables().find(deed.table);
+  if (deed.kind != state::Deed::Kind::notify && known != schema_.tables().end() && known->second->stored.is_guarded()) {
+    const auto [sent, is_new] =
+        sent_tables_.try_emplace(known->second, static_cast<std::uint32_t>(sent_tables_.size() + 1));
+    if (is_new) out.u8(schema_item).bytes(encode(known->second->stored));
+    table_number = sent->second;
+  }
+  out.u8(static_cast<std::uint8_t>(deed.kind))
+      .u64(index.value)
+      .u64(record.time)
+      .bytes(deed.table)
+      .bytes(deed.key)
+      .bytes(deed.value);
+  out.u32(number).u64(record.digest).u32(table_number);
+  ++events_;
+}
+
+Bytes EventPageWriter::finish(const ClusterId& cluster, bool is_last) {
+  Memory head(bytes_.data());
+  BasicEncoder(head).u64(cluster.high).u64(cluster.low).u64(position_.value).u8(is_last ? 1 : 0);
+  return std::move(bytes_);
+}
+
+}  // namespace flotilla::db
+
+flotilla::Result<flotilla::model::EventPage> flotilla::detail::decode_event_page(Bytes answer) {
+  model::EventPage page{.memory = std::make_shared<const Bytes>(std::move(answer))};
+  Decoder in(*page.memory);
+  const ClusterId cluster{in.u64(), in.u64()};
+  page.index = Index{in.u64()};
+  page.position = db::position_text(cluster, page.index);
+  page.is_last = in.u8() != 0;
+  std::vector<std::string_view> schemas(1);
+  bool is_known = true;
+  while (is_known && in.remaining() > 0) {
+    const std::uint8_t kind = in.u8();
+    if (kind == db::schema_item) {
+      schemas.push_back(in.bytes());
+      continue;
+    }
+    const Event event{Index{in.u64()},
+                      LogTime(std::chrono::microseconds(in.u64())),
+                      static_cast<Write::Operation>(kind),
+                      in.bytes(),
+                      in.bytes(),
+                      in.bytes()};
+    page.events.push_back({event, in.u32(), in.u64()});
+    const std::uint32_t schema = in.u32();
+    is_known = schema < schemas.size() && event.operation <= Write::Operation::notify;
+    if (is_known) page.events.back().schema = schemas[schema];
+  }
+  if (is_known && in.ok()) return page;
+  return fail(Errc::version_unsupported, "this program does not understand the member's events; update it");
+}

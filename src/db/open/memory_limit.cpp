@@ -1,0 +1,114 @@
+#include "db/open/memory_limit.hpp"
+
+#include <charconv>
+#include <cstdint>
+#include <filesystem>
+#include <fstream>
+#include <limits>
+#include <sstream>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/log_sink.hpp"
+
+namespace flotilla::db {
+namespace {
+
+struct MemoryLimit {
+  std::uint64_t bytes = std::numeric_limits<std::uint64_t>::max();
+  std::filesystem::path file;
+};
+
+bool lists_memory(std::string_view controllers) {
+  return fmt::format(",{},", controllers).find(",memory,") != std::string::npos;
+}
+
+/// /proc/self/mountinfo writes white space and backslashes as octal escapes, such as `\040`.
+std::filesystem::path unescaped_path(std::string text) {
+  for (std::size_t at = text.find('\\'); at != std::string::npos && at + 4 <= text.size();
+       at = text.find('\\', at + 1)) {
+    unsigned code = 0;
+    std::from_chars(text.data() + at + 1, text.data() + at + 4, code, 8);
+    text.replace(at, 4, 1, static_cast<char>(code));
+  }
+  return text;
+}
+
+/// Returns the cgroup of this process in the unified hierarchy (v2), or in that of the memory controller (v1).
+std::filesystem::path own_cgroup(bool is_unified) {
+  std::ifstream lines("/proc/self/cgroup");
+  for (std::string id, controllers, path;
+       std::getline(lines, id, ':') && std::getline(lines, controllers, ':') && std::getline(lines, path);) {
+    if (is_unified ? controllers.empty() : lists_memory(controllers)) return path;
+  }
+  return {};
+}
+
+/// Lowers `limit` to the number that follows `label` in the file. A missing file and the word `max` mean no limit.
+void lower_limit(MemoryLimit& limit, const std::filesystem::path& file, std::string_view label = {}) {
+  std::ifstream lines(file);
+  for (std::string line; std::getline(lines, line);) {
+    std::uint64_t bytes = limit.bytes;
+    if (line.starts_with(label)) std::from_chars(line.data() + label.size(), line.data() + line.size(), bytes);
+    if (bytes < limit.bytes) limit = {bytes, file};
+  }
+}
+
+/// `mount` is a line of /proc/self/mountinfo; see proc(5).
+void lower_limit_by_mount(MemoryLimit& limit, const std::string& mount) {
+  std::vector<std::string> fields;
+  std::istringstream words(mount);
+  for (std::string word; std::getline(words, word, ' ');) fields.push_back(word);
+  if (fields.size() < 10) return;
+  const std::string& type = fields[fields.size() - 3];
+  const bool is_unified = type == "cgroup2";
+  if (!is_unified && (type != "cgroup" || !lists_memory(fields.back()))) return;
+  // A container may see only a part of the hierarchy.
+  const std::filesystem::path below = own_cgroup(is_unified).lexically_relative(unescaped_path(fields[3]));
+  if (below.empty() || *below.begin() == "..") return;
+  const char* const name = is_unified ? "memory.max" : "memory.limit_in_bytes";
+  std::filesystem::path directory = unescaped_path(fields[4]);
+  lower_limit(limit, directory / name);
+  for (const std::filesystem::path& part : below) {
+    if (part != ".") lower_limit(limit, (directory /= part) / name);
+  }
+  // Only v1 reveals the limits of the ancestors that are not mounted.
+  if (!is_unified) lower_limit(limit, directory / "memory.stat", "hierarchical_memory_limit ");
+}
+
+MemoryLimit cgroup_memory_limit() {
+  MemoryLimit limit;
+  std::ifstream mounts("/proc/self/mountinfo");
+  for (std::string mount; std::getline(mounts, mount);) lower_limit_by_mount(limit, mount);
+  return limit;
+}
+
+}  // namespace
+
+void warn_of_memory_limit(const Options& options) {
+  const auto mebibytes = [](std::uint64_t bytes) { return (bytes + (1U << 20) - 1) >> 20; };
+  std::uint64_t total = 0;
+  std::string shares;
+  const auto count = [&](std::string_view option, std::uint64_t bytes) {
+    total += bytes;
+    if (bytes > 0) shares += fmt::format("{}{} MiB for {}", shares.empty() ? "" : ", ", mebibytes(bytes), option);
+  };
+  if (!options.listen.empty()) count("client_memory_bytes_max", options.client_memory_bytes_max);
+  if (!options.journal_dir.empty()) count("journal_memory_bytes_max", options.journal_memory_bytes_max);
+  count("pending_bytes_max", options.pending_bytes_max);
+  count("write_buffer_bytes", options.write_buffer_bytes * 5 / 2);  // one buffer fills while another is flushed
+  count("log_cache_bytes", options.log_cache_bytes);
+  count("feed_bytes_max", options.feed_bytes_max);
+  const MemoryLimit limit = cgroup_memory_limit();
+  if (total <= limit.bytes) return;
+  log_line(
+      options.log_sink, LogLevel::warning,
+      "the options let this member use {} MiB of memory, but its cgroup allows {} MiB ({}), so the kernel may kill "
+      "it under load. Raise that limit, or lower these options: {}. See docs/tuning.md, \"Memory\"",
+      mebibytes(total), limit.bytes >> 20, limit.file.string(), shares);
+}
+
+}  // namespace flotilla::db

@@ -1,0 +1,1 @@
+db_sources += files('live_queries.cpp', 'queries.cpp')

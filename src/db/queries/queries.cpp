@@ -1,0 +1,167 @@
+#include "db/queries/queries.hpp"
+
+#include <memory>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/command_label.hpp"
+#include "base/printable.hpp"
+#include "db/db_impl.hpp"
+#include "db/tokens/callers.hpp"
+#include "flotilla/member_query.hpp"
+#include "flotilla/model/tokens.hpp"
+#include "flotilla/selection.hpp"
+#include "net/port/stream_gate.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/txn/query_scope.hpp"
+
+namespace flotilla::db {
+namespace {
+
+/// A query has the errors of a command. Its caller would mistake any other code for one of the member, and try another member.
+Error error_of_query(const Error& error) {
+  constexpr std::size_t text_bytes_max = 4096;
+  const bool is_kept = error == Errc::invalid_argument || error == Errc::not_found;
+  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, text_bytes_max)};
+}
+
+bool is_linearizable(const detail::QueryOptions& options) {
+  return options.consistency == Consistency::linearizable;
+}
+
+model::Function function_of(const std::string& name, const std::optional<CommandTypes>& types) {
+  // An application may have filled in CommandTypes itself, without the names of fields.
+  if (!types || types->parameter_types.size() != types->parameters.size()) return {name};
+  return {name, true, types->parameter_types, types->result_type, types->shape};
+}
+
+}  // namespace
+
+Queries::Queries(detail::DbImpl& db)
+    : db_(db), pool_(db.options().query_threads, db.options().pending_calls_max, [&db](Duration delay, Task task) {
+        db.later(delay, std::move(task));
+      }) {}
+
+Queries::Clock::time_point Queries::deadline_of(const detail::QueryOptions& options) const {
+  return net::until(options.timeout.value_or(db_.options().command_timeout));
+}
+
+Result<Queries::Answer> Queries::run(std::string_view name, const std::vector<Bytes>& args,
+                                     const detail::QueryOptions& options) {
+  const Clock::time_point deadline = deadline_of(options);
+  const bool waits = is_linearizable(options) || options.at_least;
+  const auto txn =
+      waits ? db_.read_after(is_linearizable(options) ? Index() : options.at_least, {.timeout = options.timeout})
+            : db_.read_local();
+  if (!txn) return fail(txn.error());
+  return run_in(*txn, {name, args, options, deadline, {}}, nullptr);
+}
+
+void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned) {
+  struct Started {
+    client::WantedQuery wanted;
+    detail::AnswerCompletion done;
+    detail::Abandoned abandoned;
+    Clock::time_point deadline;
+  };
+  const Clock::time_point deadline = deadline_of(wanted.options);
+  const auto call =
+      std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
+  catch_up(call->wanted.options, [this, call](const Result<void>& current) {
+    if (!current) return call->done(fail(current.error()));
+    pool_.submit({call->deadline, [this, call](const Error* refusal) {
+                    if (refusal != nullptr) return call->done(fail(*refusal));
+                    call->done(run_now(
+                        {call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
+                  }});
+  });
+}
+
+void Queries::catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done) {
+  if (auto refused = db_.refuse()) return done(fail(std::move(*refused)));
+  if (!is_linearizable(options) && !options.at_least) return done({});
+  db_.barrier([done = std::move(done)](
+                  const Result<Index>& reached) { done(reached ? Result<void>() : fail(reached.error())); },
+              {.timeout = options.timeout}, is_linearizable(options) ? Index() : options.at_least);
+}
+
+Result<Queries::Answer> Queries::run_now(const Call& call) {
+  if (call.abandoned && call.abandoned()) return fail(Errc::closed, "the caller has gone");
+  const auto txn = db_.read_local();
+  return txn ? run_in(*txn, call, nullptr) : fail(txn.error());
+}
+
+Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {
+  if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
+  if (db_.declarations().queries.contains(name) || offered_->has(name)) return {};
+  return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
+}
+
+Result<Queries::Answer> Queries::run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads) {
+  const auto why_over = [this, &call]() -> std::optional<Error> {
+    if (pool_.is_stopped()) return Error(Errc::shutting_down, "the database was closed");
+    if (call.abandoned && call.abandoned()) return Error(Errc::closed, "the caller has gone");
+    if (Clock::now() < call.deadline) return std::nullopt;
+    return Error(Errc::timeout, fmt::format("the query {} did not end in time. Read less at once, or raise the timeout",
+                                            printable(call.name)));
+  };
+  detail::QueryScope scope(txn, call.options.caller.name(), why_over, reads != nullptr);
+  // Within the scope, so that a live query depends on its token.
+  Result<Bytes> result = admit(txn, call.name, call.options.caller).and_then([&] { return invoke(txn, call); });
+  if (reads != nullptr) *reads = scope.take_reads();
+  // These count, because what the query returned or threw may only be their consequence.
+  if (scope.interruption()) return fail(*scope.interruption());
+  if (txn.error()) return fail(*txn.error());
+  if (!result) return fail(std::move(result.error()));
+  if (result->size() > state::Sessions::result_bytes_max) {
+    return fail(Errc::command_failed,
+                fmt::format("the result of the query {} has {} bytes, over the limit of {}. Return it in pages",
+                            printable(call.name), result->size(), state::Sessions::result_bytes_max));
+  }
+  return Answer{std::move(*result), txn.index()};
+}
+
+Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
+  Result<Bytes> result;
+  const auto thrown = net::thrown_by([&] {
+    const std::vector<std::string_view> args(call.args.begin(), call.args.end());
+    try {
+      const auto& declared = db_.declarations().queries;
+      const auto query = declared.find(call.name);
+      result =
+          query != declared.end() ? query->second->run(txn, Args(args)) : offered_->run(call.name, txn, Args(args));
+    } catch (const detail::Rejected& rejected) {
+      result = fail(rejected.error());
+    }
+  });
+  if (thrown)
+    result = fail(Errc::command_failed, fmt::format("the query {} threw an exception: {}", call.name, *thrown));
+  return result ? std::move(result) : fail(error_of_query(result.error()));
+}
+
+Result<model::Functions> Queries::describe(const detail::Caller& caller) {
+  std::optional<ReadTxn> txn;
+  if (!caller.name().empty()) {
+    auto opened = db_.read_local();
+    if (!opened) return fail(opened.error());
+    if (auto valid = caller.check(*opened, {model::Permission::Kind::nothing}); !valid) return fail(valid.error());
+    txn = std::move(*opened);
+  }
+  model::Functions all;
+  for (const CommandInfo& command : db_.commands()) {
+    if (!txn || detail::Callers::admit(caller, *txn, db_.declarations(), command.name, {}))
+      all.commands.push_back(function_of(command.name, command.types));
+  }
+  for (const auto& [name, query] : db_.declarations().queries) {
+    if (name != tokens_command && (!txn || admit(*txn, name, caller)))
+      all.queries.push_back(function_of(name, query->types));
+  }
+  return all;
+}
+
+}  // namespace flotilla::db
+
+std::shared_ptr<void> flotilla::detail::offer_query(DB& db, const std::string& name, QueryFn run) {
+  return DbAccess::impl_of(db)->queries().offered().add(name, std::move(run));
+}

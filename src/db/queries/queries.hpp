@@ -1,0 +1,66 @@
+// Runs the queries of a member's program: see flotilla/model/query.hpp.
+#pragma once
+
+#include <functional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "client/protocol.hpp"
+#include "db/queries/offered_queries.hpp"
+#include "db/threads/query_pool.hpp"
+#include "flotilla/long_jobs.hpp"
+#include "flotilla/model/declaration.hpp"
+#include "flotilla/model/functions.hpp"
+#include "state/values/read_set.hpp"
+
+namespace flotilla::detail {
+class DbImpl;
+}
+
+namespace flotilla::db {
+
+/// Thread: any.
+class Queries {
+ public:
+  using Answer = detail::AnswerOf<Bytes>;
+  using Clock = QueryPool::Clock;
+  /// A call whose parts belong to its caller.
+  struct Call {
+    std::string_view name;
+    const std::vector<Bytes>& args;
+    const detail::QueryOptions& options;
+    Clock::time_point deadline;
+    const detail::Abandoned& abandoned;
+  };
+
+  explicit Queries(detail::DbImpl& db);
+
+  /// Waits for what the options demand, and runs the query in this thread.
+  Result<Answer> run(std::string_view name, const std::vector<Bytes>& args, const detail::QueryOptions& options);
+  /// The same without waiting, on a thread of the pool.
+  void start(client::WantedQuery wanted, detail::AnswerCompletion done, detail::Abandoned abandoned = {});
+  Result<model::Functions> describe(const detail::Caller& caller);
+
+  // The steps of a call, for live queries:
+
+  /// Fails if the caller may not run the query, or if there is none of this name.
+  Result<void> admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const;
+  Clock::time_point deadline_of(const detail::QueryOptions& options) const;
+  /// Calls `done` once this member is as current as the options demand.
+  void catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done);
+  /// `reads` may be nullptr. Otherwise it gets what the query has read, also if that fails.
+  Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
+  QueryPool& pool() { return pool_; }
+  OfferedQueries& offered() { return *offered_; }
+
+ private:
+  Result<Answer> run_now(const Call& call);
+  Result<Bytes> invoke(const ReadTxn& txn, const Call& call) const;
+
+  detail::DbImpl& db_;
+  const std::shared_ptr<OfferedQueries> offered_ = std::make_shared<OfferedQueries>();
+  QueryPool pool_;
+};
+
+}  // namespace flotilla::db

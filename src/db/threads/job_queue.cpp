@@ -1,0 +1,154 @@
+#include "db/threads/job_queue.hpp"
+
+#include <algorithm>
+#include <string>
+#include <system_error>
+#include <utility>
+
+#include "db/db_impl.hpp"
+#include "db/unsent_backup.hpp"
+#include "net/port/stream_gate.hpp"
+
+namespace flotilla::db {
+namespace {
+
+/// How often the terms of waiting jobs are checked.
+constexpr std::chrono::milliseconds look_interval{20};
+
+bool is_scan(const Job& job) {
+  return job.kind != Job::Kind::read;
+}
+
+Error queue_stopped() {
+  return {Errc::shutting_down, "the database was closed"};
+}
+
+/// An exception of a completion must not end the thread, and there is no caller left to tell.
+void end_job(const Job& job, const Error& why) {
+  static_cast<void>(net::thrown_by([&] { job.fail(why); }));
+}
+
+}  // namespace
+
+std::optional<Error> JobTerms::why_over() const {
+  if (abandoned && abandoned()) return Error(Errc::closed, "the caller has gone");
+  if (std::chrono::steady_clock::now() < deadline) return std::nullopt;
+  return Error(Errc::timeout,
+               "the member has not read its data in time. It may have waited for a backup or a comparison");
+}
+
+void JobQueue::submit(Job job) {
+  Lock lock(mutex_);
+  if (const auto refused = make_room_for(job)) {
+    lock.unlock();
+    return job.fail(*refused);
+  }
+  waiting_.push_back(std::move(job));
+  changed_.notify_one();
+}
+
+/// Requires: mutex_ is held.
+std::optional<Error> JobQueue::make_room_for(const Job& job) {
+  if (stopped_) return queue_stopped();
+  const bool too_many_scans =
+      is_scan(job) && std::cmp_greater_equal(std::ranges::count_if(waiting_, is_scan), waiting_scans_max);
+  if (too_many_scans || waiting_.size() >= waiting_max)
+    return Error(Errc::overloaded, "too many backups, comparisons or long reads wait on this member; try again later");
+  // One thread more than can run jobs, so that one is always free to end those that wait in vain.
+  const std::size_t wanted = std::min(reads_max_ + 2, reads_ + (scans_ ? 1 : 0) + waiting_.size() + 1);
+  try {
+    if (threads_.size() < wanted) threads_.emplace_back("flotilla-jobs", [this] { serve(); });
+  } catch (const std::system_error&) {
+    if (threads_.empty())
+      return Error(Errc::io_error, "the member could not start a thread. Raise its limit of processes");
+  }
+  return std::nullopt;
+}
+
+void JobQueue::stop() {
+  Lock lock(mutex_);
+  stopped_ = true;
+  const std::list<Job> waiting = std::exchange(waiting_, {});
+  const std::vector<detail::Thread> threads = std::exchange(threads_, {});
+  lock.unlock();
+  changed_.notify_all();
+  for (const Job& job : waiting) end_job(job, queue_stopped());
+}
+
+bool JobQueue::can_begin(const Job& job) const {
+  if (!is_scan(job)) return reads_ < reads_max_;
+  return !scans_ && (job.kind != Job::Kind::copy || room_.expired());
+}
+
+void JobQueue::serve() {
+  Lock lock(mutex_);
+  while (!stopped_) {
+    const auto next = std::ranges::find_if(waiting_, [this](const Job& job) { return can_begin(job); });
+    if (next != waiting_.end()) {
+      run(next, lock);
+    } else if (waiting_.empty()) {
+      changed_.wait(lock);
+    } else if (std::chrono::steady_clock::now() >= next_look_) {
+      end_unwanted(lock);
+    } else {
+      changed_.wait_for(lock, look_interval);
+    }
+  }
+}
+
+void JobQueue::run(std::list<Job>::iterator next, Lock& lock) {
+  std::list<Job> taken;
+  taken.splice(taken.end(), waiting_, next);
+  const Job& job = taken.front();
+  const bool scans = is_scan(job);
+  Job::Room room = job.kind == Job::Kind::copy ? std::make_shared<char>() : nullptr;
+  if (room) room_ = room;
+  scans_ = scans_ || scans;
+  reads_ += scans ? 0 : 1;
+  if (!waiting_.empty()) changed_.notify_one();  // another thread now watches them
+  lock.unlock();
+  if (const auto over = job.terms.why_over()) {
+    end_job(job, *over);
+  } else if (const auto thrown = net::thrown_by([&] { job.run(job.terms, std::move(room)); })) {
+    end_job(job, Error(Errc::overloaded, "the member could not read its data: " + *thrown));
+  }
+  room.reset();
+  taken.clear();  // without the lock, because a job may own anything
+  lock.lock();
+  scans_ = scans_ && !scans;
+  reads_ -= scans ? 0 : 1;
+}
+
+void JobQueue::end_unwanted(Lock& lock) {
+  next_look_ = std::chrono::steady_clock::now() + look_interval;
+  std::vector<std::pair<Job, Error>> ended;
+  std::erase_if(waiting_, [&ended](Job& job) {
+    auto over = job.terms.why_over();
+    if (over) ended.emplace_back(std::move(job), *over);
+    return over.has_value();
+  });
+  lock.unlock();
+  for (const auto& [job, why] : ended) end_job(job, why);
+  ended.clear();
+  lock.lock();
+}
+
+}  // namespace flotilla::db
+
+namespace flotilla::detail {
+
+void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
+  const auto run = [work = std::move(work), done](const db::JobTerms&, const db::Job::Room&) {
+    work();
+    done({});
+  };
+  DbAccess::impl_of(db)->jobs().submit({.terms = {.abandoned = std::move(abandoned)},
+                                        .run = run,
+                                        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
+}
+
+void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned) {
+  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
+}
+
+}  // namespace flotilla::detail

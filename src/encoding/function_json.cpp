@@ -1,0 +1,125 @@
+#include "flotilla/model/function_json.hpp"
+
+#include <algorithm>
+#include <memory>
+#include <unordered_map>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "encoding/text.hpp"
+#include "encoding/typed_value.hpp"
+#include "flotilla/call_json.hpp"
+
+namespace flotilla {
+namespace {
+
+using SharedType = std::shared_ptr<const detail::TypeTree>;
+
+/// Parsing a type takes longer than a small query does, so each thread remembers the types that it has seen.
+Result<SharedType> parsed_type(const model::Function& function, const std::string& text) {
+  constexpr std::size_t known_max = 4096;
+  thread_local std::unordered_map<std::string, SharedType> known;
+  if (const auto found = known.find(text); found != known.end()) return found->second;
+  auto type = detail::TypeTree::parse(text);
+  if (!type) {
+    return fail(Errc::version_unsupported,
+                fmt::format("this program does not understand the types of {}; update it", http::json(function.name)));
+  }
+  if (known.size() == known_max) known.clear();
+  return known.emplace(text, std::make_shared<const detail::TypeTree>(std::move(*type))).first->second;
+}
+
+Result<std::vector<SharedType>> parameters_of(const model::Function& function, std::size_t given) {
+  if (given != function.parameters.size()) {
+    return fail(Errc::invalid_argument,
+                fmt::format("wrong number of arguments: {} given, {} needed", given, function.parameters.size()));
+  }
+  std::vector<SharedType> types;
+  for (const std::string& text : function.parameters) {
+    auto type = parsed_type(function, text);
+    if (!type) return fail(type.error());
+    types.push_back(std::move(*type));
+  }
+  return types;
+}
+
+/// A map whose keys are enumerations has the same type text as one with integers, but takes no texts for them. Its shape differs.
+bool takes_text_keys(const std::vector<SharedType>& types, std::string_view shape) {
+  if (shape.find('#') == std::string_view::npos) return false;
+  std::string with_integers;
+  for (const SharedType& type : types) with_integers += type->shape();
+  return with_integers == shape;
+}
+
+/// Whether a word is written as JSON writes a text, or an empty optional.
+bool is_json_for_text(const detail::TypeTree& type, const http::Json& value) {
+  return value.is_string() || (value.size() == 1 && value.contains("base64")) ||
+         (value.is_null() && type.kind == "optional");
+}
+
+Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& word, http::ArgumentSource source) {
+  const bool takes_text = (type.kind == "optional" ? type.parts[0] : type).kind == "text";
+  auto parsed = http::Document::from_json(word, http::arguments_depth_max);
+  if (!parsed && !takes_text && (word.starts_with('[') || word.starts_with('{')))
+    return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()));
+  if (!parsed || (takes_text && !is_json_for_text(type, parsed->root())))
+    return http::encode_argument(type, word, source);
+  source.document = &*parsed;
+  return http::encode_argument(type, parsed->root(), source);
+}
+
+}  // namespace
+
+Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, std::string_view body) {
+  if (body.empty()) body = "[]";
+  if (!function.is_typed) return json_arguments(body, false);
+  auto parsed = http::Document::from_json(body, http::arguments_depth_max);
+  if (!parsed) return fail(parsed.error());
+  if (!parsed->root().is_array() && !(parsed->root().is_object() && detail::takes_one_structure(function))) {
+    return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
+                                                    detail::takes_one_structure(function) ? ", or one object" : ""));
+  }
+  const http::Json& root = parsed->root();
+  const auto types = parameters_of(function, root.is_array() ? root.size() : 1);
+  if (!types) return fail(types.error());
+  http::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, function.shape)};
+  std::vector<Bytes> arguments;
+  for (const SharedType& type : *types) {
+    source.number = arguments.size() + 1;
+    auto argument = http::encode_argument(*type, root.is_array() ? root[arguments.size()] : root, source);
+    if (!argument) return fail(argument.error());
+    arguments.push_back(std::move(*argument));
+  }
+  return arguments;
+}
+
+Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
+                                                       const std::vector<std::string>& words) {
+  if (!function.is_typed) return words;
+  const auto types = parameters_of(function, words.size());
+  if (!types) return fail(types.error());
+  http::ArgumentSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
+  std::vector<Bytes> arguments;
+  for (const SharedType& type : *types) {
+    source.number = arguments.size() + 1;
+    auto argument = argument_of_word(*type, words[arguments.size()], source);
+    if (!argument) return fail(argument.error());
+    arguments.push_back(std::move(*argument));
+  }
+  return arguments;
+}
+
+Result<std::string> model::result_as_json(const Function& function, const Bytes& result) {
+  if (!function.is_typed) return http::json(result);
+  if (function.result.empty() && result.empty()) return "null";
+  if (!function.result.empty()) {
+    const auto type = parsed_type(function, function.result);
+    if (!type) return fail(type.error());
+    if (auto json = detail::json_of_value(**type, result, http::json)) return std::move(*json);
+  }
+  return fail(Errc::version_unsupported,
+              fmt::format("the result of {} is not of the type that it declares", http::json(function.name)));
+}
+
+}  // namespace flotilla

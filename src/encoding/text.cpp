@@ -1,0 +1,105 @@
+#include "encoding/text.hpp"
+
+#include <algorithm>
+#include <cstdint>
+
+namespace flotilla::http {
+namespace {
+
+bool is_control(char byte) {
+  return static_cast<unsigned char>(byte) < ' ';
+}
+
+bool needs_backslash(char byte) {
+  return byte == '"' || byte == '\\';
+}
+
+std::size_t escaped_size(std::string_view bytes) {
+  std::size_t size = 0;
+  for (const char byte : bytes) size += is_control(byte) ? 6 : needs_backslash(byte) ? 2 : 1;
+  return size;
+}
+
+void append_escaped(std::string& text, std::string_view bytes) {
+  const std::size_t begin = text.size();
+  text.resize(begin + escaped_size(bytes));
+  char* next = text.data() + begin;
+  for (const char byte : bytes) {
+    if (is_control(byte)) {
+      next = std::copy_n(byte < 0x10 ? "\\u000" : "\\u001", 5, next);
+      *next++ = "0123456789abcdef"[byte & 0xf];
+    } else {
+      if (needs_backslash(byte)) *next++ = '\\';
+      *next++ = byte;
+    }
+  }
+}
+
+constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
+
+}  // namespace
+
+std::optional<std::string> end_of_prefix(std::string prefix) {
+  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
+  if (prefix.empty()) return std::nullopt;
+  ++prefix.back();
+  return prefix;
+}
+
+std::string base64(std::string_view bytes) {
+  std::string text;
+  for (std::size_t at = 0; at < bytes.size(); at += 3) {
+    std::uint32_t group = 0;
+    const std::size_t count = std::min<std::size_t>(3, bytes.size() - at);
+    for (std::size_t i = 0; i < 3; ++i)
+      group = group << 8 | (i < count ? static_cast<unsigned char>(bytes[at + i]) : 0u);
+    for (std::size_t i = 0; i < 4; ++i) text += i <= count ? base64_digits[group >> (18 - 6 * i) & 63] : '=';
+  }
+  return text;
+}
+
+std::optional<std::string> base64_decode(std::string_view text) {
+  text = text.substr(0, text.find_last_not_of("=\r\n") + 1);
+  std::string bytes;
+  std::uint32_t group = 0;
+  unsigned bits = 0;
+  for (const char digit : text) {
+    if (digit == '\n' || digit == '\r') continue;  // the program base64 wraps its lines
+    const std::size_t value = base64_digits.find(digit);
+    if (value == std::string_view::npos) return std::nullopt;
+    group = group << 6 | static_cast<std::uint32_t>(value);
+    bits += 6;
+    if (bits < 8) continue;
+    bits -= 8;
+    bytes += static_cast<char>(group >> bits);
+  }
+  if (bits == 6) return std::nullopt;  // a single digit is less than a byte
+  return bytes;
+}
+
+JsonPieces::JsonPieces(std::string_view bytes) : rest_(bytes), is_text_(is_utf8(bytes)) {}
+
+std::size_t JsonPieces::size_max() const {
+  return std::string_view(R"({"base64":""})").size() + (is_text_ ? escaped_size(rest_) : (rest_.size() + 2) / 3 * 4);
+}
+
+void JsonPieces::append_to(std::string& text, std::size_t count) {
+  if (!begun_) text += is_text_ ? "\"" : "{\"base64\":\"";
+  begun_ = true;
+  const std::string_view piece = rest_.substr(0, count / 3 * 3);  // base64 pads other lengths
+  rest_.remove_prefix(piece.size());
+  if (is_text_) {
+    append_escaped(text, piece);
+  } else {
+    text += base64(piece);
+  }
+  if (rest_.empty()) text += is_text_ ? "\"" : "\"}";
+}
+
+std::string json(std::string_view bytes) {
+  std::string text;
+  JsonPieces(bytes).append_to(text, SIZE_MAX);
+  return text;
+}
+
+}  // namespace flotilla::http

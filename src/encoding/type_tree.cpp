@@ -1,0 +1,174 @@
+#include "encoding/type_tree.hpp"
+
+#include <algorithm>
+#include <cstdint>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "flotilla/encoding.hpp"
+#include "flotilla/keys.hpp"
+#include "flotilla/model/type_text.hpp"
+
+namespace flotilla::detail {
+
+void TypeWriter::separate() {
+  if (!text_.empty() && text_.back() != '(' && text_.back() != ':') text_ += ',';
+}
+
+void TypeWriter::field(std::string_view name) {
+  separate();
+  for (const char byte : name) {
+    const bool is_special = std::string_view("(),:%").find(byte) != std::string_view::npos;
+    text_ += is_special ? fmt::format("%{:02x}", static_cast<unsigned char>(byte)) : std::string(1, byte);
+  }
+  text_ += ':';
+}
+
+void TypeWriter::word(std::string_view text) {
+  separate();
+  text_ += text;
+}
+
+void TypeWriter::word(std::string_view text, long long number) {
+  word(fmt::format("{}{}", text, number));
+}
+
+void TypeWriter::word(std::string_view text, long long numerator, long long denominator) {
+  word(fmt::format("{}{}/{}", text, numerator, denominator));
+}
+
+namespace {
+
+constexpr unsigned type_depth_max = 128;
+
+bool is_well_formed(const TypeTree& type) {
+  const auto is_one_of = [&](auto... kinds) { return ((type.kind == kinds) || ...); };
+  const std::size_t bits = type.count();
+  if (is_one_of("i", "u")) return type.parts.empty() && (bits == 8 || bits == 16 || bits == 32 || bits == 64);
+  if (is_one_of("f")) return type.parts.empty() && (bits == 32 || bits == 64);
+  if (is_one_of("bool", "text", "bytes", "outer")) return type.parts.empty();
+  if (is_one_of("optional", "list", "set", "array", "date", "time", "duration")) return type.parts.size() == 1;
+  return is_one_of("map") ? type.parts.size() == 2 : is_one_of("variant") ? !type.parts.empty() : type.has_fields();
+}
+
+std::string_view take_word(std::string_view& rest) {
+  const std::string_view word = rest.substr(0, rest.find_first_of("(),:"));
+  rest.remove_prefix(word.size());
+  return word;
+}
+
+bool take_sign(std::string_view& rest, char sign) {
+  if (!rest.starts_with(sign)) return false;
+  rest.remove_prefix(1);
+  return true;
+}
+
+std::string unescaped(std::string_view name) {
+  std::string text;
+  for (std::size_t at = 0; at < name.size(); ++at) {
+    unsigned char byte = name[at];
+    if (byte == '%' && at + 2 < name.size()) {
+      std::from_chars(&name[at + 1], &name[at + 1] + 2, byte, 16);
+      at += 2;
+    }
+    text += static_cast<char>(byte);
+  }
+  return text;
+}
+
+bool parse_type(std::string_view& rest, TypeTree& type, unsigned depth) {
+  std::string_view word = take_word(rest);
+  if (take_sign(rest, ':')) type.field = unescaped(std::exchange(word, take_word(rest)));
+  type.kind = word.substr(0, word.find_first_of("0123456789"));
+  type.number = word.substr(type.kind.size());
+  if (take_sign(rest, '(') && !take_sign(rest, ')')) {
+    do {
+      if (depth == type_depth_max || !parse_type(rest, type.parts.emplace_back(), depth + 1)) return false;
+    } while (take_sign(rest, ','));
+    if (!take_sign(rest, ')')) return false;
+  }
+  return is_well_formed(type);
+}
+
+bool copy_integer(const TypeTree& type, KeyReader& in, ValueWriter& out) {
+  const std::size_t bits = type.kind == "bool" ? 8 : type.count();
+  std::uint64_t number = 0;
+  if (!in.number(number, bits / 8)) return false;
+  if (type.kind == "bool") return out.boolean(number != 0), number <= 1;
+  type.kind == "u" ? out.natural(number)
+                   : out.integer(static_cast<std::int64_t>(number - (std::uint64_t{1} << (bits - 1))));
+  return true;
+}
+
+template <class Number>
+bool copy_fraction(KeyReader& in, ValueWriter& out) {
+  Number number = 0;
+  return in.fraction(number) && (out.number(number), true);
+}
+
+bool copy_key(const TypeTree& type, KeyReader& in, ValueWriter& out, bool last) {
+  const std::string& kind = type.kind;
+  if (kind == "bool" || kind == "i" || kind == "u") return copy_integer(type, in, out);
+  if (kind == "f") return type.number == "32" ? copy_fraction<float>(in, out) : copy_fraction<double>(in, out);
+  if (std::string text; kind == "text") return in.text(text, last) && (out.text(text), true);
+  if (kind == "date" || kind == "time" || kind == "duration") return copy_key(type.parts[0], in, out, last);
+  if (std::uint64_t which = 0; kind == "optional" || kind == "variant") {
+    if (!in.number(which, 1)) return false;
+    if (kind == "optional")
+      return which == 0 ? (out.nothing(), true) : which == 1 && copy_key(type.parts[0], in, out, last);
+    out.list(2);
+    out.natural(which);
+    return which < type.parts.size() && copy_key(type.parts[which], in, out, last);
+  }
+  const bool is_array = kind == "array";
+  if (!is_array && !type.has_fields()) return false;
+  const std::size_t count = is_array ? type.count() : type.parts.size();
+  kind == "named" ? out.map(count) : out.list(count);
+  for (std::size_t at = 0; at < count; ++at) {
+    if (kind == "named") out.text(type.parts[at].field);
+    if (!copy_key(type.parts[is_array ? 0 : at], in, out, last && !is_array && at + 1 == count)) return false;
+  }
+  return true;
+}
+
+}  // namespace
+
+std::optional<TypeTree> TypeTree::parse(std::string_view text) {
+  TypeTree type;
+  if (!parse_type(text, type, 0) || !text.empty()) return std::nullopt;
+  return type;
+}
+
+std::size_t TypeTree::count() const {
+  std::size_t value = 0;
+  return integer_of(number, value) ? value : 0;
+}
+
+std::string TypeTree::shape() const {
+  if (kind == "text" || kind == "bytes") return "s";
+  if (kind == "bool" || kind == "f") return kind.substr(0, 1);
+  if (kind == "i" || kind == "u") return fmt::format("{}{}:", kind, count() - (kind == "i" ? 1 : 0));
+  if (kind == "outer") return fmt::format("^{}:", number);
+  std::string inner;
+  for (const TypeTree& part : parts) {
+    if (kind == "named") inner += fmt::format("{}:{}", part.field.size(), part.field);
+    inner += part.shape();
+  }
+  if (kind == "optional") return "?" + inner;
+  if (kind == "list" || kind == "set") return "*" + inner;
+  if (kind == "array") return fmt::format("a{}:{}", number, inner);
+  if (kind == "map") return (parts[0].kind == "i" || parts[0].kind == "u" ? "#" : "{") + inner;
+  if (kind == "variant") return "[" + inner + "]";
+  if (kind == "named") return "<" + inner + ">";
+  return has_fields() ? "(" + inner + ")" : inner;
+}
+
+std::optional<Bytes> TypeTree::value_of_key(std::string_view key) const {
+  KeyReader in(is_one_text() && key == empty_text_key ? std::string_view() : key);
+  ValueWriter out;
+  if (!copy_key(*this, in, out, true) || !in.at_end()) return std::nullopt;
+  return out.take();
+}
+
+}  // namespace flotilla::detail
