@@ -1,0 +1,6 @@
+datadir_tests = executable('test_datadir', 'identity_test.cpp', 'inherited_files_test.cpp', 'replay_test.cpp', 'skip_test.cpp',
+  'start_test.cpp', 'sync_order_test.cpp',
+  link_args: ['-Wl,--wrap=fsync', '-Wl,--wrap=fdatasync'],  # sync_order_test.cpp
+  objects: simulated_member, dependencies: [sim_member_dep, test_dep])
+test('datadir', datadir_tests, args: '--source-file-exclude=*/skip_test.cpp', suite: ['unit', 'threads'], timeout: 300, priority: 1)
+test('skip', datadir_tests, args: '--source-file=*/skip_test.cpp', suite: ['unit', 'threads'], timeout: 120)
