@@ -58,7 +58,7 @@ std::optional<std::string> iso_moment(const TypeTree& type, const Json& value) {
 }
 
 Json json_in(std::string_view text) {
-  auto document = http::Document::from_json(text, http::arguments_depth_max);
+  auto document = encoding::Document::from_json(text, encoding::arguments_depth_max);
   if (!document) throw Misfit("must be JSON. In the cell, {}", document.error().message());
   if (document->repeats_field()) throw Misfit("has a field twice");
   return std::move(document->root());
@@ -111,13 +111,13 @@ bool needs_apostrophe(std::string_view text) {
 
 std::optional<Bytes> bytes_in_cell(std::string_view cell) {
   if (!cell.starts_with(base64_begin) || !cell.substr(base64_begin.size()).ends_with("\"}")) return std::nullopt;
-  return http::base64_decode(cell.substr(base64_begin.size(), cell.size() - base64_begin.size() - 2));
+  return encoding::base64_decode(cell.substr(base64_begin.size(), cell.size() - base64_begin.size() - 2));
 }
 
 std::string cell_of_bytes(std::string_view bytes, bool is_marked) {
   const bool is_plain =
       is_utf8(bytes) && bytes.find('\0') == bytes.npos && !bytes_in_cell(bytes) && !(is_marked && bytes.empty());
-  return is_plain ? std::string(bytes) : fmt::format(R"({}{}"}})", base64_begin, http::base64(bytes));
+  return is_plain ? std::string(bytes) : fmt::format(R"({}{}"}})", base64_begin, encoding::base64(bytes));
 }
 
 std::string cell_of(const TypeTree& type, const Json& value) {
@@ -153,7 +153,9 @@ Json CellReader::read_number(std::string_view text, bool is_whole) {
   const std::size_t minus = text.starts_with("\u2212") ? 3 : text.starts_with('-') ? 1 : 0;
   text.remove_prefix(text.starts_with('+') ? 1 : minus);
   if (const std::string word = in_lowercase(text); !is_whole && (word == "nan" || word == "inf" || word == "infinity"))
-    return json_in(http::json(bytes_of_non_finite(word == "nan" ? std::nan("") : minus > 0 ? -HUGE_VAL : HUGE_VAL)));
+    return json_in(encoding::json(bytes_of_non_finite(word == "nan" ? std::nan("")
+                                                      : minus > 0   ? -HUGE_VAL
+                                                                    : HUGE_VAL)));
   const std::string_view digits = text.substr(0, text.find_first_of("eE"));
   const std::string_view exponent = text.substr(digits.size());
   const char mark = decimal_mark(digits, is_whole);

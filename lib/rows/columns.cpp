@@ -55,7 +55,7 @@ Bytes encoded(const TypeTree& type, std::string_view name, Json& value, CellRead
     if (const auto field = has_named_fields(type) ? value.find(part.field) : value.end(); field != value.end())
       read_text_as(part, part.field, *field, cells);
   }
-  auto bytes = http::encode_argument(type, value, {.subject = name});
+  auto bytes = encoding::encode_argument(type, value, {.subject = name});
   if (!bytes) throw Misfit("{}", bytes.error().message());
   return std::move(*bytes);
 }

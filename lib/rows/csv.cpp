@@ -263,9 +263,9 @@ class CsvReader {
     for (std::size_t at = 0; at < cells_.size(); ++at) {
       if (binding.is_ignored(at) || binding.names()[at].empty()) continue;
       row.value.append(row.value.empty() ? "{" : ",")
-          .append(http::json(binding.names()[at]))
+          .append(encoding::json(binding.names()[at]))
           .append(":")
-          .append(http::json(cells_[at]));
+          .append(encoding::json(cells_[at]));
     }
     row.value += '}';
   }

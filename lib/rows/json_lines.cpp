@@ -57,7 +57,7 @@ Bytes bytes_of(std::string_view raw) {
   if (raw.starts_with('"')) return Json::parse(raw).get<Bytes>();
   const bool may_be_bytes = raw.starts_with('{') && trimmed(raw.substr(1)).starts_with(R"("base64")");
   if (Json value = may_be_bytes ? Json::parse(raw) : Json(); value.size() == 1 && value.front().is_string())
-    return http::decode_bytes(value) ? value.get<Bytes>() : throw Misfit("{} is no valid base64", shown(raw));
+    return encoding::decode_bytes(value) ? value.get<Bytes>() : throw Misfit("{} is no valid base64", shown(raw));
   Bytes compact;
   for (std::size_t at = 0; at < raw.size(); ++at) {
     const std::size_t begin = std::exchange(at, raw[at] == '"' ? end_of_string(raw, at) : at);
@@ -118,7 +118,8 @@ class JsonReader {
   Row row_of(std::string_view text) {
     Row row{.line = in_.line(), .table = how_.table};
     if (is_literal_pair(text)) return fill_plain(fields_[0].value, fields_[1].value, row), row;
-    http::Document document = or_stop(http::Document::from_json(text, http::arguments_depth_max, in_.line()));
+    encoding::Document document =
+        or_stop(encoding::Document::from_json(text, encoding::arguments_depth_max, in_.line()));
     if (document.repeats_field()) throw Misfit("an object has the same field twice");
     Json& object = document.root();
     const bool is_pair =

@@ -13,7 +13,7 @@
 
 namespace flotilla::detail::rows {
 
-using http::Json;
+using encoding::Json;
 
 /// Is about the present record, whose line read() adds.
 class Misfit : public std::runtime_error {

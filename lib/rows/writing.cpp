@@ -15,7 +15,7 @@ tl::unexpected<Error> unlike_schema(const model::RecordedTable& table, std::stri
 }
 
 Result<model::JsonRow> json_of_pair(const Writing& how, std::string_view key, std::string_view value) {
-  if (!how.recorded) return model::JsonRow{http::json(key), http::json(value)};
+  if (!how.recorded) return model::JsonRow{encoding::json(key), encoding::json(value)};
   model::JsonRow row = how.recorded->json(key, value);
   if (row.has_previous_layout || !row.error.empty()) return unlike_schema(*how.recorded, row.key);
   return row;
@@ -31,8 +31,8 @@ void append_cell(std::string_view cell, bool is_text, Format format, std::string
 
 Result<std::vector<std::string>> cells_of_row(const model::RecordedTable& table, const std::vector<Column>& columns,
                                               const model::JsonRow& row) {
-  auto key = http::Document::from_json(row.key, http::arguments_depth_max);
-  auto value = http::Document::from_json(row.value, http::arguments_depth_max);
+  auto key = encoding::Document::from_json(row.key, encoding::arguments_depth_max);
+  auto value = encoding::Document::from_json(row.value, encoding::arguments_depth_max);
   if (!key || !value)
     return fail(Errc::invalid_argument, fmt::format("the row {} is too large for a CSV. Use JSON lines", row.key));
   if (columns.back().is_field && value->root().size() != table.row_type().parts.size())
@@ -48,7 +48,7 @@ Result<std::vector<std::string>> cells_of_row(const model::RecordedTable& table,
 void append_row(std::vector<std::string> cells, const std::vector<Column>& columns, Format format, std::string& text) {
   // A reader leaves out a row that looks empty.
   if (std::ranges::all_of(cells, [](const std::string& cell) { return trimmed(cell).empty() || cell == "\x1a"; }))
-    cells[0] = is_textual(*columns[0].type) ? fmt::format(R"({{"base64":"{}"}})", http::base64(cells[0])) : "null";
+    cells[0] = is_textual(*columns[0].type) ? fmt::format(R"({{"base64":"{}"}})", encoding::base64(cells[0])) : "null";
   for (std::size_t at = 0; at < cells.size(); ++at)
     append_cell(cells[at], is_textual(*columns[at].type), format, text += at == 0 ? "" : ",");
   text += "\r\n";
@@ -59,7 +59,7 @@ void append_row(std::vector<std::string> cells, const std::vector<Column>& colum
 Writer begin_writing(const Writing& how, std::string& text) {
   if (how.format == Format::json_lines) {
     const std::string begin = how.table.empty() ? "{"
-                                                : fmt::format(R"({{"table":{},{})", http::json(how.table),
+                                                : fmt::format(R"({{"table":{},{})", encoding::json(how.table),
                                                               how.recorded ? R"("typed":true,)" : "");
     return [how, begin](std::string_view key, std::string_view value, std::string& out) {
       return json_of_pair(how, key, value).map([&](const model::JsonRow& row) {

@@ -9,25 +9,9 @@
 #include <fmt/format.h>
 
 #include "client/record.hpp"
+#include "encoding/text.hpp"
 
 namespace flotilla::client {
-
-/// Returns `text` in quotes. Bytes that are no valid text become \u00xx, like the characters with these numbers.
-inline std::string json_string(std::string_view text) {
-  std::string quoted = "\"";
-  for (const char byte : text) {
-    const auto code = static_cast<unsigned char>(byte);
-    if (byte == '"' || byte == '\\') {
-      quoted += '\\';
-      quoted += byte;
-    } else if (code < ' ' || code >= 0x7f) {
-      quoted += fmt::format("\\u{:04x}", code);
-    } else {
-      quoted += byte;
-    }
-  }
-  return quoted += '"';
-}
 
 template <class T>
 std::string to_json(const T& value) {
@@ -52,18 +36,18 @@ std::string to_json(const T& value) {
   } else if constexpr (IsDuration<T>::value) {
     return fmt::format("{}", value.count());
   } else if constexpr (std::is_same_v<T, std::string>) {
-    return json_string(value);
+    return encoding::json_text(value);
   } else if constexpr (std::is_same_v<T, Error>) {
-    return fmt::format("{{\"code\":{},\"message\":{}}}", value.code().value(), json_string(value.message()));
+    return fmt::format("{{\"code\":{},\"message\":{}}}", value.code().value(), encoding::json_text(value.message()));
   } else if constexpr (std::is_same_v<T, ClusterId>) {
     return fmt::format("\"{:016x}{:016x}\"", value.high, value.low);
   } else if constexpr (std::is_same_v<T, NodeId>) {
     return fmt::format("\"{:016x}\"", value.value);
   } else if constexpr (std::is_same_v<T, Role> || std::is_same_v<T, Unwritten> ||
                        std::is_same_v<T, Status::Step::Kind> || std::is_same_v<T, Status::Step::State>) {
-    return json_string(to_string(value));
+    return encoding::json_text(to_string(value));
   } else if constexpr (std::is_same_v<T, Errc>) {
-    return json_string(Error(value).message());
+    return encoding::json_text(Error(value).message());
   } else if constexpr (requires { value.value; }) {
     return fmt::format("{}", value.value);
   } else {

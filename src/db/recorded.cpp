@@ -1,10 +1,7 @@
-// Gives the tables of flotilla/model/recorded.hpp the syntax of JSON.
+// Lists the tables of flotilla/model/recorded.hpp, for a transaction or a client.
 #include "flotilla/model/recorded.hpp"
 
 #include <utility>
-
-#include "encoding/text.hpp"
-#include "flotilla/call_json.hpp"
 
 namespace flotilla::model {
 namespace {
@@ -12,7 +9,7 @@ namespace {
 Result<std::vector<RecordedTable>> tables_in(const std::vector<std::string>& rows) {
   std::vector<RecordedTable> tables;
   for (std::size_t at = 0; at + 1 < rows.size(); at += 2) {
-    auto table = RecordedTable::make(rows[at], rows[at + 1], {http::json, typed_argument});
+    auto table = RecordedTable::make(rows[at], rows[at + 1]);
     if (!table) return fail(table.error());
     tables.push_back(std::move(*table));
   }

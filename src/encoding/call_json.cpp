@@ -12,17 +12,17 @@
 namespace flotilla {
 namespace {
 
-Bytes pack(const http::Json& value) {
-  const std::vector<std::uint8_t> packed = http::Json::to_msgpack(value);
+Bytes pack(const encoding::Json& value) {
+  const std::vector<std::uint8_t> packed = encoding::Json::to_msgpack(value);
   return {packed.begin(), packed.end()};
 }
 
 /// Whether JSON has these numbers and these names.
-bool fits_json(const http::Json& value) {
+bool fits_json(const encoding::Json& value) {
   if (value.is_number_float()) return std::isfinite(value.get<double>());
   if (!value.is_structured()) return true;
   for (auto inner = value.begin(); inner != value.end(); ++inner) {
-    if ((value.is_object() && !http::is_utf8(inner.key())) || !fits_json(*inner)) return false;
+    if ((value.is_object() && !encoding::is_utf8(inner.key())) || !fits_json(*inner)) return false;
   }
   return true;
 }
@@ -49,7 +49,7 @@ bool copy_map_for_json(ValueReader& in, std::size_t size, Bytes& out, unsigned k
       is_object = is_object && key_depth < key_depth_max;
       if (is_object) pair.name = json_result(pair.key, true);
     }
-    is_object = is_object && http::is_utf8(pair.name) && names.insert(pair.name).second;
+    is_object = is_object && encoding::is_utf8(pair.name) && names.insert(pair.name).second;
   }
   ValueWriter head;
   is_object ? head.map(size) : head.list(size);
@@ -85,34 +85,37 @@ bool copy_for_json(ValueReader& in, Bytes& out, unsigned key_depth) {
 }  // namespace
 
 Result<std::vector<Bytes>> json_arguments(std::string_view array, bool typed) {
-  auto parsed = http::Document::from_json(array);
+  auto parsed = encoding::Document::from_json(array);
   if (!parsed) return fail(parsed.error());
   if (!parsed->root().is_array())
     return fail(Errc::invalid_argument, R"(the arguments are a JSON array such as ["alice", "90"])");
   std::vector<Bytes> arguments;
-  for (http::Json& value : parsed->root()) {
-    if (!http::decode_bytes(value))
+  for (encoding::Json& value : parsed->root()) {
+    if (!encoding::decode_bytes(value))
       return tl::unexpected(Error(Errc::invalid_argument, "an argument is no valid base64"));
-    arguments.push_back(typed ? pack(value) : value.is_string() ? value.get<std::string>() : http::write_json(value));
+    arguments.push_back(typed               ? pack(value)
+                        : value.is_string() ? value.get<std::string>()
+                                            : encoding::write_json(value));
   }
   return arguments;
 }
 
 Bytes typed_argument(std::string_view word) {
-  auto value = http::Document::from_json(word);
+  auto value = encoding::Document::from_json(word);
   if (!value) return pack(word);
-  return http::decode_bytes(value->root()) ? pack(value->root()) : pack(word);
+  return encoding::decode_bytes(value->root()) ? pack(value->root()) : pack(word);
 }
 
 std::string json_result(const Bytes& result, bool typed) {
-  if (!typed) return http::json(result);
+  if (!typed) return encoding::json(result);
   if (result.empty()) return "null";
-  if (auto value = http::Document::from_msgpack(result); value && !value->repeats_field() && fits_json(value->root()))
-    return http::write_json(value->root());
+  if (auto value = encoding::Document::from_msgpack(result);
+      value && !value->repeats_field() && fits_json(value->root()))
+    return encoding::write_json(value->root());
   ValueReader in(result);
   Bytes copy;
-  auto value = copy_for_json(in, copy, 0) && in.at_end() ? http::Document::from_msgpack(copy) : std::nullopt;
-  return value ? http::write_json(value->root()) : http::json(result);
+  auto value = copy_for_json(in, copy, 0) && in.at_end() ? encoding::Document::from_msgpack(copy) : std::nullopt;
+  return value ? encoding::write_json(value->root()) : encoding::json(result);
 }
 
 }  // namespace flotilla

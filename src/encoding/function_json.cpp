@@ -7,9 +7,11 @@
 
 #include <fmt/format.h>
 
+#include "encoding/function_json.hpp"
 #include "encoding/text.hpp"
 #include "encoding/typed_value.hpp"
 #include "flotilla/call_json.hpp"
+#include "flotilla/schema.hpp"
 
 namespace flotilla {
 namespace {
@@ -23,8 +25,8 @@ Result<SharedType> parsed_type(const model::Function& function, const std::strin
   if (const auto found = known.find(text); found != known.end()) return found->second;
   auto type = detail::TypeTree::parse(text);
   if (!type) {
-    return fail(Errc::version_unsupported,
-                fmt::format("this program does not understand the types of {}; update it", http::json(function.name)));
+    return fail(Errc::version_unsupported, fmt::format("this program does not understand the types of {}; update it",
+                                                       encoding::json(function.name)));
   }
   if (known.size() == known_max) known.clear();
   return known.emplace(text, std::make_shared<const detail::TypeTree>(std::move(*type))).first->second;
@@ -53,20 +55,20 @@ bool takes_text_keys(const std::vector<SharedType>& types, std::string_view shap
 }
 
 /// Whether a word is written as JSON writes a text, or an empty optional.
-bool is_json_for_text(const detail::TypeTree& type, const http::Json& value) {
+bool is_json_for_text(const detail::TypeTree& type, const encoding::Json& value) {
   return value.is_string() || (value.size() == 1 && value.contains("base64")) ||
          (value.is_null() && type.kind == "optional");
 }
 
-Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& word, http::ArgumentSource source) {
+Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& word, encoding::ArgumentSource source) {
   const bool takes_text = (type.kind == "optional" ? type.parts[0] : type).kind == "text";
-  auto parsed = http::Document::from_json(word, http::arguments_depth_max);
+  auto parsed = encoding::Document::from_json(word, encoding::arguments_depth_max);
   if (!parsed && !takes_text && (word.starts_with('[') || word.starts_with('{')))
     return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()));
   if (!parsed || (takes_text && !is_json_for_text(type, parsed->root())))
-    return http::encode_argument(type, word, source);
+    return encoding::encode_argument(type, word, source);
   source.document = &*parsed;
-  return http::encode_argument(type, parsed->root(), source);
+  return encoding::encode_argument(type, parsed->root(), source);
 }
 
 }  // namespace
@@ -74,20 +76,20 @@ Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& 
 Result<std::vector<Bytes>> model::arguments_from_json(const Function& function, std::string_view body) {
   if (body.empty()) body = "[]";
   if (!function.is_typed) return json_arguments(body, false);
-  auto parsed = http::Document::from_json(body, http::arguments_depth_max);
+  auto parsed = encoding::Document::from_json(body, encoding::arguments_depth_max);
   if (!parsed) return fail(parsed.error());
   if (!parsed->root().is_array() && !(parsed->root().is_object() && detail::takes_one_structure(function))) {
     return fail(Errc::invalid_argument, fmt::format(R"(the arguments are a JSON array such as ["alice", 90]{})",
                                                     detail::takes_one_structure(function) ? ", or one object" : ""));
   }
-  const http::Json& root = parsed->root();
+  const encoding::Json& root = parsed->root();
   const auto types = parameters_of(function, root.is_array() ? root.size() : 1);
   if (!types) return fail(types.error());
-  http::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, function.shape)};
+  encoding::ArgumentSource source{.document = &*parsed, .has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
     source.number = arguments.size() + 1;
-    auto argument = http::encode_argument(*type, root.is_array() ? root[arguments.size()] : root, source);
+    auto argument = encoding::encode_argument(*type, root.is_array() ? root[arguments.size()] : root, source);
     if (!argument) return fail(argument.error());
     arguments.push_back(std::move(*argument));
   }
@@ -99,7 +101,7 @@ Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
   if (!function.is_typed) return words;
   const auto types = parameters_of(function, words.size());
   if (!types) return fail(types.error());
-  http::ArgumentSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
+  encoding::ArgumentSource source{.has_text_keys = takes_text_keys(*types, function.shape)};
   std::vector<Bytes> arguments;
   for (const SharedType& type : *types) {
     source.number = arguments.size() + 1;
@@ -110,16 +112,41 @@ Result<std::vector<Bytes>> model::arguments_from_words(const Function& function,
   return arguments;
 }
 
+Result<std::vector<Bytes>> encoding::arguments_from_plain_words(const CommandInfo& command,
+                                                                std::span<const std::string_view> words) {
+  if (!command.types) return std::vector<Bytes>(words.begin(), words.end());
+  const CommandTypes& declared = *command.types;
+  const auto types = parameters_of({command.name, true, declared.parameter_types}, words.size());
+  const bool has_text_keys = types && takes_text_keys(*types, declared.shape);
+  const auto encode = [&](std::size_t at) -> Result<Bytes> {
+    const std::string_view word = words[at];
+    if (at < declared.parameters.size() && declared.parameters[at] == schema_of<std::string>())
+      return encode_value(word);
+    if (!types) return typed_argument(word);
+    const detail::TypeTree& type = *(*types)[at];
+    auto argument = argument_of_word(type, std::string(word), {.number = at + 1, .has_text_keys = has_text_keys});
+    if (argument || (type.kind == "struct" && word.starts_with('{'))) return argument;
+    return typed_argument(word);
+  };
+  std::vector<Bytes> arguments;
+  while (arguments.size() < words.size()) {
+    auto argument = encode(arguments.size());
+    if (!argument) return fail(argument.error());
+    arguments.push_back(std::move(*argument));
+  }
+  return arguments;
+}
+
 Result<std::string> model::result_as_json(const Function& function, const Bytes& result) {
-  if (!function.is_typed) return http::json(result);
+  if (!function.is_typed) return encoding::json(result);
   if (function.result.empty() && result.empty()) return "null";
   if (!function.result.empty()) {
     const auto type = parsed_type(function, function.result);
     if (!type) return fail(type.error());
-    if (auto json = detail::json_of_value(**type, result, http::json)) return std::move(*json);
+    if (auto json = detail::json_of_value(**type, result)) return std::move(*json);
   }
   return fail(Errc::version_unsupported,
-              fmt::format("the result of {} is not of the type that it declares", http::json(function.name)));
+              fmt::format("the result of {} is not of the type that it declares", encoding::json(function.name)));
 }
 
 }  // namespace flotilla

@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <cstdint>
 
-namespace flotilla::http {
+#include <fmt/format.h>
+
+namespace flotilla::encoding {
 namespace {
 
 bool is_control(char byte) {
@@ -39,11 +41,11 @@ constexpr std::string_view base64_digits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghij
 
 }  // namespace
 
-std::optional<std::string> end_of_prefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::nullopt;
-  ++prefix.back();
-  return prefix;
+std::optional<std::string> end_of_prefix(std::string_view prefix) {
+  std::string end(prefix.substr(0, prefix.find_last_not_of('\xff') + 1));
+  if (end.empty()) return std::nullopt;
+  ++end.back();
+  return end;
 }
 
 std::string base64(std::string_view bytes) {
@@ -102,4 +104,19 @@ std::string json(std::string_view bytes) {
   return text;
 }
 
-}  // namespace flotilla::http
+std::string json_text(std::string_view text) {
+  std::string quoted = "\"";
+  while (!text.empty()) {
+    const std::size_t size = detail::character_bytes(text);
+    const std::string_view character = text.substr(0, std::max<std::size_t>(size, 1));
+    if (size == 0 || (character >= "\x7f" && character < "\xc2\xa0")) {
+      quoted += fmt::format("\\u{:04x}", static_cast<unsigned char>(character.back()));
+    } else {
+      append_escaped(quoted, character);
+    }
+    text.remove_prefix(character.size());
+  }
+  return quoted += '"';
+}
+
+}  // namespace flotilla::encoding

@@ -38,7 +38,7 @@ std::optional<ErrorParts> parts_of_error(const Error& error) {
   const std::string_view name = text.substr(0, text.find(' '));
   if (error != Errc::command_failed || !is_error_name(name) || name.size() == text.size()) return std::nullopt;
   const std::string_view json = leading_json(text.substr(name.size() + 1));
-  if (!http::Document::from_json(json)) return std::nullopt;
+  if (!encoding::Document::from_json(json)) return std::nullopt;
   return ErrorParts{name, json};
 }
 

@@ -11,13 +11,13 @@
 
 #include <fmt/format.h>
 
+#include "encoding/text.hpp"
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
 
-namespace flotilla::state {
+namespace flotilla::encoding {
 namespace {
 
-using detail::QuoteText;
 using Around = detail::TypesAround;
 
 /// Stands for a field that a program has added, but not yet recorded.
@@ -29,7 +29,7 @@ const TypeTree& any_type() {
 /// Each function reads one value, and returns false if that is not of the type.
 class JsonWriter {
  public:
-  JsonWriter(ValueReader& in, QuoteText quote) : in_(in), quote_(quote) {}
+  explicit JsonWriter(ValueReader& in) : in_(in) {}
 
   bool add(const TypeTree& type, const Around* around, std::string& out) {
     const std::string_view kind = type.kind;
@@ -40,7 +40,7 @@ class JsonWriter {
       around = detail::target_of(type, around);
       return around != nullptr && add(around->type, around->next, out);
     }
-    if (std::string_view text; is("text") && in_.text(text)) return out += quote_(text), true;
+    if (std::string_view text; is("text") && in_.text(text)) return out += json(text), true;
     if (bool value = false; is("bool") && in_.boolean(value)) return out += value ? "true" : "false", true;
     if (std::uint64_t value = 0; is("i", "u", "f") && in_.natural(value)) return out += std::to_string(value), true;
     if (std::int64_t value = 0; is("i", "f") && in_.integer(value)) return out += std::to_string(value), true;
@@ -62,8 +62,8 @@ class JsonWriter {
     return at < type.parts.size() ? type.parts[at] : any_type();
   }
 
-  std::string fraction(const TypeTree& type, double value) const {
-    if (!std::isfinite(value)) return quote_(detail::bytes_of_non_finite(value));
+  static std::string fraction(const TypeTree& type, double value) {
+    if (!std::isfinite(value)) return json(detail::bytes_of_non_finite(value));
     if (value == 0 && std::signbit(value)) return "-0.0";  // parsers take -0 for an integer, which has no sign
     if (type.number != "32") return fmt::to_string(value);
     // Parsers round to a double first, so the shortest text of a float can end up at its neighbor.
@@ -104,7 +104,7 @@ class JsonWriter {
     for (const auto& [key, value] : pairs) {
       out += std::exchange(comma, ",");
       out +=
-          is_object ? fmt::format("{}:{}", has_numbers ? quote_(key) : key, value) : fmt::format("[{},{}]", key, value);
+          is_object ? fmt::format("{}:{}", has_numbers ? json(key) : key, value) : fmt::format("[{},{}]", key, value);
     }
     out += is_object ? '}' : ']';
     return true;
@@ -126,7 +126,7 @@ class JsonWriter {
     const auto begin_field = [&](std::string_view name) {
       out += std::exchange(comma, ",");
       if (is_tuple) return true;
-      const std::string quoted = quote_(name);
+      const std::string quoted = json(name);
       out += quoted + ':';
       return quoted.starts_with('"');
     };
@@ -152,12 +152,11 @@ class JsonWriter {
   }
 
   ValueReader& in_;
-  const QuoteText quote_;
 };
 
 bool skip_any(ValueReader& in) {
   std::string ignored;
-  return JsonWriter(in, [](std::string_view) { return std::string(); }).add(any_type(), nullptr, ignored);
+  return JsonWriter(in).add(any_type(), nullptr, ignored);
 }
 
 /// Reads a list, or a map by the names of the fields. Returns a reader at each value, in the order of the fields; nullopt
@@ -256,14 +255,14 @@ std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view 
   return KeyBeginning{out.take(), fields->size() == type.parts.size()};
 }
 
-}  // namespace flotilla::state
+}  // namespace flotilla::encoding
 
 namespace flotilla::detail {
 
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote) {
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value) {
   ValueReader in(value);
   std::string json;
-  if (!state::JsonWriter(in, quote).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
+  if (!encoding::JsonWriter(in).add(type, nullptr, json) || !in.at_end()) return std::nullopt;
   return json;
 }
 

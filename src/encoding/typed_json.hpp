@@ -8,9 +8,9 @@
 #include "encoding/type_tree.hpp"
 #include "flotilla/types.hpp"
 
-namespace flotilla::state {
+namespace flotilla::encoding {
 
-using detail::json_of_value;
+using detail::TypeTree;
 
 struct KeyBeginning {
   Bytes bytes;
@@ -20,4 +20,4 @@ struct KeyBeginning {
 /// nullopt if it is none of these. `is_last`: nothing follows the key, unlike in an index.
 std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view value, bool is_last);
 
-}  // namespace flotilla::state
+}  // namespace flotilla::encoding

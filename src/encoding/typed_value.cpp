@@ -12,7 +12,7 @@
 
 #include "encoding/text.hpp"
 
-namespace flotilla::http {
+namespace flotilla::encoding {
 namespace {
 
 using detail::TypesAround;
@@ -260,4 +260,4 @@ Result<Bytes> encode_argument(const detail::TypeTree& type, const Json& value, c
   return ArgumentEncoder(source).encode(type, value);
 }
 
-}  // namespace flotilla::http
+}  // namespace flotilla::encoding

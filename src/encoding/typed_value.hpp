@@ -8,7 +8,7 @@
 #include "flotilla/error.hpp"
 #include "flotilla/model/type_tree.hpp"
 
-namespace flotilla::http {
+namespace flotilla::encoding {
 
 /// The array of the arguments, two levels for each map that is a list of pairs, and {"base64": "..."}.
 inline constexpr std::size_t arguments_depth_max = 2 * ValueReader::depth_max + 2;
@@ -23,4 +23,4 @@ struct ArgumentSource {
 /// Arrays, and the objects of structures that name their fields, give the same bytes as flotilla::json_arguments().
 Result<Bytes> encode_argument(const detail::TypeTree& type, const Json& value, const ArgumentSource& source);
 
-}  // namespace flotilla::http
+}  // namespace flotilla::encoding

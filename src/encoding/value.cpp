@@ -8,7 +8,7 @@
 
 #include "encoding/text.hpp"
 
-namespace flotilla::http {
+namespace flotilla::encoding {
 namespace {
 
 // These estimate the memory for the structure of a document, which can be thirty times as large as its text.
@@ -154,4 +154,4 @@ std::string write_json(const Json& value) {
   return value.is_object() ? '{' + text + '}' : '[' + text + ']';
 }
 
-}  // namespace flotilla::http
+}  // namespace flotilla::encoding

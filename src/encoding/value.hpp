@@ -9,7 +9,7 @@
 
 #include "flotilla/error.hpp"
 
-namespace flotilla::http {
+namespace flotilla::encoding {
 
 using Json = nlohmann::json;
 
@@ -49,4 +49,4 @@ bool decode_bytes(Json& value);
 /// Writes bytes that are no text as decode_bytes() reads them.
 std::string write_json(const Json& value);
 
-}  // namespace flotilla::http
+}  // namespace flotilla::encoding

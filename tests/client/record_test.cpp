@@ -81,6 +81,11 @@ TEST_CASE("a cut or unknown record does no harm") {
   CHECK(decode_record<Status>(bytes).has_value());
 }
 
+TEST_CASE("JSON keeps text, and escapes only control characters and invalid bytes") {
+  CHECK(to_json(std::string("Bücher €")) == "\"Bücher €\"");
+  CHECK(to_json(std::string("ü\xfc\x7f\xc2\x9b\xc3")) == R"("ü\u00fc\u007f\u009b\u00c3")");
+}
+
 TEST_CASE("JSON has ids as text and names its units") {
   Status status;
   status.node_id = {0xabc};

@@ -49,8 +49,9 @@ void value(std::string_view text) {
   if (const auto number = http::parse_number(text)) check(text.ends_with(std::to_string(*number)));
   if (const auto id = http::parse_node_id(text)) check(id->value != 0);
   if (const auto position = http::parse_id(text)) check(http::parse_id(http::id_of(*position)) == position);
-  if (const auto bytes = http::base64_decode(text)) check(http::base64_decode(http::base64(*bytes)) == bytes);
-  if (const auto end = http::end_of_prefix(std::string(text))) check(*end > std::string(text) + '\xff');
+  if (const auto bytes = encoding::base64_decode(text))
+    check(encoding::base64_decode(encoding::base64(*bytes)) == bytes);
+  if (const auto end = encoding::end_of_prefix(std::string(text))) check(*end > std::string(text) + '\xff');
   if (const auto origin = http::normal_origin(text)) check(http::normal_origin(*origin).value() == *origin);
   if (http::has_tag(text, "\"a\"", http::Compare::strong)) check(http::has_tag(text, "\"a\"", http::Compare::weak));
   check(json_arguments('[' + http::json(text) + ']', false).value().at(0) == text);
@@ -86,25 +87,25 @@ void header(std::string_view text) {
   const std::string authorization = field("Authorization");
   const std::string proof = authorization.substr(authorization.find(' ') + 1);
   const std::string token = admission.as == As::holder ? admission.named_token : options.token;
-  check(proof == token || (!is_listed && http::base64_decode(proof).value().ends_with(':' + token)));
+  check(proof == token || (!is_listed && encoding::base64_decode(proof).value().ends_with(':' + token)));
 }
 
 void call(std::string_view body) {
-  if (auto document = http::Document::from_json(body)) check(document->root() == http::Json::parse(body));
+  if (auto document = encoding::Document::from_json(body)) check(document->root() == encoding::Json::parse(body));
   const auto typed = json_arguments(body, true);
   check(typed.has_value() == json_arguments(body, false).has_value());
   if (!typed) return;
-  for (const Bytes& argument : *typed) check(http::Document::from_msgpack(argument).has_value());
+  for (const Bytes& argument : *typed) check(encoding::Document::from_msgpack(argument).has_value());
 }
 
 void batch(std::string_view body) {
   const auto steps = http::parse_batch(body);
-  if (steps) check(steps->args.size() >= 3 * http::Json::parse(body).size());
+  if (steps) check(steps->args.size() >= 3 * encoding::Json::parse(body).size());
 }
 
 void members(std::string_view body) {
   if (const auto one = http::parse_member(body)) check(one->id.value != 0);
-  if (const auto all = http::parse_members(body)) check(all->size() == http::Json::parse(body).size());
+  if (const auto all = http::parse_members(body)) check(all->size() == encoding::Json::parse(body).size());
 }
 
 }  // namespace
@@ -136,8 +137,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size
     case 'v': value(in); break;
     case 'b': batch(in); break;
     case 'm': members(in); break;
-    case 'w': check(http::Document::from_msgpack(typed_argument(in)).has_value()); break;
-    case 'r': check(http::Json::accept(json_result(Bytes(in), true))); break;
+    case 'w': check(encoding::Document::from_msgpack(typed_argument(in)).has_value()); break;
+    case 'r': check(encoding::Json::accept(json_result(Bytes(in), true))); break;
     default: call(in);
   }
   return 0;

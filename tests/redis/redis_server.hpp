@@ -149,6 +149,11 @@ inline bool has_scripts() {
   return redis::data_types().for_database().find("redis_scripts") != nullptr;
 }
 
+struct OrderedItem {
+  std::string item;
+  int count = 0;
+};
+
 class RedisServer {
  public:
   explicit RedisServer(redis::Options redis = redis::Options(), std::size_t map_size = 512u << 20)
@@ -183,6 +188,8 @@ class RedisServer {
     commands.add(standard_commands());
     commands.add(flotilla::Command<std::pair<std::string, int>(std::string, int)>{"both"},
                  [](WriteTxn&, const std::string& text, int number) { return std::pair(text, number + 1); });
+    commands.add(flotilla::Command<int(OrderedItem)>{"order_item"},
+                 [](WriteTxn&, const OrderedItem& one) { return one.count; });
     flotilla::Options options = options_in(directory_);
     options.map_size = map_size_;
     return DB::open(options, commands).value();

@@ -209,6 +209,16 @@ TEST_CASE("a typed command takes digits for a string, and its reply has the type
   CHECK(client.ask({"both", "77", "5"}) == client.ask({"LRANGE", "expected", "0", "-1"}));
 }
 
+TEST_CASE("a typed command takes a structure as a JSON object or array, and a string as it is") {
+  RedisServer server;
+  RedisClient client = server.client();
+  CHECK(client.ask({"order_item", R"(["bolt", 3])"}) == "3");
+  CHECK(client.ask({"order_item", R"({"count": 3, "item": "bolt"})"}) == "3");
+  CHECK(client.ask({"order_item", R"({"item": "bolt"})"}).find(R"(lacks the field "count")") != std::string::npos);
+  client.ask({"RPUSH", "expected", R"("a")", "6"});
+  CHECK(client.ask({"both", R"("a")", "5"}) == client.ask({"LRANGE", "expected", "0", "-1"}));
+}
+
 TEST_CASE("an application's own commands are commands of the database, too") {
   RedisServer server;
   RedisClient client = server.client();

@@ -30,12 +30,6 @@ struct SchemaRows {
   static Result<std::vector<std::string>> of(Client& client, std::string_view only, Consistency consistency);
 };
 
-/// The functions of the layer that knows the syntax of JSON.
-struct JsonSyntax {
-  std::string (*quote)(std::string_view bytes);  ///< gives a string, or {"base64": "..."}
-  Bytes (*parse)(std::string_view word);         ///< see typed_argument()
-};
-
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
@@ -69,7 +63,7 @@ struct StoredRange {
 class RecordedTable {
  public:
   /// For the library. Error: version_unsupported.
-  static Result<RecordedTable> make(std::string name, std::string_view stored, detail::JsonSyntax syntax);
+  static Result<RecordedTable> make(std::string name, std::string_view stored);
 
   const std::string& name() const;
   /// Whether the keys, or the rows, are plain strings.

@@ -50,10 +50,8 @@ inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* ar
   return around;
 }
 
-/// Returns a JSON string, or the form for bytes that are no text.
-using QuoteText = std::string (*)(std::string_view bytes);
 /// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, QuoteText quote);
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value);
 
 /// Returns the eight bytes that stand for NaN or an infinity in JSON. They are no text, so they get the form for such bytes.
 Bytes bytes_of_non_finite(double value);

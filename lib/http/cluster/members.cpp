@@ -44,7 +44,7 @@ asio::awaitable<void> answer_members(Exchange& exchange) {
   const std::string_view parameters = transfers ? "to" : "";
   if (const auto wrong = exchange.check_parameters(parameters)) co_return co_await exchange.send(*wrong);
   if (exchange.reads()) {
-    const Json all = Json::parse(to_json(exchange.db.status()), nullptr, false);
+    const encoding::Json all = encoding::Json::parse(to_json(exchange.db.status()), nullptr, false);
     std::string body = all["members"].dump() + "\n";
     co_return co_await exchange.send(beast::status::ok, "application/json", std::move(body));
   }

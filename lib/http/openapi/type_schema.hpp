@@ -9,6 +9,8 @@
 
 namespace flotilla::http {
 
+using encoding::Json;
+
 /// `kind` is a part of the components, such as "schemas".
 Json reference_to(std::string_view kind, std::string_view name);
 Json any_of_schemas(std::initializer_list<Json> schemas);

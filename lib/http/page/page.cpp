@@ -306,13 +306,13 @@ std::string shown_json(const model::JsonRow& row) {
   if (end < value.size()) value.replace(end, value.size(), "...");
   if (row.has_previous_layout) value += " (previous layout)";
   if (!row.error.empty()) value += " error: " + row.error;
-  return fmt::format(R"(,"json":{{"key":"{}","value":"{}"}})", base64(row.key), base64(value));
+  return fmt::format(R"(,"json":{{"key":"{}","value":"{}"}})", encoding::base64(row.key), encoding::base64(value));
 }
 
 /// While somebody types a key of a recorded table, it is often malformed. No row has such a key.
 model::StoredRange shown_range(const model::RecordedTable* table, const std::string& prefix) {
   if (table == nullptr || table->has_text_keys() || prefix.empty())
-    return {.low = prefix, .high = end_of_prefix(prefix)};
+    return {.low = prefix, .high = encoding::end_of_prefix(prefix)};
   return table->select(prefix).value_or(model::StoredRange{.high = Bytes()});
 }
 
@@ -336,8 +336,9 @@ Reply shown_tables(const Exchange& exchange, const ReadTxn& txn) {
   for (const auto& [key, value] : range) {
     more = count == shown_rows;
     if (more) break;
-    body += fmt::format(R"({}{{"key":"{}","value":"{}"{}}})", count++ > 0 ? "," : "", base64(key),
-                        base64(value.substr(0, shown_bytes)), is_typed ? shown_json(recorded->json(key, value)) : "");
+    body += fmt::format(R"({}{{"key":"{}","value":"{}"{}}})", count++ > 0 ? "," : "", encoding::base64(key),
+                        encoding::base64(value.substr(0, shown_bytes)),
+                        is_typed ? shown_json(recorded->json(key, value)) : "");
   }
   body = fmt::format(R"({{"rows":{}],"more":{}}})", body, more);
   return make_reply(beast::status::ok, "application/json", std::move(body));

@@ -66,7 +66,7 @@ std::string token_in(std::string_view authorization) {
   constexpr std::string_view basic = "Basic ";
   if (is_bearer(authorization)) return std::string(authorization.substr(bearer.size()));
   if (!is_same_word(authorization.substr(0, basic.size()), basic)) return {};
-  const auto user = base64_decode(authorization.substr(basic.size()));
+  const auto user = encoding::base64_decode(authorization.substr(basic.size()));
   const std::size_t colon = user ? user->find(':') : std::string::npos;
   return colon == std::string::npos ? std::string() : user->substr(colon + 1);
 }

@@ -15,7 +15,7 @@ namespace flotilla::http {
 namespace {
 
 /// Returns nullptr unless `object` is an object whose field of this name is a text.
-const std::string* text_field(const Json& object, const char* name) {
+const std::string* text_field(const encoding::Json& object, const char* name) {
   const auto field = object.find(name);
   return field == object.end() ? nullptr : field->get_ptr<const std::string*>();
 }
@@ -27,7 +27,7 @@ constexpr std::pair<std::string_view, const char*> words[] = {{"put", "value"}, 
 
 /// Appends a step such as {"op": "put", "table": ..., "key": ..., "value": ...} to the arguments of the command `batch`.
 /// Returns what is wrong, or an empty string.
-std::string add_step(Json& step, Steps& call) {
+std::string add_step(encoding::Json& step, Steps& call) {
   std::vector<std::string>& args = call.args;
   const std::size_t begin = args.size();
   const std::string* const op = text_field(step, "op");
@@ -36,8 +36,8 @@ std::string add_step(Json& step, Steps& call) {
   if (word == std::end(words)) return "its `op` must be put, remove, equals, absent, match or no_match";
   for (const char* const name : {"op", "table", "key", word->second}) {
     if (name == nullptr) continue;
-    Json& value = step[name];
-    if (!decode_bytes(value)) return fmt::format("its `{}` is no valid base64", name);
+    encoding::Json& value = step[name];
+    if (!encoding::decode_bytes(value)) return fmt::format("its `{}` is no valid base64", name);
     if (!value.is_string()) return fmt::format("its `{}` must be a text or {{\"base64\": ...}}", name);
     args.push_back(value.get<std::string>());
     if (name == std::string_view("etag") && !is_tag_list(args.back()))
@@ -48,7 +48,7 @@ std::string add_step(Json& step, Steps& call) {
   return step.empty() ? "" : fmt::format("it has the field {}, which is not known here", json(step.begin().key()));
 }
 
-std::optional<MemberInfo> member_of(const Json& object) {
+std::optional<MemberInfo> member_of(const encoding::Json& object) {
   const std::string* const id = text_field(object, "id");
   const std::string* const address = text_field(object, "address");
   const auto parsed = id != nullptr ? parse_node_id(*id) : std::nullopt;
@@ -62,7 +62,7 @@ std::optional<MemberInfo> member_of(const Json& object) {
 }  // namespace
 
 Result<Steps> parse_batch(std::string_view body) {
-  auto steps = Document::from_json(body);
+  auto steps = encoding::Document::from_json(body);
   if (!steps) return fail(steps.error());
   if (!steps->root().is_array()) {
     return fail(Errc::invalid_argument,
@@ -89,7 +89,7 @@ std::optional<NodeId> parse_node_id(std::string_view text) {
 }
 
 Result<MemberInfo> parse_member(std::string_view body) {
-  auto member = Document::from_json(body);
+  auto member = encoding::Document::from_json(body);
   if (!member) return fail(member.error());
   if (const auto read = member->repeats_field() ? std::nullopt : member_of(member->root())) return *read;
   return fail(Errc::invalid_argument,
@@ -97,12 +97,12 @@ Result<MemberInfo> parse_member(std::string_view body) {
 }
 
 Result<std::vector<MemberInfo>> parse_members(std::string_view body) {
-  auto list = Document::from_json(body);
+  auto list = encoding::Document::from_json(body);
   if (!list) return fail(list.error());
   if (!list->root().is_array()) return fail(Errc::invalid_argument, "the body is a JSON array of members");
   if (list->repeats_field()) return fail(Errc::invalid_argument, "a member has the same field twice");
   std::vector<MemberInfo> members;
-  for (const Json& one : list->root()) {
+  for (const encoding::Json& one : list->root()) {
     const auto member = member_of(one);
     if (!member)
       return fail(Errc::invalid_argument,

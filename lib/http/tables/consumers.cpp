@@ -22,13 +22,13 @@ Result<model::Interest> parse_interest(std::string_view body) {
   };
   if (body.size() > piece_bytes)
     return fail(Errc::entry_too_large, "the tables and topics of a consumer have at most 64 KiB");
-  const auto is_shallow = [](int depth, Json::parse_event_t, Json&) { return depth <= 2; };
-  const Json given = Json::parse(body.empty() ? "{}" : body, is_shallow, false);
+  const auto is_shallow = [](int depth, encoding::Json::parse_event_t, encoding::Json&) { return depth <= 2; };
+  const encoding::Json given = encoding::Json::parse(body.empty() ? "{}" : body, is_shallow, false);
   if (!given.is_object()) return wrong();
   model::Interest interest;
   for (const auto& field : given.items()) {
     if ((field.key() != "tables" && field.key() != "topics") || !field.value().is_array()) return wrong();
-    for (const Json& name : field.value()) {
+    for (const encoding::Json& name : field.value()) {
       if (!name.is_string()) return wrong();
       (field.key() == "tables" ? interest.tables : interest.topics).push_back(name.get<std::string>());
     }

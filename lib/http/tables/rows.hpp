@@ -53,7 +53,7 @@ class RowText {
   const Table table_;
   Range range_;
   Range::Iterator at_ = range_.begin();
-  std::optional<JsonPieces> value_;  ///< of the untyped row that has begun
+  std::optional<encoding::JsonPieces> value_;  ///< of the untyped row that has begun
   std::string_view last_key_;
   std::size_t count_ = 0;
   std::string text_;

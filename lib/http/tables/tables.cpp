@@ -80,7 +80,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   const std::string prefix = target.value("prefix").value_or("");
   WantedRows wanted{.table = target.second,
                     .from = std::max(target.value("from").value_or(""), prefix),
-                    .to = end_of_prefix(prefix),
+                    .to = encoding::end_of_prefix(prefix),
                     .reverse = target.flag("reverse"),
                     .limit = limit,
                     .after = lines ? "\n" : "",

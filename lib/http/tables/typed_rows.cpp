@@ -65,7 +65,7 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
   if (const auto prefix = target.value("prefix")) {
     if (!table->has_text_keys() || range->is_index)
       return fail(Errc::invalid_argument, "with `typed`, `prefix` is only for a table whose keys are texts. Use `key`");
-    narrow(rows.range, *prefix, end_of_prefix(*prefix));
+    narrow(rows.range, *prefix, encoding::end_of_prefix(*prefix));
   }
   if (auto narrowed = is_listing ? narrow_listing(rows, target, index) : Result<void>(); !narrowed)
     return fail(narrowed.error());

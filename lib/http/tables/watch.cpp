@@ -38,7 +38,7 @@ std::string text_of(DB& db, std::optional<TypedRows>& typed, const Event& event,
   const auto with_value = [&](std::string_view name) {
     constexpr std::string_view end = "}\n\n";
     std::string text = fmt::format("{}{{\"key\":{},\"value\":", head(name), json(event.key));
-    JsonPieces value(event.value);
+    encoding::JsonPieces value(event.value);
     text.reserve(text.size() + value.size_max() + end.size());
     value.append_to(text, SIZE_MAX);
     text += end;
@@ -186,7 +186,7 @@ asio::awaitable<void> send_content(Exchange& exchange, std::shared_ptr<const Rea
                                    const std::optional<TypedRows>& typed, const std::string& id) {
   WantedRows wanted{.table = exchange.target.second,
                     .from = prefix,
-                    .to = end_of_prefix(prefix),
+                    .to = encoding::end_of_prefix(prefix),
                     .before = "event: put\ndata: ",
                     .after = "\n\n"};
   if (typed) wanted.use({typed_table(*txn, typed->table.name()).value_or(typed->table), typed->range});

@@ -1,22 +1,11 @@
 // Calls of the commands that the application has registered in the database itself.
-#include "flotilla/call_json.hpp"
-#include "flotilla/schema.hpp"
+#include "encoding/function_json.hpp"
+#include "flotilla/encoding.hpp"
 #include "redis/resp/text.hpp"
 #include "redis/server/handlers.hpp"
 
 namespace flotilla::redis {
 namespace {
-
-/// A word for a string parameter stays as it is. The others are JSON.
-std::vector<std::string> typed_arguments(const Words& words, const CommandTypes& types) {
-  const std::string text = schema_of<std::string>();
-  std::vector<std::string> typed;
-  for (const std::string_view word : words) {
-    const bool is_text = typed.size() < types.parameters.size() && types.parameters[typed.size()] == text;
-    typed.push_back(is_text ? encode_value(word) : typed_argument(word));
-  }
-  return typed;
-}
 
 /// Writes the next value of a typed result as the reply of the same type.
 bool write_value(ValueReader& in, Writer& out) {
@@ -42,15 +31,12 @@ bool write_value(ValueReader& in, Writer& out) {
 asio::awaitable<void> handlers::call_other(Session& session, const Words& words) {
   if (const auto why = session.runner.refuse_writes()) co_return session.connection.refuse(text_of(*why));
   const CommandInfo* const known = session.server->other_command(lower(words[0]));
-  std::vector<std::string> typed;
-  Words arguments(words.begin() + 1, words.end());
-  if (known->types) {
-    typed = typed_arguments(arguments, *known->types);
-    arguments.assign(typed.begin(), typed.end());
-  }
   Bytes result;
   try {
     co_await session.sign_in.confirm_rights(words);
+    const auto encoded = encoding::arguments_from_plain_words(*known, std::span(words).subspan(1));
+    if (!encoded) co_return session.connection.refuse(text_of(encoded.error()));
+    const Words arguments(encoded->begin(), encoded->end());
     result = co_await run_or_refuse(session.server->db, known->name, arguments);
   } catch (const Refusal& refusal) {
     co_return session.connection.refuse(refusal.text);

@@ -48,13 +48,6 @@ std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max
   return fmt::format("{}... ({} bytes)", json.substr(0, bytes_max), bytes.size());
 }
 
-std::optional<std::string> end_of_prefix(std::string prefix) {
-  while (!prefix.empty() && prefix.back() == '\xff') prefix.pop_back();
-  if (prefix.empty()) return std::nullopt;
-  ++prefix.back();
-  return prefix;
-}
-
 std::string write_text(Write::Operation operation, std::string_view table, std::string_view key, std::string_view value,
                        std::size_t bytes_max) {
   const auto print = [bytes_max](std::string_view bytes) { return in_quotes(bytes, bytes_max); };

@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "encoding/text.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/write.hpp"
 
@@ -26,8 +27,7 @@ bool is_typed(const Commands& commands, std::string_view label);
 /// Returns an argument or a result in quotes, or as JSON if it is `typed`. Long ones are cut off.
 std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max);
 
-/// Returns the first key after all keys that begin with `prefix`; nullopt if there is none.
-std::optional<std::string> end_of_prefix(std::string prefix);
+using encoding::end_of_prefix;
 
 /// Says what a write did. Texts of more than `bytes_max` bytes are cut off.
 std::string write_text(Write::Operation operation, std::string_view table, std::string_view key, std::string_view value,

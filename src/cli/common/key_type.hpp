@@ -3,9 +3,9 @@
 
 #include <string>
 #include <string_view>
-#include <vector>
 
 #include "flotilla/error.hpp"
+#include "flotilla/model/type_tree.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla::cli {
@@ -20,10 +20,8 @@ class KeyType {
   /// Returns the key as JSON.
   Result<std::string> decode(std::string_view key) const;
 
-  struct Part;
-
  private:
-  std::vector<const Part*> parts_;
+  detail::TypeTree tuple_{.kind = "tuple"};
 };
 
 }  // namespace flotilla::cli

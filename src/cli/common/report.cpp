@@ -5,7 +5,6 @@
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
-#include "client/json.hpp"
 #include "flotilla/call_json.hpp"
 #include "state/schema/plan.hpp"
 
@@ -78,10 +77,6 @@ std::string exact_time_text(LogTime time) {
 
 std::string json_bytes(std::string_view bytes) {
   return without_controls(json_result(Bytes(bytes), false));
-}
-
-std::string json_text(std::string_view text) {
-  return is_utf8(text) ? json_bytes(text) : client::json_string(text);
 }
 
 std::string object(std::initializer_list<std::pair<std::string_view, std::string>> fields) {

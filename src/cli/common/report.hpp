@@ -12,6 +12,7 @@
 
 #include <fmt/format.h>
 
+#include "encoding/text.hpp"
 #include "flotilla/status.hpp"
 #include "flotilla/txn.hpp"
 #include "flotilla/types.hpp"
@@ -34,7 +35,7 @@ std::string exact_time_text(LogTime time);
 
 // --- JSON
 
-std::string json_text(std::string_view text);
+using encoding::json_text;
 /// Returns a string, or {"base64": "..."} if the bytes are not UTF-8.
 std::string json_bytes(std::string_view bytes);
 using detail::is_utf8;

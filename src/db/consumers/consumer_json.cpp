@@ -6,7 +6,6 @@
 #include <fmt/format.h>
 
 #include "encoding/text.hpp"
-#include "flotilla/call_json.hpp"
 #include "flotilla/model/consumers.hpp"
 #include "flotilla/model/recorded.hpp"
 
@@ -21,19 +20,18 @@ std::string json_lines(const EventPage& page) {
     fmt::format_to(std::back_inserter(lines), R"({{"id":"{}","index":{},"time_us":{},"operation":"{}","{}":{})",
                    event.id(), event.index.value, event.time.time_since_epoch().count(),
                    names.at(static_cast<std::size_t>(event.operation)),
-                   event.operation == Operation::notify ? "topic" : "table", http::json(event.table));
+                   event.operation == Operation::notify ? "topic" : "table", encoding::json(event.table));
     if (event.operation == Operation::notify) {
-      lines.append(R"(,"message":)").append(http::json(event.value)).append("}\n");
+      lines.append(R"(,"message":)").append(encoding::json(event.value)).append("}\n");
     } else if (event.operation == Operation::clear) {
       lines += "}\n";
     } else {
       if (!tables.contains(event.schema.data()))
-        tables.emplace(event.schema.data(),
-                       RecordedTable::make(std::string(event.table), event.schema, {http::json, typed_argument}));
+        tables.emplace(event.schema.data(), RecordedTable::make(std::string(event.table), event.schema));
       const Result<RecordedTable>& table = tables.at(event.schema.data());
       const auto value = event.operation == Operation::remove ? std::nullopt : std::optional(event.value);
-      const JsonRow row =
-          table ? table->json(event.key, value) : JsonRow{http::json(event.key), value ? http::json(*value) : ""};
+      const JsonRow row = table ? table->json(event.key, value)
+                                : JsonRow{encoding::json(event.key), value ? encoding::json(*value) : ""};
       lines.append(table ? R"(,"typed":true,)" : ",").append(row.object(), 1).append("\n");
     }
   }
@@ -48,8 +46,8 @@ std::string consumers_json(const std::vector<ConsumerInfo>& all) {
   };
   return list(all, [&](const ConsumerInfo& one) {
     return fmt::format(R"({{"name":{},"tables":{},"topics":{},"index":{},"behind":{},"acknowledged_us":{}}})",
-                       http::json(one.name), list(one.interest.tables, http::json),
-                       list(one.interest.topics, http::json), one.index, one.behind,
+                       encoding::json(one.name), list(one.interest.tables, encoding::json),
+                       list(one.interest.topics, encoding::json), one.index, one.behind,
                        one.acknowledged.time_since_epoch().count());
   });
 }

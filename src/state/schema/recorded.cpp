@@ -6,7 +6,9 @@
 
 #include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "encoding/text.hpp"
 #include "encoding/typed_json.hpp"
+#include "flotilla/call_json.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/stored_schema.hpp"
@@ -26,23 +28,15 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
 namespace flotilla::model {
 namespace {
 
-std::optional<Bytes> first_key_after(Bytes prefix) {
-  while (prefix.ends_with('\xff')) prefix.pop_back();
-  if (prefix.empty()) return std::nullopt;
-  ++prefix.back();
-  return prefix;
-}
-
 /// A word that can be a text is one, even if it looks like a number.
-std::optional<state::KeyBeginning> key_of_word(const state::TypeTree& type, std::string_view word, bool is_last,
-                                               const detail::JsonSyntax& syntax) {
+std::optional<encoding::KeyBeginning> key_of_word(const state::TypeTree& type, std::string_view word, bool is_last) {
   const bool has_parts = type.kind != "text" && (word.starts_with('[') || word.starts_with('{'));
   const bool begins_with_text = (type.has_fields() && !type.parts.empty() ? type.parts[0] : type).kind == "text";
   if (has_parts || !begins_with_text) {
-    auto key = state::key_of_value(type, syntax.parse(word), is_last);
+    auto key = encoding::key_of_value(type, typed_argument(word), is_last);
     if (key || has_parts) return key;
   }
-  return state::key_of_value(type, encode_value(word), is_last);
+  return encoding::key_of_value(type, encode_value(word), is_last);
 }
 
 }  // namespace
@@ -50,7 +44,6 @@ std::optional<state::KeyBeginning> key_of_word(const state::TypeTree& type, std:
 struct RecordedTable::Parts {
   std::string name;
   state::StoredTable stored;
-  detail::JsonSyntax syntax;
   state::TypeTree key;
   state::TypeTree row;
   std::optional<state::TypeTree> previous_row;
@@ -68,7 +61,7 @@ std::string_view StoredRange::row_key(std::string_view key, std::string_view val
 
 RecordedTable::RecordedTable(std::shared_ptr<const Parts> parts) : parts_(std::move(parts)) {}
 
-Result<RecordedTable> RecordedTable::make(std::string name, std::string_view stored, detail::JsonSyntax syntax) {
+Result<RecordedTable> RecordedTable::make(std::string name, std::string_view stored) {
   auto table = state::decode_stored_table(stored);
   auto key = table ? state::TypeTree::parse(table->key_type) : std::nullopt;
   auto row = table ? state::TypeTree::parse(table->format.row_type) : std::nullopt;
@@ -78,7 +71,7 @@ Result<RecordedTable> RecordedTable::make(std::string name, std::string_view sto
   }
   auto previous = table->previous ? state::TypeTree::parse(table->previous->row_type) : std::nullopt;
   return RecordedTable(std::make_shared<const Parts>(
-      Parts{std::move(name), std::move(*table), syntax, std::move(*key), std::move(*row), std::move(previous)}));
+      Parts{std::move(name), std::move(*table), std::move(*key), std::move(*row), std::move(previous)}));
 }
 
 const std::string& RecordedTable::name() const {
@@ -111,39 +104,37 @@ Bytes RecordedTable::tagged(Bytes row) const {
 
 std::string RecordedTable::description() const {
   const state::StoredTable& stored = parts_->stored;
-  const auto quote = parts_->syntax.quote;
   std::string indexes;
   for (const state::StoredIndex& index : stored.indexes) {
-    indexes +=
-        fmt::format(R"({}{{"name":{},"key":{},"unique":{},"ready":{}}})", indexes.empty() ? "" : ",", quote(index.name),
-                    quote(index.key_type), index.is_unique, index.phase == state::StoredIndex::Phase::ready);
+    indexes += fmt::format(R"({}{{"name":{},"key":{},"unique":{},"ready":{}}})", indexes.empty() ? "" : ",",
+                           encoding::json(index.name), encoding::json(index.key_type), index.is_unique,
+                           index.phase == state::StoredIndex::Phase::ready);
   }
-  return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]}})", quote(name()),
-                     quote(stored.key_type), quote(stored.format.row_type),
-                     stored.format.layout.empty() ? "null" : quote(stored.format.layout),
-                     stored.previous ? quote(stored.previous->row_type) : "null", indexes);
+  return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]}})",
+                     encoding::json(name()), encoding::json(stored.key_type), encoding::json(stored.format.row_type),
+                     stored.format.layout.empty() ? "null" : encoding::json(stored.format.layout),
+                     stored.previous ? encoding::json(stored.previous->row_type) : "null", indexes);
 }
 
 JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view> row) const {
   const state::StoredTable& stored = parts_->stored;
-  const auto quote = parts_->syntax.quote;
   JsonRow json;
   const auto or_bytes = [&](std::optional<std::string> typed, std::string_view bytes, std::string_view what) {
     if (typed) return std::move(*typed);
-    json.error = quote(fmt::format("the {} is not of the stored type, so these are its bytes", what));
-    return quote(bytes);
+    json.error = encoding::json(fmt::format("the {} is not of the stored type, so these are its bytes", what));
+    return encoding::json(bytes);
   };
   const auto key_value = parts_->key.value_of_key(key);
-  json.key = or_bytes(key_value ? state::json_of_value(parts_->key, *key_value, quote) : std::nullopt, key, "key");
+  json.key = or_bytes(key_value ? detail::json_of_value(parts_->key, *key_value) : std::nullopt, key, "key");
   if (!row) return json;
-  if (has_text_rows()) return json.value = quote(*row), json;
+  if (has_text_rows()) return json.value = encoding::json(*row), json;
   std::string_view rest = *row;
   const std::uint32_t tag = detail::take_tag(rest);
   std::optional<std::string> value;
   if (tag == detail::tag_of_layout(stored.format.layout)) {
-    value = state::json_of_value(parts_->row, rest, quote);
+    value = detail::json_of_value(parts_->row, rest);
   } else if (parts_->previous_row && stored.previous && tag == detail::tag_of_layout(stored.previous->layout)) {
-    value = state::json_of_value(*parts_->previous_row, rest, quote);
+    value = detail::json_of_value(*parts_->previous_row, rest);
     json.has_previous_layout = true;
   }
   json.value = or_bytes(std::move(value), *row, "row");
@@ -164,7 +155,7 @@ Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, s
     range = {.table = index_table(name(), index), .is_index = true, .is_unique = stored->is_unique};
   }
   if (!key) return range;
-  auto start = key_of_word(index_type ? *index_type : parts_->key, *key, !range.is_index, parts_->syntax);
+  auto start = key_of_word(index_type ? *index_type : parts_->key, *key, !range.is_index);
   range.is_one_row = start && start->is_whole && !range.is_index;
   const bool is_one_text = range.is_one_row && parts_->key.is_one_text();
   const Bytes stored_empty_text(1, '\0');
@@ -174,7 +165,7 @@ Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, s
                             in_quotes(*key), range.table, range.is_index ? stored->key_type : parts_->stored.key_type));
   }
   range.low = is_one_text && start->bytes.empty() ? stored_empty_text : start->bytes;
-  range.high = range.is_one_row ? range.low + '\0' : first_key_after(range.low);
+  range.high = range.is_one_row ? range.low + '\0' : encoding::end_of_prefix(range.low);
   return range;
 }
 

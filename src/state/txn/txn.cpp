@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "encoding/text.hpp"
 #include "flotilla/selection.hpp"
 #include "state/rows/timers.hpp"
 #include "state/txn/database.hpp"
@@ -36,15 +37,6 @@ template <class T>
 T value_or_throw(Result<T> done) {
   if (!done) throw std::runtime_error(done.error().message());
   return std::move(*done);
-}
-
-/// The smallest string that is greater than all strings with this prefix; nullopt if there is none.
-std::optional<std::string> end_of_prefix(std::string_view prefix) {
-  std::string end(prefix);
-  while (!end.empty() && static_cast<unsigned char>(end.back()) == 0xff) end.pop_back();
-  if (end.empty()) return std::nullopt;
-  end.back() = static_cast<char>(static_cast<unsigned char>(end.back()) + 1);
-  return end;
 }
 
 std::vector<detail::Timer> list_timers(detail::TxnState& txn, MDB_dbi reserved, std::size_t count_max,
@@ -188,12 +180,12 @@ void detail::Ranges::below(Range& range, const KeyStart& start) {
 }
 
 void detail::Ranges::above(Range& range, const KeyStart& start) {
-  const auto end = start.is_whole ? start.bytes + '\0' : end_of_prefix(start.bytes);
+  const auto end = start.is_whole ? start.bytes + '\0' : encoding::end_of_prefix(start.bytes);
   end ? from(range, {*end}) : below(range, {});
 }
 
 void detail::Ranges::through(Range& range, const KeyStart& start) {
-  if (const auto end = start.is_whole ? start.bytes + '\0' : end_of_prefix(start.bytes)) below(range, {*end});
+  if (const auto end = start.is_whole ? start.bytes + '\0' : encoding::end_of_prefix(start.bytes)) below(range, {*end});
 }
 
 void detail::Ranges::continue_at(Range& range, std::string_view key) {
@@ -278,7 +270,7 @@ Range Table::all_backward() const {
 }
 
 Range Table::prefix(std::string_view prefix) const {
-  return {cursor(), std::string(prefix), end_of_prefix(prefix), false, false};
+  return {cursor(), std::string(prefix), encoding::end_of_prefix(prefix), false, false};
 }
 
 Range Table::values(std::string_view key) const {

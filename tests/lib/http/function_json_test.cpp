@@ -58,9 +58,9 @@ template <class T>
 std::string round_trip(const T& value) {
   std::string shown = model::result_as_json(echo<T>(), encode_value(value)).value();
   CAPTURE(shown);
-  http::Json document = http::Json::parse(http::openapi_text);
-  const http::Json schema = http::type_schema(document, detail::type_text<T>(), "echo");
-  CHECK(test::schema_error(document, http::Json::parse(schema.dump()), http::Json::parse(shown)) == "");
+  encoding::Json document = encoding::Json::parse(http::openapi_text);
+  const encoding::Json schema = http::type_schema(document, detail::type_text<T>(), "echo");
+  CHECK(test::schema_error(document, encoding::Json::parse(schema.dump()), encoding::Json::parse(shown)) == "");
   const std::string body = '[' + shown + ']';
   for (const auto& arguments :
        {model::arguments_from_json(echo<T>(), body), model::arguments_from_words(echo<T>(), {shown})}) {

@@ -171,7 +171,7 @@ TEST_CASE("commands and queries know who calls them, also if the token changes w
   CHECK(name_with(ann) == "{\"result\":\"ann\"}\n");
   CHECK(name_with(bob) == "{\"result\":\"bob\"}\n");
   CHECK(name_with("") == "{\"result\":\"\"}\n");
-  CHECK(name_with("Authorization: Basic " + http::base64("bob:" + token) + "\r\n") == "{\"result\":\"ann\"}\n");
+  CHECK(name_with("Authorization: Basic " + encoding::base64("bob:" + token) + "\r\n") == "{\"result\":\"ann\"}\n");
   CHECK(has(server.ask("POST", "/queries/find", R"([["t","k"]])", ann), R"("caller":"ann")"));
   server.revoke("ann");
   client.ask("GET", "/", ann);
@@ -325,7 +325,7 @@ TEST_CASE("a page of a listed origin may call the member, but only with a token 
   CHECK(status_for("PUT", "/tables/t/k", bearer(token)) == 403);
   CHECK(status_for("GET", "/tables/t/k", "") == 401);
   CHECK(status_for("GET", "/tables/t/k", bearer("wrong")) == 401);
-  CHECK(status_for("GET", "/tables/t/k", "Authorization: Basic " + http::base64(":" + token) + "\r\n") == 401);
+  CHECK(status_for("GET", "/tables/t/k", "Authorization: Basic " + encoding::base64(":" + token) + "\r\n") == 401);
   CHECK(status_for("GET", "/healthz", "") == 200);
 
   const std::string asks = "Access-Control-Request-Method: PUT\r\nAccess-Control-Request-Headers: authorization\r\n";

@@ -436,7 +436,7 @@ TEST_CASE("only those who may use the server do") {
   CHECK(status_of(closed.ask("GET", "/tables", "", "Authorization: Bearer wrong\r\n")) == 401);
   CHECK(status_of(closed.ask("GET", "/tables", "", "Authorization: Bearer open sesame\r\n")) == 200);
   CHECK(status_of(closed.ask("GET", "/tables", "",
-                             "Authorization: Basic " + http::base64("me:open sesame") + "\r\n")) == 200);
+                             "Authorization: Basic " + encoding::base64("me:open sesame") + "\r\n")) == 200);
   CHECK(status_of(closed.ask("GET", "/healthz")) == 200);
   CHECK(status_of(closed.ask("GET", "/healthz?verbose")) == 200);
   CHECK(status_of(closed.ask("GET", "/status?/healthz")) == 401);
@@ -522,7 +522,7 @@ TEST_CASE("a typed result with a million levels does not overflow the stack") {
 TEST_CASE("text is decoded and encoded") {
   CHECK(http::percent_decode("a%20b%2f") == "a b/");
   CHECK(!http::percent_decode("%2"));
-  CHECK(http::base64_decode(http::base64("any bytes \xff")) == "any bytes \xff");
+  CHECK(encoding::base64_decode(encoding::base64("any bytes \xff")) == "any bytes \xff");
   CHECK(http::json("na\xc3\xafve\n\"") == "\"na\xc3\xafve\\u000a\\\"\"");
   CHECK(http::json("\xff") == R"({"base64":"/w=="})");
   const auto target = http::parse_target("/tables/a%2Fb/c/d?x=1&y");
