@@ -320,3 +320,21 @@ Result<void> DB::close() {
 }
 
 }  // namespace flotilla
+
+namespace flotilla::detail {
+
+void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
+  const auto run = [work = std::move(work), done](const db::JobTerms&, const db::Job::Room&) {
+    work();
+    done({});
+  };
+  DbAccess::impl_of(db)->jobs().submit({.terms = {.abandoned = std::move(abandoned)},
+                                        .run = run,
+                                        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
+}
+
+void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned) {
+  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
+}
+
+}  // namespace flotilla::detail

@@ -170,8 +170,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                             .log_sink = options.log_sink},
                            failed, std::move(secrets));
   threads_ = std::make_unique<Threads>(failed, *port_);
-  jobs_ = std::make_unique<db::JobQueue>(std::max(options.service_threads, 2U));
-  journal_jobs_ = std::make_unique<db::JobQueue>(4);
+  jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = std::max(options.service_threads, 2U)});
+  journal_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = 4});
   event_reads_ = std::make_shared<db::EventReads>(*this);
   queries_ = std::make_unique<db::Queries>(*this);
   live_queries_ = std::make_shared<db::LiveQueries>(*this);

@@ -46,7 +46,7 @@ TEST_CASE("scans run one at a time, and reads run beside them") {
   Held first;
   Held second;
   Held read;
-  db::JobQueue queue(1);
+  db::JobQueue queue({.reads_max = 1});
   queue.submit(first.job(Job::Kind::scan));
   queue.submit(second.job(Job::Kind::copy));
   queue.submit(read.job(Job::Kind::read));
@@ -62,7 +62,7 @@ TEST_CASE("a waiting job ends with its deadline or its caller, even if all threa
   Held late;
   Held left;
   std::atomic<bool> has_gone = false;
-  db::JobQueue queue(1);
+  db::JobQueue queue({.reads_max = 1});
   queue.submit(scan.job(Job::Kind::scan));
   queue.submit(read.job(Job::Kind::read));
   queue.submit(late.job(Job::Kind::scan, {.deadline = std::chrono::steady_clock::now() + 50ms}));
@@ -79,7 +79,7 @@ TEST_CASE("the queue is bounded, survives a job that throws, and ends all jobs w
   Held running;
   Held waiting;
   Held refused;
-  db::JobQueue queue(1);
+  db::JobQueue queue({.reads_max = 1});
   Job throwing = refused.job(Job::Kind::scan);
   throwing.run = [](const db::JobTerms&, const Job::Room&) { throw std::runtime_error("on purpose"); };
   queue.submit(throwing);

@@ -154,10 +154,10 @@ void LiveQueries::begin(const Lives& lives) {
   for (const auto& live : lives) {
     // Even an error goes to the pool, because only its threads run handlers.
     const auto submit = [this, live](const Result<void>& current) {
-      db_.queries().pool().submit({Clock::time_point::max(), [this, live, current](const Error* refusal) {
-                                     if (refusal != nullptr) return finish(live, {});
-                                     current ? run(live) : failed(live, current.error());
-                                   }});
+      db_.queries().submit(Clock::time_point::max(), [this, live, current](const Error* refusal) {
+        if (refusal != nullptr) return finish(live, {});
+        current ? run(live) : failed(live, current.error());
+      });
     };
     live->is_current ? submit({}) : db_.queries().catch_up(live->wanted.options, submit);
   }

@@ -24,7 +24,7 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
 
  private:
   class Live;
-  using Clock = QueryPool::Clock;
+  using Clock = Queries::Clock;
   using Lives = std::vector<std::shared_ptr<Live>>;
   /// What a run has found out.
   struct Run {

@@ -19,6 +19,9 @@
 namespace flotilla::db {
 namespace {
 
+/// Queries get a third of the processor time of other threads, if both want more than there is.
+constexpr int query_niceness = 5;
+
 /// A query has the errors of a command. Its caller would mistake any other code for one of the member, and try another member.
 Error error_of_query(const Error& error) {
   constexpr std::size_t text_bytes_max = 4096;
@@ -39,9 +42,25 @@ model::Function function_of(const std::string& name, const std::optional<Command
 }  // namespace
 
 Queries::Queries(detail::DbImpl& db)
-    : db_(db), pool_(db.options().query_threads, db.options().pending_calls_max, [&db](Duration delay, Task task) {
-        db.later(delay, std::move(task));
-      }) {}
+    : db_(db),
+      pool_({.reads_max = db.options().query_threads,
+             .waiting_max = db.options().pending_calls_max,
+             .thread_name = "flotilla-query",
+             .niceness = query_niceness,
+             .jobs = "queries",
+             .begins_late_jobs = true}) {}
+
+void Queries::submit(Clock::time_point deadline, std::function<void(const Error*)> work) {
+  // After an exception of a completion, the queue would complete the call a second time.
+  const auto once = [work = std::move(work)](const Error* refusal) {
+    static_cast<void>(net::thrown_by([&] { work(refusal); }));
+  };
+  constexpr std::string_view too_late =
+      "the query did not begin in time, because others kept all Options::query_threads busy";
+  pool_.submit({.terms = {.deadline = deadline, .too_late = too_late},
+                .run = [once](const JobTerms&, const Job::Room&) { once(nullptr); },
+                .fail = [once](const Error& why) { once(&why); }});
+}
 
 Queries::Clock::time_point Queries::deadline_of(const detail::QueryOptions& options) const {
   return net::until(options.timeout.value_or(db_.options().command_timeout));
@@ -70,11 +89,11 @@ void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, d
       std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
     if (!current) return call->done(fail(current.error()));
-    pool_.submit({call->deadline, [this, call](const Error* refusal) {
-                    if (refusal != nullptr) return call->done(fail(*refusal));
-                    call->done(run_now(
-                        {call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
-                  }});
+    submit(call->deadline, [this, call](const Error* refusal) {
+      if (refusal != nullptr) return call->done(fail(*refusal));
+      call->done(
+          run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
+    });
   });
 }
 

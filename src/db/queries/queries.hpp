@@ -8,7 +8,7 @@
 
 #include "client/protocol.hpp"
 #include "db/queries/offered_queries.hpp"
-#include "db/threads/query_pool.hpp"
+#include "db/threads/job_queue.hpp"
 #include "flotilla/long_jobs.hpp"
 #include "flotilla/model/declaration.hpp"
 #include "flotilla/model/functions.hpp"
@@ -24,7 +24,7 @@ namespace flotilla::db {
 class Queries {
  public:
   using Answer = detail::AnswerOf<Bytes>;
-  using Clock = QueryPool::Clock;
+  using Clock = std::chrono::steady_clock;
   /// A call whose parts belong to its caller.
   struct Call {
     std::string_view name;
@@ -51,7 +51,9 @@ class Queries {
   void catch_up(const detail::QueryOptions& options, std::function<void(const Result<void>&)> done);
   /// `reads` may be nullptr. Otherwise it gets what the query has read, also if that fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
-  QueryPool& pool() { return pool_; }
+  /// Calls `work` exactly once: with nullptr on a thread of the pool, or anywhere with the reason why it must not run.
+  void submit(Clock::time_point deadline, std::function<void(const Error* refusal)> work);
+  JobQueue& pool() { return pool_; }
   OfferedQueries& offered() { return *offered_; }
 
  private:
@@ -60,7 +62,7 @@ class Queries {
 
   detail::DbImpl& db_;
   const std::shared_ptr<OfferedQueries> offered_ = std::make_shared<OfferedQueries>();
-  QueryPool pool_;
+  JobQueue pool_;
 };
 
 }  // namespace flotilla::db

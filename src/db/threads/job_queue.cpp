@@ -5,8 +5,8 @@
 #include <system_error>
 #include <utility>
 
-#include "db/db_impl.hpp"
-#include "db/unsent_backup.hpp"
+#include <sys/resource.h>
+
 #include "net/port/stream_gate.hpp"
 
 namespace flotilla::db {
@@ -14,6 +14,8 @@ namespace {
 
 /// How often the terms of waiting jobs are checked.
 constexpr std::chrono::milliseconds look_interval{20};
+
+thread_local const JobQueue* queue_of_this_thread = nullptr;
 
 bool is_scan(const Job& job) {
   return job.kind != Job::Kind::read;
@@ -33,8 +35,7 @@ void end_job(const Job& job, const Error& why) {
 std::optional<Error> JobTerms::why_over() const {
   if (abandoned && abandoned()) return Error(Errc::closed, "the caller has gone");
   if (std::chrono::steady_clock::now() < deadline) return std::nullopt;
-  return Error(Errc::timeout,
-               "the member has not read its data in time. It may have waited for a backup or a comparison");
+  return Error(Errc::timeout, std::string(too_late));
 }
 
 void JobQueue::submit(Job job) {
@@ -44,20 +45,21 @@ void JobQueue::submit(Job job) {
     return job.fail(*refused);
   }
   waiting_.push_back(std::move(job));
-  changed_.notify_one();
+  waiting_scans_ += is_scan(waiting_.back()) ? 1 : 0;
+  if (watching_ == 0 || can_begin(waiting_.back())) changed_.notify_one();
 }
 
 /// Requires: mutex_ is held.
 std::optional<Error> JobQueue::make_room_for(const Job& job) {
   if (stopped_) return queue_stopped();
-  const bool too_many_scans =
-      is_scan(job) && std::cmp_greater_equal(std::ranges::count_if(waiting_, is_scan), waiting_scans_max);
-  if (too_many_scans || waiting_.size() >= waiting_max)
-    return Error(Errc::overloaded, "too many backups, comparisons or long reads wait on this member; try again later");
+  const bool too_many_scans = is_scan(job) && waiting_scans_ >= waiting_scans_max;
+  if (too_many_scans || waiting_.size() >= settings_.waiting_max)
+    return Error(Errc::overloaded, "too many " + std::string(settings_.jobs) + " wait on this member; try again later");
+  const std::size_t running_max = settings_.reads_max + (scans_ || waiting_scans_ > 0 || is_scan(job) ? 1 : 0);
   // One thread more than can run jobs, so that one is always free to end those that wait in vain.
-  const std::size_t wanted = std::min(reads_max_ + 2, reads_ + (scans_ ? 1 : 0) + waiting_.size() + 1);
+  const std::size_t wanted = std::min(running_max + 1, reads_ + (scans_ ? 1 : 0) + waiting_.size() + 1);
   try {
-    if (threads_.size() < wanted) threads_.emplace_back("flotilla-jobs", [this] { serve(); });
+    if (threads_.size() < wanted) threads_.emplace_back(settings_.thread_name, [this] { serve(); });
   } catch (const std::system_error&) {
     if (threads_.empty())
       return Error(Errc::io_error, "the member could not start a thread. Raise its limit of processes");
@@ -76,14 +78,26 @@ void JobQueue::stop() {
 }
 
 bool JobQueue::can_begin(const Job& job) const {
-  if (!is_scan(job)) return reads_ < reads_max_;
+  if (!is_scan(job)) return reads_ < settings_.reads_max;
   return !scans_ && (job.kind != Job::Kind::copy || room_.expired());
 }
 
+std::list<Job>::iterator JobQueue::find_next() {
+  if (reads_ == settings_.reads_max && waiting_scans_ == 0) return waiting_.end();  // thousands of reads may wait
+  return std::ranges::find_if(waiting_, [this](const Job& job) { return can_begin(job); });
+}
+
+bool JobQueue::is_current() const {
+  return queue_of_this_thread == this;
+}
+
 void JobQueue::serve() {
+  queue_of_this_thread = this;
+  // On Linux, this concerns only the calling thread.
+  if (settings_.niceness != 0) ::setpriority(PRIO_PROCESS, 0, ::getpriority(PRIO_PROCESS, 0) + settings_.niceness);
   Lock lock(mutex_);
   while (!stopped_) {
-    const auto next = std::ranges::find_if(waiting_, [this](const Job& job) { return can_begin(job); });
+    const auto next = find_next();
     if (next != waiting_.end()) {
       run(next, lock);
     } else if (waiting_.empty()) {
@@ -91,7 +105,9 @@ void JobQueue::serve() {
     } else if (std::chrono::steady_clock::now() >= next_look_) {
       end_unwanted(lock);
     } else {
+      ++watching_;
       changed_.wait_for(lock, look_interval);
+      --watching_;
     }
   }
 }
@@ -105,9 +121,11 @@ void JobQueue::run(std::list<Job>::iterator next, Lock& lock) {
   if (room) room_ = room;
   scans_ = scans_ || scans;
   reads_ += scans ? 0 : 1;
-  if (!waiting_.empty()) changed_.notify_one();  // another thread now watches them
+  waiting_scans_ -= scans ? 1 : 0;
+  // Another thread now watches those that wait, or runs one.
+  if (!waiting_.empty() && (watching_ == 0 || find_next() != waiting_.end())) changed_.notify_one();
   lock.unlock();
-  if (const auto over = job.terms.why_over()) {
+  if (const auto over = settings_.begins_late_jobs ? std::nullopt : job.terms.why_over()) {
     end_job(job, *over);
   } else if (const auto thrown = net::thrown_by([&] { job.run(job.terms, std::move(room)); })) {
     end_job(job, Error(Errc::overloaded, "the member could not read its data: " + *thrown));
@@ -127,6 +145,7 @@ void JobQueue::end_unwanted(Lock& lock) {
     if (over) ended.emplace_back(std::move(job), *over);
     return over.has_value();
   });
+  waiting_scans_ = std::ranges::count_if(waiting_, is_scan);
   lock.unlock();
   for (const auto& [job, why] : ended) end_job(job, why);
   ended.clear();
@@ -134,21 +153,3 @@ void JobQueue::end_unwanted(Lock& lock) {
 }
 
 }  // namespace flotilla::db
-
-namespace flotilla::detail {
-
-void run_long_read(DB& db, std::function<void()> work, CompletionOf<void> done, Abandoned abandoned) {
-  const auto run = [work = std::move(work), done](const db::JobTerms&, const db::Job::Room&) {
-    work();
-    done({});
-  };
-  DbAccess::impl_of(db)->jobs().submit({.terms = {.abandoned = std::move(abandoned)},
-                                        .run = run,
-                                        .fail = [done = std::move(done)](const Error& why) { done(fail(why)); }});
-}
-
-void make_backup_to_send(DB& db, CompletionOf<Backup> done, Abandoned abandoned) {
-  db::make_backup(*DbAccess::impl_of(db), db::Job::Kind::copy, std::move(done), std::move(abandoned));
-}
-
-}  // namespace flotilla::detail

@@ -1,6 +1,8 @@
-// The one owner of a member's long jobs: backups, comparisons and long reads.
+// Runs work that may take long. A member has one queue for backups, comparisons and long reads, one for consumers and one
+// for queries, so that none of these can hold up the others.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <condition_variable>
 #include <cstddef>
@@ -10,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <string_view>
 #include <vector>
 
 #include "flotilla/long_jobs.hpp"
@@ -21,6 +24,8 @@ namespace flotilla::db {
 struct JobTerms {
   std::chrono::steady_clock::time_point deadline = std::chrono::steady_clock::time_point::max();
   detail::Abandoned abandoned = {};
+  std::string_view too_late =
+      "the member has not read its data in time. It may have waited for a backup or a comparison";
 
   /// Returns why the job must end now, if it must. A job that runs for long asks this regularly.
   std::optional<Error> why_over() const;
@@ -48,11 +53,17 @@ class JobQueue {
  public:
   /// Each scan that waits may hold a read transaction.
   static constexpr std::size_t waiting_scans_max = 32;
-  /// A connection has at most one read in the queue.
-  static constexpr std::size_t waiting_max = 16'384;
 
-  /// `reads_max`: how many reads run at a time.
-  explicit JobQueue(std::size_t reads_max) : reads_max_(reads_max) {}
+  struct Settings {
+    std::size_t reads_max = 1;         ///< how many reads run at a time
+    std::size_t waiting_max = 16'384;  ///< a connection has at most one long read in the queue
+    const char* thread_name = "flotilla-jobs";
+    int niceness = 0;
+    std::string_view jobs = "backups, comparisons or long reads";  ///< what errors call them
+    bool begins_late_jobs = false;  ///< terms end only the wait for a thread, because the jobs check their own
+  };
+
+  explicit JobQueue(const Settings& settings) : settings_(settings) {}
   JobQueue(const JobQueue&) = delete;
   JobQueue& operator=(const JobQueue&) = delete;
   ~JobQueue() { stop(); }
@@ -60,26 +71,32 @@ class JobQueue {
   void submit(Job job);
   /// Ends the jobs that wait, refuses later ones, and waits for those that run. Requires: the caller is not a job.
   void stop();
+  bool is_stopped() const { return stopped_; }
+  /// Whether the caller runs on one of its threads.
+  bool is_current() const;
 
  private:
   using Lock = std::unique_lock<std::mutex>;
 
   std::optional<Error> make_room_for(const Job& job);
   bool can_begin(const Job& job) const;
+  std::list<Job>::iterator find_next();
   void serve();
   void run(std::list<Job>::iterator next, Lock& lock);
   void end_unwanted(Lock& lock);
 
-  const std::size_t reads_max_;
+  const Settings settings_;
+  std::atomic<bool> stopped_ = false;  ///< changes only under mutex_
   std::mutex mutex_;
   std::condition_variable changed_;
   // All guarded by mutex_:
   std::list<Job> waiting_;
-  std::size_t reads_ = 0;  ///< that run
-  bool scans_ = false;     ///< a scan or a copy runs
+  std::size_t waiting_scans_ = 0;
+  std::size_t watching_ = 0;  ///< threads that will wake up by themselves
+  std::size_t reads_ = 0;     ///< that run
+  bool scans_ = false;        ///< a scan or a copy runs
   std::weak_ptr<void> room_;
   std::chrono::steady_clock::time_point next_look_;  ///< see end_unwanted()
-  bool stopped_ = false;
   std::vector<detail::Thread> threads_;
 };
 

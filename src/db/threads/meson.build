@@ -1,1 +1,1 @@
-db_sources += files('job_queue.cpp', 'query_pool.cpp', 'thread_executor.cpp')
+db_sources += files('job_queue.cpp', 'thread_executor.cpp')
