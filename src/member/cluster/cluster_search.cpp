@@ -1,16 +1,14 @@
 #include "member/cluster/cluster_search.hpp"
 
 #include <algorithm>
-#include <array>
 #include <chrono>
 
 #include <fmt/ranges.h>
 
-#include "base/command_label.hpp"
+#include "base/built_in.hpp"
 #include "base/crc32c.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/plan.hpp"
-#include "flotilla/model/import.hpp"
 #include "member/driver/context.hpp"
 
 namespace flotilla::member {
@@ -19,11 +17,6 @@ namespace {
 /// At its first start, a member warns about a missing leader only after this time, because the members of a new cluster
 /// may start one after the other.
 constexpr Duration first_start_patience = std::chrono::seconds(30);
-
-/// `flotilla serve` has these in addition to the commands of release 1.0.0, and must still fit the programs that did then. A member
-/// that meets one of them before it has recorded its own commands gets a copy of the database.
-constexpr std::array<std::string_view, 5> labels_since_1_0{tokens_command, consumers_command, detail::duplicates_import,
-                                                           "redis@2", "redis_scripts@2"};
 
 }  // namespace
 
@@ -202,7 +195,7 @@ Presence ClusterSearch::presence() const {
   const MemberInfo* leader = find_leader(core);
   std::string commands;
   for (const std::string& label : context_.data_dir.store().command_labels()) {
-    if (std::ranges::count(labels_since_1_0, label) == 0) commands.append(label).push_back('\0');
+    if (!is_optional_command(label)) commands.append(label).push_back('\0');
   }
   return {.id = core.id(),
           .cluster_id = is_restored() ? ClusterId{context_.identity.cluster_id.high, 0} : context_.identity.cluster_id,

@@ -70,7 +70,7 @@ std::optional<FormationStep> wait_for_others(const Presence& self, const RollCal
     if (answer.presence->commands != self.commands) {
       return wait_for(address +
                       " does not have the same commands as this member. Members that form a cluster together must run "
-                      "the same program. `flotilla serve` always has the commands of Redis, too");
+                      "the same program. `flotilla serve` always has the commands of its built-in servers, too");
     }
     const auto same =
         std::find_if(others.begin(), others.end(), [&at = address, id = answer.presence->id](auto& other) {

@@ -5,12 +5,10 @@
 
 #include <fmt/format.h>
 
+#include "base/built_in.hpp"
 #include "base/command_label.hpp"
-#include "flotilla/model/import.hpp"
 #include "state/schema/steps.hpp"
 #include "state/txn/database.hpp"
-#include "state/values/consumer_rows.hpp"
-#include "state/values/rights.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -116,8 +114,7 @@ void CommandSets::compare() {
 }
 
 void CommandSets::refused(std::string_view command) {
-  // These are optional, so a voter that lacks one does not run the wrong program. The caller's error is enough.
-  if (command == tokens_command || command == consumers_command || command == detail::duplicates_import) return;
+  if (is_optional_command(command)) return;  // the caller's error is enough
   if (const auto at = partial_.find(command); at != partial_.end())
     without_version_.push_back(std::move(partial_.extract(at).value()));
 }
@@ -201,9 +198,10 @@ Result<unsigned> CommandSets::version(std::string_view command) const {
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
                                           const state::Store& store) {
   const auto catalog = store.database()->catalog();
-  std::vector<std::string_view> unused{detail::duplicates_import};  // no stored row needs it
-  if (!catalog->contains(state::tokens_table)) unused.push_back(tokens_command);
-  if (!catalog->contains(state::consumers_table)) unused.push_back(consumers_command);
+  std::vector<std::string_view> unused;
+  for (const BuiltIn& one : built_ins) {
+    if (one.is_optional() && (one.table.empty() || !catalog->contains(one.table))) unused.push_back(one.label);
+  }
   return lacks_commands(id, configuration, *store.nodes(), unused);
 }
 

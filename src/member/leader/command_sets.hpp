@@ -3,7 +3,7 @@
 //
 // Members record their commands when they register their client session. Every member does this before it
 // becomes a voter, except those that bootstrap the cluster together. They need no check until then, because they all
-// have the same commands and versions (formation.cpp), apart from `labels_since_1_0` in cluster_search.cpp.
+// have the same commands and versions (formation.cpp), apart from the optional ones of base/built_in.hpp.
 #pragma once
 
 #include <functional>
@@ -79,8 +79,7 @@ class CommandSets {
 /// command that all voters have, in a version that all voters have.
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
                                           const state::Nodes& nodes, const std::vector<std::string_view>& unused = {});
-/// The same, but it needs no command of tokens or consumers while the database has never had one. `flotilla serve` has these, and must
-/// still admit the programs that it did in release 1.0.0.
+/// The same, but it needs an optional command (base/built_in.hpp) only once the database has the table of that command.
 std::optional<std::string> lacks_commands(NodeId id, const raft::Configuration& configuration,
                                           const state::Store& store);
 

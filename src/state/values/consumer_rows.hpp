@@ -7,12 +7,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/built_in.hpp"
 #include "flotilla/command.hpp"
 #include "flotilla/model/consumers.hpp"
 
 namespace flotilla::state {
 
-inline constexpr std::string_view consumers_table = "flotilla:consumers";
+inline constexpr std::string_view consumers_table = built_in(consumers_command).table;
 
 struct StoredConsumer {
   model::Interest interest;

@@ -23,12 +23,15 @@ constexpr std::string_view create_word = "create";
 constexpr std::string_view revoke_word = "revoke";
 
 bool is_granted(const std::vector<std::string>& patterns, std::string_view name) {
-  // The commands and tables of the Redis server hold its users, so they must be asked for.
-  const bool is_of_redis = name == "redis" || name.starts_with("redis_") || name.starts_with("redis:");
-  return std::ranges::any_of(patterns, [name, is_of_redis](std::string_view pattern) {
-    if (is_of_redis && !pattern.starts_with("redis")) return false;
+  const auto matches = [name](std::string_view pattern) {
     return pattern.ends_with('*') ? name.starts_with(pattern.substr(0, pattern.size() - 1)) : name == pattern;
-  });
+  };
+  std::string_view owner;
+  for (const BuiltIn& one : built_ins) {
+    if (!name.empty() && std::ranges::any_of(one.reserved, matches)) owner = one.label;
+  }
+  return std::ranges::any_of(patterns,
+                             [&](std::string_view pattern) { return pattern.starts_with(owner) && matches(pattern); });
 }
 
 Result<void> check_patterns(const model::Rights& rights) {

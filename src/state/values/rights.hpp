@@ -8,12 +8,13 @@
 #include <string_view>
 #include <vector>
 
+#include "base/built_in.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
 
-inline constexpr std::string_view tokens_table = "flotilla:tokens";
+inline constexpr std::string_view tokens_table = built_in(tokens_command).table;
 
 struct StoredToken {
   Bytes hash;
