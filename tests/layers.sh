@@ -4,7 +4,7 @@
 #   lib, examples -> include/flotilla <- src/db -> src/{member, repair} -> src/{datadir, services} -> src/{convert, journal}
 #   -> src/{log, state, net} -> src/{raft, files, encoding} -> src/base
 #
-# src/testing, the simulation, may use all of them. Nothing in src uses it.
+# lib may also use src/encoding. src/testing, the simulation, may use all of them. Nothing in src uses it.
 #
 # Prints each line that breaks a rule and fails. `layers.sh --self-test` plants one breach of each rule and sees it found.
 set -u
@@ -36,7 +36,8 @@ allowed() {
   esac
 }
 
-# The folders within a layer. Each may include only the ones that follow it here, and no file at the top of the layer.
+# The folders within a layer. Each may include only the ones that follow it here, and the files at the top of the layer
+# only if `top` is among them.
 declare -A below=(
   [src/member/driver]='' [src/member/feed]='' [src/member/apply]=driver [src/member/report]=driver [src/member/cluster]=driver
   [src/member/storage]='driver apply report' [src/member/leader]='driver apply cluster storage'
@@ -48,17 +49,22 @@ declare -A below=(
   [src/net/wire]='' [src/net/tcp]=wire [src/net/tls]=wire [src/net/links]='wire tls' [src/net/port]='wire tcp tls links'
   [src/cli/common]='' [src/cli/serve]=common [src/cli/online]=common [src/cli/import]=common [src/cli/offline]=common
   [src/cli/rows]=common
+  [src/db/threads]='' [src/db/open]='' [src/db/tokens]='' [src/db/queries]='top threads tokens'
+  [src/db/consumers]='top threads open tokens' [src/db/clients]='top threads tokens queries'
+  [lib/http/request]='' [lib/http/exchange]=request [lib/http/openapi]='request exchange' [lib/http/tables]='request exchange'
+  [lib/http/calls]='request exchange openapi' [lib/http/cluster]='request exchange' [lib/http/page]='request exchange tables'
   [lib/redis/resp]='' [lib/redis/keyspace]=resp [lib/redis/table]='resp keyspace' [lib/redis/types]='resp keyspace table'
   [lib/redis/lua]='resp keyspace table types' [lib/redis/shared]='resp keyspace table types'
   [lib/redis/server]='resp keyspace table shared'
 )
 
-# Third-party and system headers that only the named places may include (a path prefix each). The benchmark's clients of
+# Headers that only the named places may include (a path prefix each). The benchmark's clients of
 # others are others' clients.
 declare -A home=(
   ['lmdb\.h']='src/state/ examples/bench/lmdb_worker.cpp examples/bench/domain/on_lmdb.cpp'
   ['boost/(asio|beast)']='src/net/tcp/asio.hpp include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/'
   ['boost/']='src/ include/flotilla/asio.hpp examples/bench/port.cpp examples/bench/redis_worker.cpp examples/web.cpp lib/http/ lib/redis/types/payload.cpp lib/redis/resp/sum.cpp'
+  ['http/']='lib/http/'
   ['nlohmann']='src/encoding/'
   ['msgpack']='src/encoding/encoding.cpp include/flotilla/deprecated.hpp'
   ['fmt/']='src/ examples/ lib/'
@@ -130,17 +136,18 @@ check_inner_folders() {
     layer=${folder#*/} && layer=${layer%/*}
     while IFS=: read -r file number target; do
       target=${target#*\""$layer"/}
-      [[ " ${below[$folder]} ${folder##*/} " == *" ${target%%/*} "* ]] ||
+      [[ $target != */* && " ${below[$folder]} " == *" top "* ]] ||
+        [[ " ${below[$folder]} ${folder##*/} " == *" ${target%%/*} "* ]] ||
         breach "${file#"$root"/}:$number: $folder must not include $layer/$target"
     done < <(grep -rnoE "^#include \"$layer/[^\"]+" "$root/$folder")
   done
 }
 
-# Messages may change at any time, except for the phrases that flotilla/cause.hpp lists.
+# Messages may change at any time, and may quote anything.
 check_messages() {
   local place
   while IFS= read -r place; do
-    breach "${place#"$root"/}: only cause_of() may search a message"
+    breach "${place#"$root"/}: ask cause_of() instead of searching a message"
   done < <(grep -rnE --include='*.[ch]pp' --exclude=cause.hpp 'message\(\)\.(r?find|starts_with|contains)' "$root"/{include,lib,src} |
     cut -d : -f 1,2)
 }
@@ -164,7 +171,7 @@ self_test() {
   # Global: the trap outlives this function.
   scratch=$(mktemp -d) || exit 1
   trap 'rm -rf "$scratch"' EXIT
-  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,files,raft,log,state,net,services,datadir,repair,member/{driver,leader}}}
+  mkdir -p "$scratch"/{include/flotilla,lib,src/{base,encoding,db/{threads,queries},files,raft,log,state,net,services,datadir,repair,member/{driver,leader}}}
   local -a planted=(
     'src/base/a.hpp|#include "raft/core.hpp"'
     'src/raft/a.cpp|#include "log/log.hpp"'
@@ -183,6 +190,10 @@ self_test() {
     'src/member/driver/a.cpp|#include "member/leader/timers.hpp"'
     'src/member/leader/a.cpp|#include "member/assembly.hpp"'
     'src/datadir/a.cpp|#include "net/links/link.hpp"'
+    'src/encoding/a.cpp|#include "state/store.hpp"'
+    'src/db/threads/a.cpp|#include "db/db_impl.hpp"'
+    'src/db/queries/a.cpp|#include "db/clients/client_flow.hpp"'
+    'lib/d.cpp|#include "http/request/text.hpp"'
     'lib/c.cpp|return error.message().find("is full") != npos;'
     'lib/a.cpp|#include "state/store.hpp"'
     'lib/b.cpp|std::thread([] {}).detach();'

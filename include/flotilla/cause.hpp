@@ -1,8 +1,7 @@
 // Causes of errors that share their code with others. Only for `src` and `lib`: applications must not use this.
 //
-// An error of another process arrives as a code and a text, perhaps within a sentence about its consequence. So each cause
-// has a phrase by which cause_of() recognises it, and no other code searches a message. Older members send these phrases,
-// so none of them may change.
+// An Error carries its causes as data. The library passes a Cause where it makes an error, and the inner error where it adds
+// context: `fail(code, "cannot start: " + why.message(), why)`. An error that an application makes has no cause.
 #pragma once
 
 #include <algorithm>
@@ -17,6 +16,7 @@
 
 namespace flotilla::detail {
 
+/// The numbers travel between processes, so a new cause goes at the end. There is room for 64.
 enum class Cause : std::uint8_t {
   another_cluster,  ///< the other side has data of another cluster, whereas a member without one has none
   credentials,      ///< the secrets or certificates of both sides do not fit
@@ -37,29 +37,27 @@ enum class Cause : std::uint8_t {
   missing_right,       ///< of a named token
 };
 
+inline CauseSet operator|(CauseSet some, CauseSet others) {
+  some.bits |= others.bits;
+  return some;
+}
+
+/// A cause needs a row only for what this has.
 struct CauseRow {
   Cause cause;
-  std::optional<Errc> code;  ///< nullopt: any
-  std::string_view phrase;
+  std::optional<Errc> code;      ///< the cause counts only while the error has this code; nullopt: any
+  std::string_view phrase = {};  ///< words that several messages share, or that a caller replaces
   std::string_view advice = {};  ///< for an operator, unless the message has its own
 };
 
-/// The first row of a cause has our own phrase. Further ones have those of glibc and musl.
 inline constexpr std::array cause_rows{
-    CauseRow{Cause::another_cluster, Errc::wrong_cluster, "another cluster"},
-    CauseRow{Cause::credentials, std::nullopt, "Options::secret_file"},
-    CauseRow{Cause::dispute, std::nullopt, "no majority of the voters agrees"},
-    CauseRow{Cause::low_memory, std::nullopt, "too little memory", "Give it more memory."},
-    CauseRow{Cause::low_memory, std::nullopt, "Cannot allocate memory"},
-    CauseRow{Cause::low_memory, std::nullopt, "Out of memory"},
-    CauseRow{Cause::no_address_space, std::nullopt, "too little address space",
-             "Restart it with one of these changes."},
-    CauseRow{Cause::file_limit, std::nullopt, "Too many open files", "Raise its limit of open files."},
-    CauseRow{Cause::file_limit, std::nullopt, "No file descriptors available"},
-    CauseRow{Cause::no_disk_space, std::nullopt, "No space left on device", "Make room on its disk."},
-    CauseRow{Cause::unregistered, Errc::unknown_command, "is registered", "Writes to tables need standard_commands()"},
-    CauseRow{Cause::not_text, std::nullopt, "must be text",
-             R"(Arguments are read as JSON. To pass 123 as text, write '"123"'.)"},
+    CauseRow{Cause::another_cluster, Errc::wrong_cluster},
+    CauseRow{Cause::low_memory, std::nullopt, {}, "Give it more memory."},
+    CauseRow{Cause::no_address_space, std::nullopt, {}, "Restart it with one of these changes."},
+    CauseRow{Cause::file_limit, std::nullopt, {}, "Raise its limit of open files."},
+    CauseRow{Cause::no_disk_space, std::nullopt, {}, "Make room on its disk."},
+    CauseRow{Cause::unregistered, Errc::unknown_command, {}, "Writes to tables need standard_commands()"},
+    CauseRow{Cause::not_text, std::nullopt, {}, R"(Arguments are read as JSON. To pass 123 as text, write '"123"'.)"},
     CauseRow{Cause::unsent, std::nullopt, "the command was not sent"},
     CauseRow{Cause::unchanged, std::nullopt, ". Nothing was changed"},
     CauseRow{Cause::needs_request_id, Errc::outcome_unknown,
@@ -68,7 +66,6 @@ inline constexpr std::array cause_rows{
         Cause::wrong_checksum, Errc::damaged, "a checksum shows that a key or value has changed on the disk,",
         "rebuild the data with `flotilla replay DIR NEW`, adding `--backup FILE` if the log was trimmed. If that is "
         "impossible, `flotilla recover --salvage DIR` keeps the damaged data"},
-    CauseRow{Cause::wrong_link, std::nullopt, "`ln -sfn "},
     CauseRow{Cause::unknown_token, Errc::invalid_argument, "the named token is unknown or revoked"},
     CauseRow{Cause::missing_right, Errc::invalid_argument, "the named token lacks a right"},
     // It names only `flotilla recover`, because the right way depends on what the other members have.
@@ -80,6 +77,7 @@ inline constexpr std::array cause_rows{
         "and the moved one. It shows how to save the most data"},
 };
 
+/// Requires: the cause has a row.
 constexpr const CauseRow& row_of(Cause cause) {
   return *std::ranges::find(cause_rows, cause, &CauseRow::cause);
 }
@@ -87,7 +85,13 @@ constexpr const CauseRow& row_of(Cause cause) {
 /// What cause_of() has found. It refers to the error, which must outlive it.
 class Causes {
  public:
-  bool has(Cause cause) const { return place_of(cause).begin != nowhere; }
+  bool has(Cause cause) const {
+    const auto excludes = [&](const CauseRow& row) { return row.cause == cause && row.code && error_ != *row.code; };
+    return (CauseSet(error_).bits & CauseSet(cause).bits) != 0 && std::ranges::none_of(cause_rows, excludes);
+  }
+
+  // The others only shape a message for people.
+
   /// Whether the message already names this path or address.
   bool names(std::string_view place) const { return message().find(place) != nowhere; }
   /// Returns the reason that a client gives for `address` in a list of addresses, or else the whole message.
@@ -101,31 +105,22 @@ class Causes {
   std::string_view finding() const { return message().substr(0, message().find(". ")); }
   /// Returns the sentences before the one about `cause`; all of them if there is none.
   std::string_view before(Cause cause) const {
-    return has(cause) ? message().substr(0, message().rfind(". ", place_of(cause).begin)) : message();
+    const std::size_t at = place_of(cause);
+    return at == nowhere ? message() : message().substr(0, message().rfind(". ", at));
   }
   /// Returns the message with `words` in place of the phrase of `cause`, if it has that.
   std::string reworded(Cause cause, std::string_view words) const {
     std::string text(message());
-    const Place place = place_of(cause);
-    return has(cause) ? text.replace(place.begin, place.size, words) : text;
+    const std::size_t at = place_of(cause);
+    return at == nowhere ? text : text.replace(at, row_of(cause).phrase.size(), words);
   }
 
  private:
   friend inline Causes cause_of(const Error& error);
   static constexpr std::size_t nowhere = std::string_view::npos;
-  struct Place {
-    std::size_t begin = nowhere;
-    std::size_t size = 0;
-  };
   explicit Causes(const Error& error) : error_(error) {}
   std::string_view message() const { return error_.message(); }
-  Place place_of(Cause cause) const {
-    for (const CauseRow& row : cause_rows) {
-      if (row.cause != cause || (row.code && error_ != *row.code)) continue;
-      if (const std::size_t begin = message().find(row.phrase); begin != nowhere) return {begin, row.phrase.size()};
-    }
-    return {};
-  }
+  std::size_t place_of(Cause cause) const { return has(cause) ? message().find(row_of(cause).phrase) : nowhere; }
 
   const Error& error_;
 };

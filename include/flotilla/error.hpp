@@ -167,13 +167,34 @@ enum class Outcome : std::uint8_t {
   succeeded,  ///< it took effect, but its result is lost; see Errc::already_applied
 };
 
+class Error;
+
+namespace detail {
+
+enum class Cause : std::uint8_t;  // see cause.hpp
+
+/// Why the library has made an error. Applications must not use this.
+struct CauseSet {
+  CauseSet() = default;
+  CauseSet(Cause one) : bits(std::uint64_t{1} << static_cast<unsigned>(one)) {}
+  /// Those of an error to which another one adds context.
+  inline CauseSet(const Error& inner);
+
+  std::uint64_t bits = 0;
+};
+
+}  // namespace detail
+
 /// A code for programs and a message for people. The message says what happened, what is still true and what to do
 /// next.
 class Error {
  public:
   Error(Errc code, std::string message) : code_(make_error_code(code)), message_(std::move(message)) {}
   Error(std::error_code code, std::string message) : code_(code), message_(std::move(message)) {}
-  explicit Error(Errc code) : Error(code, category().message(static_cast<int>(code))) {}
+  explicit Error(Errc code);
+  /// For the library.
+  Error(std::error_code code, std::string message, detail::CauseSet causes)
+      : code_(code), message_(std::move(message)), causes_(causes) {}
 
   /// Returns the code as an Errc, for use in a `switch`. An error from the operating system becomes io_error.
   Errc errc() const noexcept {
@@ -195,9 +216,13 @@ class Error {
   friend bool operator==(const Error& error, Errc code) { return error.code_ == make_error_code(code); }
 
  private:
+  friend struct detail::CauseSet;
   std::error_code code_;
   std::string message_;
+  detail::CauseSet causes_;
 };
+
+inline detail::CauseSet::CauseSet(const Error& inner) : bits(inner.causes_.bits) {}
 
 /// Prints the name of the code and the message.
 std::ostream& operator<<(std::ostream& out, const Error& error);
@@ -210,6 +235,10 @@ using Result = tl::expected<T, Error>;
 /// Makes an error to return from a function that returns a Result: `return fail(Errc::invalid_argument, "...");`.
 FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Errc code, std::string message) {
   return tl::unexpected<Error>(Error(code, std::move(message)));
+}
+/// For the library.
+FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Errc code, std::string message, detail::CauseSet causes) {
+  return tl::unexpected<Error>(Error(code, std::move(message), causes));
 }
 FLOTILLA_NODISCARD inline tl::unexpected<Error> fail(Error error) {
   return tl::unexpected<Error>(std::move(error));

@@ -20,7 +20,7 @@ constexpr std::chrono::milliseconds answer_age_max{20};
 
 /// The message of a client names the address before the reason. Here, the address is already known.
 Error shortened(const Error& error, const Address& address) {
-  return Error(error.code(), std::string(detail::cause_of(error).reason_at(address)));
+  return Error(error.code(), std::string(detail::cause_of(error).reason_at(address)), error);
 }
 
 /// Whether this member is in touch with the one at `address`, as far as it knows. If not, relaying would only take time.

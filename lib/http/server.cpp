@@ -7,6 +7,7 @@
 #include <fmt/format.h>
 
 #include "common/access.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/http.hpp"
 #include "http/exchange/exchange.hpp"
 #include "http/exchange/sign_in.hpp"
@@ -87,7 +88,8 @@ asio::awaitable<void> try_to_answer(Exchange& exchange) {
   if (exchange.answer_begun) co_return;
   const Error lack(Errc::outcome_unknown,
                    "this member has too little memory for the request, which may have taken effect. Repeat it on "
-                   "another member with the same Idempotency-Key");
+                   "another member with the same Idempotency-Key",
+                   detail::Cause::low_memory);
   co_await exchange.send(lack);
 }
 

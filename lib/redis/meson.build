@@ -5,7 +5,7 @@ foreach folder : ['resp', 'keyspace', 'table', 'types', 'lua', 'shared', 'server
 endforeach
 redis_sources += files('commands.cpp')
 redis_needs = {
-  'include_directories': [flotilla_include, lib_include],
+  'include_directories': [flotilla_include, lib_include, source_include],
   'dependencies': [expected_dep, fmt_dep, boost_dep, lua_dep, xxhash_dep, openssl_dep],
 }
 # Only the folder `server` has coroutines.

@@ -26,8 +26,9 @@ class Misfit : public std::runtime_error {
 /// Is passed on as it is.
 class Stop : public std::runtime_error {
  public:
-  explicit Stop(const Error& why) : std::runtime_error(why.message()), code(why.errc()) {}
+  explicit Stop(const Error& why) : std::runtime_error(why.message()), code(why.errc()), causes(why) {}
   Errc code;
+  detail::CauseSet causes;
 };
 
 template <class T>

@@ -113,7 +113,7 @@ Result<void> read(const Source& source, const Reading& how, const Take& take) {
   } catch (const Misfit& misfit) {
     return fail(Errc::invalid_argument, fmt::format("line {}: {}", in.line(), misfit.what()));
   } catch (const Stop& stop) {
-    return fail(stop.code, stop.what());
+    return fail(stop.code, stop.what(), stop.causes);
   }
 }
 

@@ -17,11 +17,13 @@ inline constexpr std::string_view replace_directory = detail::row_of(detail::Cau
 /// The fault of a member that cannot go on writing. `facts` say what has failed. What that costs depends on `durability`,
 /// because a disk that fails takes with it what was not synced.
 inline Error disk_fault(std::error_code code, std::string_view facts, Durability durability,
-                        std::string_view culprit = "disk") {
-  return {code, fmt::format("{}. {}: fix the {}, then restart this member", facts,
-                            durability == Durability::every_commit ? "Nothing acknowledged is lost"
-                                                                   : "The commands since the last sync may be lost",
-                            culprit)};
+                        detail::CauseSet causes = {}, std::string_view culprit = "disk") {
+  return {code,
+          fmt::format("{}. {}: fix the {}, then restart this member", facts,
+                      durability == Durability::every_commit ? "Nothing acknowledged is lost"
+                                                             : "The commands since the last sync may be lost",
+                      culprit),
+          causes};
 }
 
 /// Where to read about a database with a wrong checksum.

@@ -83,7 +83,21 @@ class Category final : public std::error_category {
   }
 };
 
+/// The causes that the messages above state.
+detail::CauseSet usual_causes(Errc code) {
+  switch (code) {
+    case Errc::not_leader:
+    case Errc::invalid_argument: return detail::Cause::unchanged;
+    case Errc::unknown_command: return detail::Cause::unregistered;
+    case Errc::outcome_unknown: return detail::Cause::needs_request_id;
+    case Errc::damaged: return detail::Cause::unusable_directory;
+    default: return {};
+  }
+}
+
 }  // namespace
+
+Error::Error(Errc code) : Error(code, category().message(static_cast<int>(code)), usual_causes(code)) {}
 
 const std::error_category& category() noexcept {
   static const auto& instance = *new Category;  // never destroyed, because threads may outlive static objects

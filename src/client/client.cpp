@@ -27,6 +27,7 @@
 #include "flotilla/client.hpp"
 #include "flotilla/model/recorded.hpp"
 #include "net/port/port.hpp"
+#include "net/tcp/socket.hpp"
 #include "services/change.hpp"
 #include "state/schema/migration.hpp"
 
@@ -242,10 +243,10 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
   void receive(const net::ReceivedFrame& frame) {
     Decoder in(frame.body.view());
     const std::uint64_t id = in.u64();
-    const auto code = static_cast<Errc>(in.u32());
+    const ErrorHead head = decode_error_head(in);
     if (!in.ok()) return;
-    if (code == Errc{}) return finish(id, Bytes(in.rest()), true);
-    Error error(code, std::string(in.rest()));
+    if (head.code == Errc{}) return finish(id, Bytes(in.rest()), true);
+    Error error = head.with(in.rest());
     if (error == Errc::timeout && renew(id)) return;
     if (can_repeat(id, error)) return link_->leave(client::reason_to_leave(error));  // send_all() repeats it
     if (error == Errc::shutting_down) error = Error(Errc::no_leader, "the member is closing");
@@ -302,7 +303,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
                            "{}",
                            is_command ? "command" : "change", answered ? "a later copy of it was refused: " : "", why,
                            is_command ? detail::row_of(detail::Cause::needs_request_id).phrase
-                                      : "Repeat the call to complete it"));
+                                      : "Repeat the call to complete it"),
+               is_command ? detail::Cause::needs_request_id : detail::CauseSet());
     }
     // An exception would end the timer that watches the deadlines of all calls.
     if (const auto thrown = net::thrown_by([&] { call.done(std::move(result)); }))
@@ -323,7 +325,7 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     for (const std::uint64_t id : ended) {
       finish(id,
              fail(Errc::io_error,
-                  fmt::format("the connection was lost ({}); the member may still do it", error.message())),
+                  fmt::format("the connection was lost ({}); the member may still do it", error.message()), error),
              false);
     }
   }
@@ -362,7 +364,8 @@ class ClientImpl : public std::enable_shared_from_this<ClientImpl> {
     }
     for (const std::uint64_t id : late) {
       finish(id,
-             fail(Errc::no_leader, fmt::format("no member of the cluster has answered in time ({})", link_->reasons())),
+             fail(client::with_reasons(Errc::no_leader, "no member of the cluster has answered in time",
+                                       link_->reasons())),
              false);
     }
     for (const std::uint64_t id : renewed) send(id);
@@ -480,7 +483,8 @@ Result<Client> Client::open(ClientOptions options) {
     impl->start();
     return Client(std::move(impl));
   } catch (const std::exception& thrown) {  // for example, there is no descriptor or no thread left
-    return fail(Errc::io_error, std::string("this process could not open a client: ") + thrown.what());
+    return fail(Errc::io_error, std::string("this process could not open a client: ") + thrown.what(),
+                net::causes_of_exception(thrown));
   }
 }
 

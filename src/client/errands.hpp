@@ -86,8 +86,8 @@ class RemoteFeed final : public Errand, public std::enable_shared_from_this<Remo
     if (auto denied = denial()) return fail(std::move(*denied));
     if (ended_) return fail(Errc::shutting_down, "the subscription has ended, or its client was closed");
     if (link_->has_leader() && restart_at_.load() == never) return {};
-    return fail(Errc::no_leader,
-                fmt::format("the subscription gets no news now, and keeps trying ({})", link_->reasons()));
+    return fail(
+        client::with_reasons(Errc::no_leader, "the subscription gets no news now, and keeps trying", link_->reasons()));
   }
   /// Like end(), but keeps the handler and the connection.
   void silence() {
@@ -189,8 +189,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
             .frame = [self = shared_from_this()](const net::ReceivedFrame& frame) { self->receive(frame); },
             .down =
                 [self = shared_from_this()](const Error& error) {
-                  self->finish(fail(Error(error.code(), fmt::format("the member was lost, so no backup was kept ({})",
-                                                                    self->link_->reasons()))));
+                  self->finish(fail(client::with_reasons(error.errc(), "the member was lost, so no backup was kept",
+                                                         self->link_->reasons())));
                 },
             .denied = [self = shared_from_this()](const Error& why) { self->finish(fail(why)); }});
   }
@@ -201,7 +201,8 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     link_->stay(std::chrono::steady_clock::now() - link_->greeted_at() < excused);
     Errand::tick();
     if (link_->is_up() || size_ > 0 || std::chrono::steady_clock::now() < give_up_) return;
-    finish(fail(Errc::no_leader, fmt::format("no member of the cluster has answered in time ({})", link_->reasons())));
+    finish(
+        fail(client::with_reasons(Errc::no_leader, "no member of the cluster has answered in time", link_->reasons())));
   }
   void end() override { finish(fail(Error(Errc::shutting_down, "the client was closed"))); }
 
@@ -220,10 +221,12 @@ class Download final : public Errand, public std::enable_shared_from_this<Downlo
     if (ended_) return;
     Decoder in(frame.body.view());
     if (frame.type == client::answer_frame) {
-      in.u64();
-      const auto code = static_cast<Errc>(in.u32());
-      if (code != Errc{}) return finish(fail(code, fmt::format("{} answered: {}", link_->address(), in.rest())));
-      size_ = in.u64();
+      const Result<Bytes> size = client::decode_result(in);
+      if (!size) {
+        return finish(fail(size.error().errc(),
+                           fmt::format("{} answered: {}", link_->address(), size.error().message()), size.error()));
+      }
+      size_ = Decoder(*size).u64();
     } else if (frame.type == client::data_frame) {
       if (auto written = sink_ ? sink_(in.rest()) : file_->write_at(written_, in.rest()); !written)
         return finish(written);

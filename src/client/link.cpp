@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "client/record.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "net/links/mux.hpp"
 #include "net/port/stream_mux.hpp"
@@ -158,29 +159,34 @@ Address Link::address() const {
   return addresses_[present_];
 }
 
-std::string Link::reasons() const {
+Error Link::reasons() const {
   const std::lock_guard lock(mutex_);
   std::string text;
+  detail::CauseSet causes;
   for (std::size_t i = 0; i < addresses_.size(); ++i) {
-    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", addresses_[i], reason_of(i));
+    const Error reason = reason_of(i);
+    causes = causes | reason;
+    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", addresses_[i], reason.message());
   }
   if (!options_.token.empty() && !cluster_id_)
     text += ". Only members with model::tokens accept a named token, which needs version 1.1";
-  return text;
+  return {Errc::no_leader, text, causes};
 }
 
-std::string Link::reason_of(std::size_t address) const {
+Error Link::reason_of(std::size_t address) const {
   constexpr const char* silent = "it has accepted the connection, but is silent";
+  const auto plain = [](std::string text) { return Error(Errc::no_leader, std::move(text)); };
   if (state_ == State::up && address == present_) {
-    return has_leader_ ? silent : "it has accepted the connection, but " + obstacle_;
+    return plain(has_leader_ ? silent : "it has accepted the connection, but " + obstacle_);
   }
   const auto failure = reasons_.find(addresses_[address]);
   const auto oldest = std::ranges::find(attempts_, address, [](const auto& one) { return one.second.address; });
-  if (oldest == attempts_.end()) return failure == reasons_.end() ? "not tried yet" : failure->second;
+  if (oldest == attempts_.end()) return failure == reasons_.end() ? plain("not tried yet") : failure->second;
   if (failure != reasons_.end() && Clock::now() - oldest->second.begun < redial_after) return failure->second;
-  if (Clock::now() - oldest->second.begun < std::chrono::milliseconds(100)) return "not tried yet";
-  if (oldest->second.frames) return silent;
-  return net::awaits_lookup(addresses_[address]) ? "no answer in time from the name servers" : "no answer in time";
+  if (Clock::now() - oldest->second.begun < std::chrono::milliseconds(100)) return plain("not tried yet");
+  if (oldest->second.frames) return plain(silent);
+  return plain(net::awaits_lookup(addresses_[address]) ? "no answer in time from the name servers"
+                                                       : "no answer in time");
 }
 
 void Link::dial(std::unique_lock<std::mutex>& lock, Dropped& dropped) {
@@ -257,7 +263,8 @@ void Link::dialed(std::uint64_t attempt, Result<Stream> stream) {
     running->second.frames = frames;
     running->second.greeted = Clock::now();
   }
-  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id}), options_.token);
+  frames->send(static_cast<std::uint8_t>(Ask::hello), encode(RequestHead{greeting_id, RequestHead::wants_causes}),
+               options_.token);
 }
 
 void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
@@ -275,10 +282,9 @@ void Link::receive(std::uint64_t attempt, net::ReceivedFrame frame) {
 
 void Link::greeted(std::uint64_t attempt, const net::ReceivedFrame& frame) {
   Decoder in(frame.body.view());
-  in.u64();
-  const auto code = static_cast<Errc>(in.u32());
-  if (code != Errc{} && !options_.token.empty()) return turned_away(attempt, Error(code, std::string(in.rest())));
-  const auto greeting = code == Errc{} ? decode_record<Greeting>(in.rest()) : std::nullopt;
+  const Result<Bytes> answer = decode_result(in);
+  if (!answer && !options_.token.empty()) return turned_away(attempt, answer.error());
+  const auto greeting = answer ? decode_record<Greeting>(*answer) : std::nullopt;
   if (!greeting) return lost(attempt, Error(Errc::version_unsupported, "does not understand this client"));
   Dropped dropped;
   std::unique_lock lock(mutex_);
@@ -387,7 +393,7 @@ void Link::lost(std::uint64_t attempt, const Error& error) {
   } else {
     return;
   }
-  reasons_[addresses_[ended.address]] = error.message();
+  reasons_.insert_or_assign(addresses_[ended.address], error);
   if (ended.frames) net::note_useless(addresses_[ended.address], ended.frames->remote());
   if (state_ == State::up) {
     lock.unlock();

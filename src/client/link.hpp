@@ -73,7 +73,7 @@ class Link : public std::enable_shared_from_this<Link> {
   /// The address that is in use, or is being tried.
   Address address() const;
   /// What became of each address: "A: connection refused; B: knows no leader".
-  std::string reasons() const;
+  Error reasons() const;
 
  private:
   using Clock = std::chrono::steady_clock;
@@ -106,7 +106,7 @@ class Link : public std::enable_shared_from_this<Link> {
   void drop_attempts(Dropped& dropped);
   void adopt(std::uint64_t attempt);
   Error wrong_cluster(const ClusterId& found) const;
-  std::string reason_of(std::size_t address) const;
+  Error reason_of(std::size_t address) const;
   void learn(const Greeting& greeting);
 
   StreamMux& mux_;
@@ -141,7 +141,11 @@ class Link : public std::enable_shared_from_this<Link> {
   std::uint64_t arrived_ = 0;
   std::uint64_t request_bytes_max_ = UINT64_MAX;          ///< of the present member
   std::pair<std::uint64_t, Clock::time_point> log_time_;  ///< from the last greeting, and when that arrived
-  std::map<Address, std::string> reasons_;
+  std::map<Address, Error> reasons_;
 };
+
+inline Error with_reasons(Errc code, const std::string& what, const Error& reasons) {
+  return {code, what + " (" + reasons.message() + ")", reasons};
+}
 
 }  // namespace flotilla::client

@@ -65,7 +65,9 @@ Page decode_page(Decoder& in) {
 
 void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string>& result) {
   std::string head;
-  Encoder(head).u64(id).u32(result ? 0 : static_cast<std::uint32_t>(result.error().code().value()));
+  Encoder out(head);
+  out.u64(id);
+  result ? void(out.u32(0)) : encode_error_head(out, result.error(), frames.sends_causes());
   frames.send(answer_frame, head, result ? *result : result.error().message());
 }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 #include "client/fields.hpp"
 #include "flotilla/client.hpp"
 #include "flotilla/model/functions.hpp"
@@ -72,6 +73,8 @@ void visit_fields(T& greeting, Visit&& visit) {
 /// All requests begin with this.
 struct RequestHead {
   static constexpr std::uint32_t no_timeout = UINT32_MAX;
+  /// A hello needs no timeout. This one asks for the causes of errors, in a way that older members accept.
+  static constexpr std::uint32_t wants_causes = UINT32_MAX - 1;
   std::uint64_t id = 0;
   std::uint32_t timeout = no_timeout;  ///< in milliseconds
 };
@@ -89,8 +92,8 @@ void send_answer(FrameStream& frames, std::uint64_t id, const Result<std::string
 /// Reads the body of an answer frame, and ignores its id.
 inline Result<Bytes> decode_result(Decoder& in) {
   in.u64();
-  const auto code = static_cast<Errc>(in.u32());
-  return code == Errc{} ? Result<Bytes>(Bytes(in.rest())) : fail(code, std::string(in.rest()));
+  const ErrorHead head = decode_error_head(in);
+  return head.code == Errc{} ? Result<Bytes>(Bytes(in.rest())) : fail(head.with(in.rest()));
 }
 
 /// A request for pairs of a table, and the answer.

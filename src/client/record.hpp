@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 #include "client/fields.hpp"
 
 namespace flotilla::client {
@@ -53,6 +54,7 @@ void encode_value(Encoder& out, const T& value) {
     out.bytes(value);
   } else if constexpr (std::is_same_v<T, Error>) {
     out.u32(static_cast<std::uint32_t>(value.code().value())).bytes(value.message());
+    out.u64(detail::CauseSet(value).bits);  // an error ends its field, so older readers ignore this
   } else if constexpr (std::is_same_v<T, ClusterId>) {
     out.u64(value.high).u64(value.low);
   } else if constexpr (requires { value.value; }) {  // Index, Term, NodeId
@@ -84,7 +86,8 @@ void decode_value(Decoder& in, T& value) {
     if (in.u8() == 0) return;
     if constexpr (std::is_same_v<typename T::value_type, Error>) {
       const auto code = static_cast<Errc>(in.u32());
-      value.emplace(code, std::string(in.bytes()));
+      const std::string_view message = in.bytes();
+      value = ErrorHead{code, decode_trailing_causes(in)}.with(message);
     } else {
       // For Clang, a nested struct with default values can count as not default constructible.
       decode_value(in, value.emplace(typename T::value_type()));

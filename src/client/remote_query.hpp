@@ -52,8 +52,8 @@ class RemoteQuery final : public Errand, public LiveQuery::State, public std::en
     if (auto denied = denial()) return fail(std::move(*denied));
     if (ended_) return fail(Errc::shutting_down, "the live query has ended, because its client was closed");
     if (is_served_ && link_->has_leader()) return {};
-    return fail(Errc::no_leader,
-                fmt::format("the live query gets no results now, and keeps trying ({})", link_->reasons()));
+    return fail(client::with_reasons(Errc::no_leader, "the live query gets no results now, and keeps trying",
+                                     link_->reasons()));
   }
 
  private:

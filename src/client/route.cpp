@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
+
 namespace flotilla::client {
 namespace {
 
@@ -12,6 +14,10 @@ namespace {
 constexpr std::uint64_t relay_id = UINT64_MAX;
 /// In milliseconds. After this time, the relaying member gives up, so that the client can try another address.
 constexpr std::uint32_t relay_timeout = 3000;
+
+bool answers_route(const net::ReceivedFrame& frame) {
+  return frame.type == answer_frame && Decoder(frame.body.view()).u64() == relay_id;
+}
 
 }  // namespace
 
@@ -27,7 +33,7 @@ std::shared_ptr<Route> Route::open(StreamMux& mux, Link::Options options, Addres
                   },
               .frame =
                   [route, up = events.up, receive = events.frame](net::ReceivedFrame frame) {
-                    if (route->relays_) return receive(std::move(frame));
+                    if (route->relays_) return answers_route(frame) ? void() : receive(std::move(frame));
                     if (route->relay_answered(frame)) up();
                   },
               .down =
@@ -69,13 +75,17 @@ Address Route::address() const {
   return options_.addresses[next_];
 }
 
-std::string Route::reasons() const {
+Error Route::reasons() const {
   if (through_.empty()) return link_->reasons();
   std::string text;
+  detail::CauseSet causes;
   const std::lock_guard lock(mutex_);
-  for (const auto& [address, reason] : reasons_)
-    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address, reason);
-  return text.empty() ? link_->reasons() : fmt::format("through {}, {}", through_, text);
+  for (const auto& [address, reason] : reasons_) {
+    text += fmt::format("{}{}: {}", text.empty() ? "" : "; ", address, reason.message());
+    causes = causes | reason;
+  }
+  return text.empty() ? link_->reasons()
+                      : Error(Errc::no_leader, fmt::format("through {}, {}", through_, text), causes);
 }
 
 bool Route::reached_relay() {
@@ -90,20 +100,23 @@ bool Route::reached_relay() {
 }
 
 bool Route::relay_answered(const net::ReceivedFrame& frame) {
+  if (!answers_route(frame)) return false;
   Decoder in(frame.body.view());
-  if (frame.type != answer_frame || in.u64() != relay_id) return false;
-  const auto code = static_cast<Errc>(in.u32());
+  const Result<Bytes> answer = decode_result(in);
   served_ = std::chrono::steady_clock::now();
-  relays_ = code == Errc{};
-  if (relays_) return true;
-  link_->leave(Error(code, code == Errc::version_unsupported ? "the member in between is too old to relay; update it"
-                                                             : std::string(in.rest())));
+  // The first hello has only reached the member in between.
+  if (answer) link_->send(Ask::hello, {relay_id, RequestHead::wants_causes}, {});
+  relays_ = answer.has_value();
+  if (answer) return true;
+  link_->leave(answer.error() == Errc::version_unsupported
+                   ? Error(Errc::version_unsupported, "the member in between is too old to relay; update it")
+                   : answer.error());
   return false;
 }
 
 bool Route::lost(const Error& why) {
   const std::lock_guard lock(mutex_);
-  reasons_[options_.addresses[next_]] = why.message();
+  reasons_.insert_or_assign(options_.addresses[next_], why);
   next_ = (next_ + 1) % options_.addresses.size();
   return relays_.exchange(false);
 }

@@ -35,7 +35,7 @@ class Route {
   std::chrono::steady_clock::time_point greeted_at() const { return link_->greeted_at(); }
   void stay(bool stays);
   Address address() const;
-  std::string reasons() const;
+  Error reasons() const;
 
  private:
   Route(Link::Options options, Address through) : options_(std::move(options)), through_(std::move(through)) {}
@@ -54,7 +54,7 @@ class Route {
 
   mutable std::mutex mutex_;
   std::size_t next_ = 0;  ///< of options_.addresses
-  std::map<Address, std::string> reasons_;
+  std::map<Address, Error> reasons_;
 };
 
 }  // namespace flotilla::client

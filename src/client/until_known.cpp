@@ -57,7 +57,8 @@ Result<Bytes> until_known(const Repeating& database, CallOptions call, std::chro
     return fail(Errc::outcome_unknown,
                 fmt::format("the command may still take effect. To find out, repeat it with the request id "
                             "{}. The last attempt ended with: {}",
-                            in_quotes(call.request_id, 255), result.error().message()));
+                            in_quotes(call.request_id, 255), result.error().message()),
+                result.error());
   }
 }
 

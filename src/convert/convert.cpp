@@ -14,6 +14,7 @@
 #include "convert/old_database.hpp"
 #include "convert/old_log.hpp"
 #include "convert/staged_files.hpp"
+#include "flotilla/cause.hpp"
 #include "log/synced_position.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/checkpoints/loaded.hpp"
@@ -62,9 +63,11 @@ Result<void> stage(files::FileSystem& files, const Options& options, const Comma
   const auto chain = walk_old_log(files, log_directory);
   if (!chain) return fail(chain.error());
   if (chain->number == 0) {  // the new log would look sound
-    return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
-                                           "could vote twice. To continue, {}",
-                                           log_directory, replace_directory));
+    return fail(Errc::damaged,
+                fmt::format("{} is empty, although this member has written to it. Without its log, it "
+                            "could vote twice. To continue, {}",
+                            log_directory, replace_directory),
+                detail::Cause::unusable_directory);
   }
   const auto found = state::Directory::look(options.data_dir, files);
   if (!found) return fail(found.error());
@@ -127,8 +130,10 @@ Result<void> finish(files::FileSystem& files, const std::filesystem::path& data_
 }
 
 tl::unexpected<Error> not_converted(const std::filesystem::path& data_dir, const Error& why, std::string_view state) {
-  return fail(Error(why.code(), fmt::format("{} is of version 0.1.0, and could not be converted: {}. {}",
-                                            data_dir.string(), why.message(), state)));
+  return fail(Error(why.code(),
+                    fmt::format("{} is of version 0.1.0, and could not be converted: {}. {}", data_dir.string(),
+                                why.message(), state),
+                    why));
 }
 
 }  // namespace

@@ -97,7 +97,8 @@ Result<void> DataDir::sync_acknowledged() {
   if (synced) return {};
   const Error error(synced.error().code(),
                     fmt::format("the database is closed, but the commands since its last sync may be lost: {}",
-                                synced.error().message()));
+                                synced.error().message()),
+                    synced.error());
   log_line(log_sink_, LogLevel::error, "{}", error.message());
   return fail(error);
 }

@@ -6,6 +6,7 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::datadir {
 namespace {
@@ -34,13 +35,15 @@ Result<Identity> read_identity(files::FileSystem& files, const std::string& path
   if (!bytes) return fail(bytes.error());
   Decoder in(*bytes);
   if (in.raw(magic.size()) != magic)
-    return fail(Errc::damaged, fmt::format("{} is not an identity file. To continue, {}", path, replace_directory));
+    return fail(Errc::damaged, fmt::format("{} is not an identity file. To continue, {}", path, replace_directory),
+                detail::Cause::unusable_directory);
   const std::uint32_t found_version = in.u32();
   const std::uint32_t crc = in.u32();
   // The checksum is verified before the version, because a flipped bit in the version is damage, not a newer format.
   const std::string_view head = std::string_view(*bytes).substr(0, 12);
   if (!in.ok() || crc32c(in.rest(), crc32c(head)) != crc)
-    return fail(Errc::damaged, fmt::format("{}: its checksum is wrong. To continue, {}", path, replace_directory));
+    return fail(Errc::damaged, fmt::format("{}: its checksum is wrong. To continue, {}", path, replace_directory),
+                detail::Cause::unusable_directory);
   if (found_version <= 1) {
     return fail(Errc::version_unsupported,
                 fmt::format("{} is of version 0.1.0. Start its member once with this version, which converts the "

@@ -183,7 +183,8 @@ Result<state::SkippedEntries> read_skipped(files::FileSystem& files, const std::
     if (!id) {
       return fail(Errc::damaged,
                   fmt::format("{}: {}. Nothing is lost: correct the file, or copy it from another member",
-                              skipped_path(data_dir), id.error().message()));
+                              skipped_path(data_dir), id.error().message()),
+                  id.error());
     }
     entries.insert(*id);
   }

@@ -55,7 +55,7 @@ Error directory_gone(const std::filesystem::path& data_dir) {
 /// Returns nullopt for a shortage, which passes.
 std::optional<Error> DataDir::cannot_examine(const Error& error) const {
   if (error == Errc::disk_full) return std::nullopt;
-  return disk_fault(error.code(), "the data directory cannot be examined: " + error.message(), durability_);
+  return disk_fault(error.code(), "the data directory cannot be examined: " + error.message(), durability_, error);
 }
 
 DataDir::Losses DataDir::check() const {
@@ -63,7 +63,7 @@ DataDir::Losses DataDir::check() const {
   const auto exists = files().exists(identity_path(path_));
   losses.is_another = !exists && exists.error() == Errc::in_use;  // see files::PinnedFileSystem
   if (losses.is_another) {
-    losses.lost = Error(Errc::io_error, exists.error().message());
+    losses.lost = Error(Errc::io_error, exists.error().message(), exists.error());
   } else if (!exists.value_or(true)) {
     losses.lost = directory_gone(path_);
   } else {
@@ -82,7 +82,7 @@ DataDir::Losses DataDir::check() const {
   }
   // An idle member would otherwise look healthy until its next checkpoint.
   if (const auto sound = store().known_loss(); !sound && !losses.fault)
-    losses.fault = disk_fault(Errc::io_error, sound.error().message(), durability_);
+    losses.fault = disk_fault(Errc::io_error, sound.error().message(), durability_, sound.error());
   return losses;
 }
 
@@ -170,15 +170,17 @@ Error DataDir::log_failed(const Error& error) {
     return {Errc::damaged,
             fmt::format("the log cannot be read: {}. The database still has all applied commands. Test the disk. "
                         "If the member does not start again, {}",
-                        detail::cause_of(error).before(detail::Cause::unusable_directory), replace_directory)};
+                        detail::cause_of(error).before(detail::Cause::unusable_directory), replace_directory),
+            detail::Cause::unusable_directory};
   }
   if (error != Errc::not_found)
-    return disk_fault(error.code(), "the log cannot be written: " + error.message(), durability_);
+    return disk_fault(error.code(), "the log cannot be written: " + error.message(), durability_, error);
   return {Errc::damaged,
           fmt::format(
               "the log has lost a file while this member was running: {}. The database still has all applied commands. "
               "If the file was moved within its file system, move it back. Otherwise, {}",
-              error.message(), replace_directory)};
+              error.message(), replace_directory),
+          error | detail::Cause::unusable_directory};
 }
 
 /// Returns the fault of a member whose database has lost a file, or its link; nullopt if nothing is lost.

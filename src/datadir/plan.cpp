@@ -6,6 +6,7 @@
 
 #include "base/advice.hpp"
 #include "datadir/layout.hpp"
+#include "flotilla/cause.hpp"
 #include "log/recovery.hpp"
 #include "log/synced_position.hpp"
 #include "state/checkpoints/directory.hpp"
@@ -18,7 +19,8 @@ tl::unexpected<Error> without_identity(const std::filesystem::path& data_dir, st
   return fail(Errc::damaged,
               fmt::format("{} has {}, but the file `node` with the member's identity is missing. Nothing was changed. "
                           "Put the file back if you can. Otherwise, {}",
-                          data_dir.string(), part, replace_directory));
+                          data_dir.string(), part, replace_directory),
+              detail::Cause::unusable_directory);
 }
 
 }  // namespace
@@ -36,14 +38,17 @@ Result<void> check_same_cluster(const state::Applied& applied, log::Log& log) {
               fmt::format("the database and the log belong to different clusters, because they name different members "
                           "at entry {}. If files were copied into this directory, put its own files back, or at least "
                           "move the copied ones out. If the member still does not start, {}",
-                          index.value, replace_directory));
+                          index.value, replace_directory),
+              detail::Cause::unusable_directory);
 }
 
 Result<void> check_against_log(const state::Applied& applied, log::Log& log) {
   const auto& recovered = log.recovered();
   const auto damaged = [&](const std::string& what) {
-    return fail(Errc::damaged, fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}",
-                                           applied.index.value, applied.term.value, what, replace_directory));
+    return fail(Errc::damaged,
+                fmt::format("the database is at index {} (term {}), but the log {}. To continue, {}",
+                            applied.index.value, applied.term.value, what, replace_directory),
+                detail::Cause::unusable_directory);
   };
   if (applied.term > recovered.hard_state.term) {
     return damaged(fmt::format("knows only term {}", recovered.hard_state.term.value));
@@ -143,16 +148,19 @@ Result<void> check_parts(files::FileSystem& files, const std::filesystem::path& 
     if (*exists) continue;
     return fail(Errc::damaged,
                 fmt::format("{} is missing. Without it, this member could lose acknowledged data. To continue, {}{}",
-                            part, replace_directory, part == log_path(data_dir) ? std::string_view() : relink));
+                            part, replace_directory, part == log_path(data_dir) ? std::string_view() : relink),
+                detail::Cause::unusable_directory);
   }
   return {};
 }
 
 Result<void> check_not_emptied(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
   if (recovered.blocks > 0) return {};
-  return fail(Errc::damaged, fmt::format("{} is empty, although this member has written to it. Without its log, it "
-                                         "could vote twice. To continue, {}",
-                                         log_path(data_dir), replace_directory));
+  return fail(Errc::damaged,
+              fmt::format("{} is empty, although this member has written to it. Without its log, it "
+                          "could vote twice. To continue, {}",
+                          log_path(data_dir), replace_directory),
+              detail::Cause::unusable_directory);
 }
 
 std::optional<std::string> doubt_about(const log::Log::Recovered& recovered, const std::filesystem::path& data_dir) {
@@ -188,7 +196,8 @@ Error start_old_program(const Error& unknown) {
   return {Errc::unknown_command,
           fmt::format("{}. Nothing is lost: start the program that ran here before. When it has closed the "
                       "database, this program can open it, too",
-                      unknown.message())};
+                      unknown.message()),
+          unknown};
 }
 
 Result<void> check_room_to_start(const std::filesystem::path& data_dir) {

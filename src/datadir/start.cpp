@@ -208,7 +208,8 @@ Result<void> check_program(const Opened& started) {
   return fail(Errc::version_unsupported,
               fits.error().message() +
                   ". This member was not closed, so that is the schema of its last checkpoint. If it has migrated "
-                  "since, start it once with the program that did so, and close it");
+                  "since, start it once with the program that did so, and close it",
+              fits.error());
 }
 
 Result<Opened> start_again(const Surroundings& surroundings, const Options& options, const Commands& commands,
@@ -494,16 +495,19 @@ Result<DataDir> start(const Surroundings& surroundings, const Options& options, 
     return DataDir(surroundings.files, options, std::move(*started));
   }
   if (started.error() == Errc::map_full) {
-    return fail(Errc::map_full, fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
-                                            "Nothing is lost: start again with a larger map_size (--map-size)",
-                                            started.error().message()));
+    return fail(Errc::map_full,
+                fmt::format("the commands in the log need more room than Options::map_size gives ({}). "
+                            "Nothing is lost: start again with a larger map_size (--map-size)",
+                            started.error().message()),
+                started.error());
   }
   if (started.error() != Errc::disk_full)
     return fail(state::Directory::with_other_database(started.error(), options.data_dir, surroundings.files));
   // A lack of file descriptors or memory has the same code.
   const auto room = check_room_to_start(options.data_dir);
   if (room) return fail(started.error());
-  const Error full(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()));
+  const Error full(Errc::disk_full, fmt::format("{} ({})", room.error().message(), started.error().message()),
+                   started.error());
   return fail(with_room_of_others(full, surroundings.files, options.data_dir));
 }
 

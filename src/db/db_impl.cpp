@@ -29,6 +29,7 @@
 #include "db/tokens/callers.hpp"
 #include "db/unsent_backup.hpp"
 #include "files/pinned_file.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/stream_limits.hpp"
 #include "net/links/mux.hpp"
@@ -56,7 +57,7 @@ void fill_standard_descriptors() {
 
 /// Version 0.1.0 reported Options::state_bytes_max as a full disk.
 void as_in_0_1(Error& refusal) {
-  if (refusal == Errc::map_full) refusal = Error(Errc::disk_full, refusal.message());
+  if (refusal == Errc::map_full) refusal = Error(Errc::disk_full, refusal.message(), refusal);
 }
 
 /// Adds what the system says about this process, in pages.
@@ -251,8 +252,9 @@ void DbImpl::command_for(const CallOptions& call, std::string_view name, std::sp
       [&](const ReadTxn& txn) { return Callers::admit(call.caller, txn, declarations_, name, args); });
   // A right would not help to call a command that does not exist.
   if (!caller && !model::is_unknown_token(caller.error()) && !member_->has_command(name))
-    return done(
-        fail(Errc::unknown_command, fmt::format("no command {} is registered; nothing was sent", in_quotes(name))));
+    return done(fail(Errc::unknown_command,
+                     fmt::format("no command {} is registered; nothing was sent", in_quotes(name)),
+                     detail::Cause::unregistered));
   if (!caller) return done(fail(caller.error()));
   CallOptions own = call;
   own.request_id = Callers::own_request_id(call.caller, call.request_id);

@@ -33,7 +33,7 @@ StreamHandler for_all_streams(StreamHandler handler) {
 
 Result<Stream> with_io_error(Result<Stream> dialled) {
   if (dialled || dialled.error() != Errc::not_found) return dialled;
-  return fail(Errc::io_error, dialled.error().message());
+  return fail(Errc::io_error, dialled.error().message(), dialled.error());
 }
 
 }  // namespace

@@ -64,7 +64,8 @@ Result<Bytes> argument_of_word(const detail::TypeTree& type, const std::string& 
   const bool takes_text = (type.kind == "optional" ? type.parts[0] : type).kind == "text";
   auto parsed = encoding::Document::from_json(word, encoding::arguments_depth_max);
   if (!parsed && !takes_text && (word.starts_with('[') || word.starts_with('{')))
-    return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()));
+    return fail(Errc::invalid_argument, fmt::format("argument {}, {}", source.number, parsed.error().message()),
+                parsed.error());
   if (!parsed || (takes_text && !is_json_for_text(type, parsed->root())))
     return encoding::encode_argument(type, word, source);
   source.document = &*parsed;

@@ -25,8 +25,10 @@ namespace {
 
 Error failure(Errc code, std::string_view call, const std::string& path, int number) {
   const std::string why = number == EACCES ? why_denied(path) : "";
-  return Error(code, fmt::format("{} {}: {}{}{}", call, path, std::generic_category().message(number),
-                                 why.empty() ? "" : ". ", why));
+  return Error(
+      code,
+      fmt::format("{} {}: {}{}{}", call, path, std::generic_category().message(number), why.empty() ? "" : ". ", why),
+      causes_of_errno(number));
 }
 
 Error failure(std::string_view call, const std::string& path, int number) {

@@ -98,7 +98,8 @@ Result<Volume> read_volume(files::FileSystem& files, const std::string& path, co
   if (volume) return volume;
   return fail(volume.error().errc(),
               fmt::format("{} {}: {}", path, volume.error() == Errc::damaged ? "is damaged" : "cannot be read",
-                          volume.error().message()));
+                          volume.error().message()),
+              volume.error());
 }
 
 Result<state::Backup> read_backup(files::FileSystem& files, const std::string& path, const Item& item,

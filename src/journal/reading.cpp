@@ -98,7 +98,7 @@ Result<std::optional<Journal::Found>> Journal::read(Index position) const {
   lock.unlock();
   auto found = read_any(files_, candidates, position.next());
   if (found) return found;
-  if (failure) return fail(Errc::io_error, failure->message());
+  if (failure) return fail(Errc::io_error, failure->message(), *failure);
   const bool is_earlier = first && position < first->item.before;
   if (!is_earlier) return first && is_continued ? found : fail(Errc::timeout, "it has not opened its archive yet");
   const auto volume = read_volume(files_, first->path, first->item);
@@ -120,11 +120,11 @@ void Journal::note_missing_everywhere(Index index) {
 Result<std::optional<Journal::Found>> Journal::read_before(const ClusterId& cluster, const DigestAt& origin,
                                                            Index position) const {
   const auto clusters = list_clusters(files_, options_.journal_dir);
-  if (!clusters) return fail(Errc::io_error, clusters.error().message());
+  if (!clusters) return fail(Errc::io_error, clusters.error().message(), clusters.error());
   for (const ClusterId& other : *clusters) {
     if (other == cluster) continue;
     const auto chains = list_chains(files_, options_.journal_dir, other);
-    if (!chains) return fail(Errc::io_error, chains.error().message());
+    if (!chains) return fail(Errc::io_error, chains.error().message(), chains.error());
     const auto junction =
         read_any(files_, candidates_for(*chains, origin.index, origin.index), origin.index).value_or(std::nullopt);
     if (!junction || !junction->volume.passes(origin)) continue;

@@ -14,6 +14,7 @@
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
 #include "files/inode.hpp"
+#include "flotilla/cause.hpp"
 #include "log/read_buffer.hpp"
 #include "log/synced_position.hpp"
 
@@ -78,8 +79,10 @@ class Walker {
   };
 
   tl::unexpected<Error> damage(const Found& in, std::uint64_t offset, std::string_view found) const {
-    return fail(Errc::damaged, fmt::format("{}/{} at {}: {}. {}", options_.directory, segment_name(in.segment.id),
-                                           offset, found, advice()));
+    return fail(
+        Errc::damaged,
+        fmt::format("{}/{} at {}: {}. {}", options_.directory, segment_name(in.segment.id), offset, found, advice()),
+        detail::Cause::unusable_directory);
   }
 
   /// Only one file is open at a time, because a log may have more segments than a process has descriptors.
@@ -94,8 +97,10 @@ class Walker {
       const std::optional<std::uint64_t> id = segment_id(name);
       if (!id || *id < first) continue;
       if (!segments_.empty() && *id != segments_.back().segment.id + 1) {
-        return fail(Errc::damaged, fmt::format("{}: segment {} is missing. {}", options_.directory,
-                                               segment_name(segments_.back().segment.id + 1), advice()));
+        return fail(Errc::damaged,
+                    fmt::format("{}: segment {} is missing. {}", options_.directory,
+                                segment_name(segments_.back().segment.id + 1), advice()),
+                    detail::Cause::unusable_directory);
       }
       auto file = open(*id);
       if (!file) return fail(std::move(file.error()));
@@ -138,8 +143,10 @@ class Walker {
     if (!synced && synced.error() == Errc::not_found) {
       chain_.lacks_synced = true;
       if (file == SyncedFile::optional) return {};
-      return fail(Errc::damaged, fmt::format("{} is missing or too short, so this may be an incomplete copy. {}",
-                                             synced_position_path(options_.directory), advice()));
+      return fail(Errc::damaged,
+                  fmt::format("{} is missing or too short, so this may be an incomplete copy. {}",
+                              synced_position_path(options_.directory), advice()),
+                  detail::Cause::unusable_directory);
     }
     chain_.garbled_synced = !synced && synced.error() == Errc::damaged;
     if (chain_.garbled_synced) return {};
@@ -361,7 +368,8 @@ class Walker {
     }
     if (synced_.stream != 0 && chain_.stream != 0 && synced_.stream != chain_.stream) {
       return fail(Errc::damaged,
-                  fmt::format("{} belongs to another log. {}", synced_position_path(options_.directory), advice()));
+                  fmt::format("{} belongs to another log. {}", synced_position_path(options_.directory), advice()),
+                  detail::Cause::unusable_directory);
     }
     durable_through = std::max(durable_through, synced_.number);
     if (durable_through > chain_.number) return too_short(durable_through);

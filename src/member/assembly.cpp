@@ -85,7 +85,7 @@ void Assembly::stop(const Error& why) {
   reporting_.stop();
   // Every caller gets an answer, even if the outcome of its call is unknown.
   for (Done& done : calls_.take_all()) {
-    done(fail(Errc::outcome_unknown, why.message() + "; the command had been sent, and may still take effect"));
+    done(fail(Errc::outcome_unknown, why.message() + "; the command had been sent, and may still take effect", why));
   }
 }
 

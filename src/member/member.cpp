@@ -9,6 +9,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "datadir/data_dir.hpp"
+#include "flotilla/cause.hpp"
 #include "net/wire/address.hpp"
 
 namespace flotilla::member {
@@ -155,7 +156,8 @@ std::optional<Error> Member::refuse(std::string_view name, std::span<const std::
   if (!has_command(name)) {
     return Error(
         Errc::unknown_command,
-        fmt::format("no command '{}' is registered; nothing was sent. Add it to the Commands of every member", name));
+        fmt::format("no command '{}' is registered; nothing was sent. Add it to the Commands of every member", name),
+        detail::Cause::unregistered);
   }
   const std::size_t args_max = state::args_max - (caller.name.empty() ? 0 : state::envelope_args);
   if (args.size() > args_max) {

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 #include "raft/state.hpp"
 
 namespace flotilla::raft {
@@ -57,17 +58,22 @@ Result<Core::Position> Core::State::propose_configuration(Configuration wanted, 
 
 std::optional<Error> Core::State::refuse_change(const Configuration& wanted) const {
   if (leading() == nullptr)
-    return Error(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader");
+    return Error(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader",
+                 flotilla::detail::Cause::unchanged);
   if (leading()->transfer.has_value())
-    return Error(Errc::proposal_dropped, "leadership is being transferred. Nothing was changed. Ask the next leader");
+    return Error(Errc::proposal_dropped, "leadership is being transferred. Nothing was changed. Ask the next leader",
+                 flotilla::detail::Cause::unchanged);
   if (wanted.joint() || !valid(wanted))
     return Error(Errc::invalid_argument,
-                 "the list of members is not valid. Nothing was changed. It needs a voter and distinct ids");
+                 "the list of members is not valid. Nothing was changed. It needs a voter and distinct ids",
+                 flotilla::detail::Cause::unchanged);
   if (wanted.members == configuration().members)
-    return Error(Errc::invalid_argument, "the cluster already has these members. Nothing was changed");
+    return Error(Errc::invalid_argument, "the cluster already has these members. Nothing was changed",
+                 flotilla::detail::Cause::unchanged);
   // Otherwise two leaders could each commit a change by majorities that do not meet (Ongaro, raft-dev, July 2015).
   if (!own_term_committed())
-    return Error(Errc::overloaded, "this leader has not committed an entry yet. Nothing was changed. Try again later");
+    return Error(Errc::overloaded, "this leader has not committed an entry yet. Nothing was changed. Try again later",
+                 flotilla::detail::Cause::unchanged);
   if (configuration().joint() || configuration_index() > commit_index) {
     return Error(Errc::overloaded,
                  "another change of members is in progress. This one was not started. Try again later");
@@ -75,7 +81,8 @@ std::optional<Error> Core::State::refuse_change(const Configuration& wanted) con
   if (!would_have_quorum(wanted))
     return Error(
         Errc::overloaded,
-        "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them first");
+        "this leader has not heard lately from a majority of the wanted voters. Nothing was changed. Start them first",
+        flotilla::detail::Cause::unchanged);
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 #include "raft/state.hpp"
 
 namespace flotilla::raft {
@@ -12,9 +13,11 @@ namespace flotilla::raft {
 Result<Core::Position> Core::State::propose(EntryType type, SharedBytes payload, std::uint64_t time,
                                             std::uint16_t revision) {
   if (leading() == nullptr)
-    return fail(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader");
+    return fail(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader",
+                flotilla::detail::Cause::unchanged);
   if (leading()->transfer.has_value())
-    return fail(Errc::proposal_dropped, "leadership is being transferred. Nothing was changed. Ask the next leader");
+    return fail(Errc::proposal_dropped, "leadership is being transferred. Nothing was changed. Ask the next leader",
+                flotilla::detail::Cause::unchanged);
   if (payload.size() > options.payload_bytes_max)
     return fail(Errc::entry_too_large, "the payload is larger than a log entry may be. It was not appended");
   // A payload that is too large by itself is taken while nothing else waits.

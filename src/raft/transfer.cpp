@@ -1,12 +1,14 @@
 // Transfers of leadership (thesis 3.10).
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 #include "raft/state.hpp"
 
 namespace flotilla::raft {
 
 Result<void> Core::State::transfer_leadership(NodeId to) {
   if (leading() == nullptr)
-    return fail(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader");
+    return fail(Errc::not_leader, "this member does not lead. Nothing was changed. Ask the leader",
+                flotilla::detail::Cause::unchanged);
   const MemberInfo* member = configuration().find(to);
   const Progress* target = progress_of(to);
   if (member == nullptr || !member->voter || target == nullptr) {

@@ -157,7 +157,8 @@ class Rebuilding {
       auto done = store.apply(rest.first(std::min<std::size_t>(rest.size(), 4096))).map([](const auto&) {});
       if (done && store.buffer_usage().has_sealed) done = store.flush();
       if (!done)
-        return fail(done.error().errc(), fmt::format("{}, while it read {}", done.error().message(), chain_->path));
+        return fail(done.error().errc(), fmt::format("{}, while it read {}", done.error().message(), chain_->path),
+                    done.error());
     }
     return {};
   }

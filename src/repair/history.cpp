@@ -55,7 +55,8 @@ Error with_command_advice(const Error& error) {
   if (error != Errc::unknown_command) return error;
   return {Errc::unknown_command,
           fmt::format("{}. Use a program that has all commands of the application: see flotilla/replay.hpp",
-                      error.message())};
+                      error.message()),
+          error};
 }
 
 Result<std::unique_ptr<History>> History::open(const ReplayOptions& options) {
@@ -77,8 +78,10 @@ Result<void> History::lock() {
   if (lock) lock_ = std::move(*lock);
   if (lock || lock.error() == Errc::not_found) return {};  // a copy may lack data/LOCK
   if (lock.error() != Errc::in_use) return fail(lock.error());
-  return fail(Errc::in_use, fmt::format("{}. Stop its member first, or use the directory of a member that does not run",
-                                        lock.error().message()));
+  return fail(Errc::in_use,
+              fmt::format("{}. Stop its member first, or use the directory of a member that does not run",
+                          lock.error().message()),
+              lock.error());
 }
 
 Result<void> History::read_identity() {
@@ -224,7 +227,8 @@ Result<void> History::make_base(const std::filesystem::path& directory) {
   const auto found = state::Directory::look(options_.member_dir, files_);
   if (!found && from_the_first) return {};
   if (!found)
-    return fail(Error(found.error().code(), found.error().message() + ". Without that database, add --backup FILE"));
+    return fail(Error(found.error().code(), found.error().message() + ". Without that database, add --backup FILE",
+                      found.error()));
   const std::filesystem::path database = options_.member_dir / fmt::format("state.{}", found->number);
   const auto outvoted = files_.exists(state::divergence_marker(database));
   if (!outvoted) return fail(outvoted.error());

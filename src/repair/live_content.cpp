@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 #include "raft/configuration.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/values/stored_schema.hpp"
@@ -27,11 +28,12 @@ std::string encode_live(const Result<state::Content>& content) {
   std::string bytes;
   Encoder out(bytes);
   if (!content) {
-    out.u16(static_cast<std::uint16_t>(content.error().errc())).bytes(content.error().message());
+    encode_error_head(out, content.error(), true);
+    out.bytes(content.error().message());
     return bytes;
   }
   const state::Applied& applied = content->applied;
-  out.u16(0).u64(content->txn_id).u32(content->format);
+  out.u32(0).u64(content->txn_id).u32(content->format);
   out.u64(applied.index.value).u64(applied.term.value).u64(applied.time).bytes(raft::encode(applied.configuration));
   out.u64(applied.configuration_index.value).u64(applied.digest);
   out.bytes(applied.versions ? state::encode(*applied.versions) : "").u64(content->tables.size());
@@ -45,7 +47,7 @@ std::string encode_live(const Result<state::Content>& content) {
 
 Result<state::Content> decode_live(std::string_view bytes) {
   Decoder in(bytes);
-  if (const std::uint16_t code = in.u16(); code != 0) return fail(static_cast<Errc>(code), std::string(in.bytes()));
+  if (const ErrorHead head = decode_error_head(in); head.code != Errc{}) return fail(head.with(in.bytes()));
   state::Content content;
   content.txn_id = in.u64();
   content.format = in.u32();

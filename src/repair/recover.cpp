@@ -353,7 +353,8 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
       return fail(Error(marked.error().code(),
                         fmt::format("{}. Nothing is lost. Fix the cause, and run `flotilla recover` again. Leave out "
                                     "the directories that it then refuses because {} was chosen",
-                                    marked.error().message(), found.directory.string())));
+                                    marked.error().message(), found.directory.string()),
+                        marked.error()));
     }
   }
   constexpr std::string_view advice =
@@ -361,7 +362,8 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
   if (auto begun = datadir::begin_change(files, found.directory, "recover", advice); !begun) {
     return fail(Error(begun.error().code(),
                       fmt::format("{}. Nothing is lost. Fix the cause, and run `flotilla recover` again, with {} alone",
-                                  begun.error().message(), found.directory.string())));
+                                  begun.error().message(), found.directory.string()),
+                      begun.error()));
   }
   if (auto kept = datadir::write_former_members(files, found.directory, found.configuration, found.identity->node_id);
       !kept) {

@@ -21,8 +21,10 @@ Result<StoppedMember> StoppedMember::open(const std::filesystem::path& data_dir)
   }
   auto lock = datadir::DirectoryLock::take(data_dir, files);
   if (!lock && lock.error() == Errc::in_use) {
-    return fail(Errc::in_use, fmt::format("{}. Stop the member first. If a command hangs, that needs `kill -9`",
-                                          lock.error().message()));
+    return fail(
+        Errc::in_use,
+        fmt::format("{}. Stop the member first. If a command hangs, that needs `kill -9`", lock.error().message()),
+        lock.error());
   }
   if (!lock) return fail(lock.error());
   StoppedMember member(data_dir, std::move(*lock));

@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 
 namespace flotilla::services {
 namespace {
@@ -110,15 +111,15 @@ net::Frame change_to_frame(std::uint64_t attempt, const Change& change) {
   return net::to_frame(change_frame, std::move(body));
 }
 
-net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer) {
+net::Frame change_answer_to_frame(std::uint64_t attempt, const ChangeAnswer& answer, std::uint16_t version) {
   std::string body;
-  Encoder(body)
-      .u64(attempt)
+  Encoder out(body);
+  out.u64(attempt)
       .u8(static_cast<std::uint8_t>(answer.verdict))
       .u64(answer.position.term.value)
-      .u64(answer.position.index.value)
-      .u32(static_cast<std::uint32_t>(answer.reason.code().value()))
-      .bytes(answer.reason.message());
+      .u64(answer.position.index.value);
+  encode_error_head(out, answer.reason, version >= net::causes_version);
+  out.bytes(answer.reason.message());
   return net::to_frame(change_answer_frame, std::move(body));
 }
 
@@ -131,7 +132,7 @@ Request change_request(std::function<ChangeAnswer(const Change&)> carry_out) {
         if (!in.ok() || !from.cluster_id) return std::nullopt;
         const auto change = decode_change(in.rest());
         if (!change) return std::nullopt;
-        return change_answer_to_frame(attempt, carry_out(*change));
+        return change_answer_to_frame(attempt, carry_out(*change), from.version);
       }};
 }
 
@@ -142,8 +143,8 @@ std::optional<ReceivedChangeAnswer> decode_change_answer(const net::ReceivedFram
   const std::uint8_t verdict = in.u8();
   received.answer.verdict = Verdict{verdict};
   received.answer.position = {Term{in.u64()}, Index{in.u64()}};
-  const auto code = static_cast<Errc>(in.u32());
-  received.answer.reason = Error(code, std::string(in.bytes()));
+  const ErrorHead head = decode_error_head(in);
+  received.answer.reason = head.with(in.bytes());
   if (frame.type != change_answer_frame || !in.done()) return std::nullopt;
   if (verdict > static_cast<std::uint8_t>(Verdict::refused)) return std::nullopt;
   return received;

@@ -7,7 +7,7 @@ namespace flotilla::services {
 Farewell::Farewell(const Context& context, const Error& why)
     : server_(context.loop, context.mux, administration_options(context),
               // Another code would say something about the member that is refused.
-              {.up = [reason = Error(Errc::stopped, why.message())](auto, const net::Hello&) -> Result<void> {
+              {.up = [reason = Error(Errc::stopped, why.message(), why)](auto, const net::Hello&) -> Result<void> {
                  return fail(reason);
                },
                .frame = [](auto, const net::ReceivedFrame&) {},

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 #include "base/log_sink.hpp"
 #include "state/values/payload.hpp"
 
@@ -72,12 +73,14 @@ bool may_forward(const net::Hello& sender, const ForwardedCall& call) {
          session->session == sender.session;
 }
 
-net::Frame refusals_to_frame(const std::vector<Refusal>& refusals) {
+net::Frame refusals_to_frame(const std::vector<Refusal>& refusals, std::uint16_t version) {
   std::string body;
   Encoder out(body);
   out.u32(static_cast<std::uint32_t>(refusals.size()));
   for (const Refusal& refusal : refusals) {
-    out.u64(refusal.sequence).u64(refusal.attempt).u32(static_cast<std::uint32_t>(refusal.code)).bytes(refusal.message);
+    out.u64(refusal.sequence).u64(refusal.attempt);
+    encode_error_head(out, refusal.error(), version >= net::causes_version);
+    out.bytes(refusal.message);
   }
   return net::to_frame(refusals_frame, std::move(body));
 }
@@ -91,8 +94,10 @@ std::optional<std::vector<Refusal>> refusals_from_frame(const net::ReceivedFrame
     Refusal refusal;
     refusal.sequence = in.u64();
     refusal.attempt = in.u64();
-    refusal.code = static_cast<Errc>(in.u32());
+    const ErrorHead head = decode_error_head(in);
+    refusal.code = head.code;
     refusal.message = in.bytes();
+    refusal.causes = head.with(refusal.message);
     refusals.push_back(std::move(refusal));
   }
   if (!in.done()) return std::nullopt;
@@ -155,7 +160,8 @@ std::optional<Error> Forwarding::trouble() const {
   constexpr Duration patience = std::chrono::seconds(2);  // a shorter outage is usually a failover
   constexpr unsigned breaks_max = 3;
   if (failure_ && context_.loop.now() - failing_since_ >= patience)
-    return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message());
+    return Error(Errc::no_leader, "this member cannot pass commands on to the leader: " + failure_->message(),
+                 *failure_);
   if (recent_breaks() < breaks_max) return std::nullopt;
   return Error(Errc::no_leader, fmt::format("the connection to the leader keeps breaking ({}). Check the network, and "
                                             "whether it drops large packets (MTU)",
@@ -189,8 +195,9 @@ void Forwarding::receive_calls(net::LinkServer::ConnectionId connection, const n
         sender.node_id.value);
     return disconnect(connection);
   }
+  const std::uint16_t version = sender.version;
   const std::vector<Refusal> refusals = events_.calls(std::move(*calls));
-  if (!refusals.empty() && !server_.send(connection, refusals_to_frame(refusals))) disconnect(connection);
+  if (!refusals.empty() && !server_.send(connection, refusals_to_frame(refusals, version))) disconnect(connection);
 }
 
 void Forwarding::disconnect(net::LinkServer::ConnectionId connection) {

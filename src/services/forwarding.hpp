@@ -33,6 +33,9 @@ struct Refusal {
   std::uint64_t attempt = 0;
   Errc code = Errc::proposal_dropped;
   std::string message;
+  detail::CauseSet causes = {};
+
+  Error error() const { return {code, message, causes}; }
 };
 
 /// Thread: loop.

@@ -195,7 +195,8 @@ void SnapshotReceiver::written(const std::shared_ptr<Arriving>& arriving, Result
   no_room_.reset();
   if (!written && written.error() == Errc::disk_full) {
     const Error why(Errc::disk_full,
-                    "the snapshot that this member needs cannot be written: " + written.error().message());
+                    "the snapshot that this member needs cannot be written: " + written.error().message(),
+                    written.error());
     no_room_ = {why, arriving->index, loop_.now()};
   }
   if (!written) {

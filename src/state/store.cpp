@@ -364,7 +364,8 @@ Result<DueTimers> Store::due_timers(
 Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_t reserve_bytes,
                                  const files::Cancelled& cancelled) {
   if (fenced() == Errc::diverged) return fail(Error(Errc::diverged));
-  if (auto known = damage()) return fail(Errc::diverged, known->message());  // the checksums may no longer show it
+  if (auto known = damage())
+    return fail(Errc::diverged, known->message(), *known);  // the checksums may no longer show it
   const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false, cancelled);
   if (!copied) {
     static_cast<void>(parts_->options.files->remove(path));
@@ -383,14 +384,16 @@ Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& c
   const auto known = damage();
   auto written = known ? fail(*known) : write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
   if (!written && written.error() == Errc::disk_full)
-    return fail(Errc::disk_full, written.error().message() + ". Fix that, or back up another member");
+    return fail(Errc::disk_full, written.error().message() + ". Fix that, or back up another member", written.error());
   if (written || written.error() != Errc::damaged) return written;
   // A compaction may have replaced the database meanwhile, but its copy has the same damage.
   const auto database = parts_->databases.get();
   if (parts_->snapshots == snapshots) database->environment().record_damage(written.error());
-  return fail(Errc::damaged, fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
-                                         "another member, and keep your earlier backups",
-                                         written.error().message()));
+  return fail(Errc::damaged,
+              fmt::format("the database of this member is damaged ({}), so no backup was made. Back up "
+                          "another member, and keep your earlier backups",
+                          written.error().message()),
+              written.error());
 }
 
 Result<void> Store::compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes,

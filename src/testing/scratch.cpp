@@ -10,6 +10,7 @@
 
 #include "base/command_label.hpp"
 #include "base/random.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/testing.hpp"
 #include "raft/entry.hpp"
 #include "state/apply/observed_commands.hpp"
@@ -110,7 +111,8 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   parts_->writes.clear();
   const auto known = parts_->commands.all().find(name);
   if (known == parts_->commands.all().end()) {
-    return fail(Errc::unknown_command, fmt::format("no command is registered as '{}'", name));
+    return fail(Errc::unknown_command, fmt::format("no command is registered as '{}'", name),
+                detail::Cause::unregistered);
   }
   if (args.size() > state::args_max) {
     return fail(Errc::invalid_argument, fmt::format("a command has at most {} arguments", state::args_max));

@@ -3,31 +3,69 @@
 #include <cerrno>
 #include <string>
 #include <system_error>
+#include <vector>
 
 #include <doctest/doctest.h>
 
 #include "base/advice.hpp"
+#include "base/error_codec.hpp"
+#include "base/shortage.hpp"
 
 namespace flotilla::detail {
 namespace {
 
 TEST_SUITE_BEGIN("base.cause");
 
-TEST_CASE("each cause is recognised within a longer message, and is taken for no other") {
+Error sent(const Error& error, bool with_causes) {
+  std::string bytes;
+  Encoder out(bytes);
+  encode_error_head(out, error, with_causes);
+  CHECK(bytes.size() == (with_causes ? 12 : 4));
+  Decoder in(bytes);
+  return decode_error_head(in).with(error.message());
+}
+
+TEST_CASE("each cause is kept within a longer message and on the wire, and is taken for no other") {
   for (const CauseRow& row : cause_rows) {
     CAPTURE(row.phrase);
-    const Error error(row.code.value_or(Errc::io_error),
-                      "refused by the other side: " + std::string(row.phrase) + " (x)");
+    const Error inner(row.code.value_or(Errc::io_error), std::string(row.phrase), row.cause);
+    const Error error = sent(Error(inner.code(), "refused: " + inner.message() + " (x)", inner), true);
     for (const CauseRow& other : cause_rows) CHECK(cause_of(error).has(other.cause) == (other.cause == row.cause));
-    CHECK(cause_of(error).reworded(row.cause, "words") == "refused by the other side: words (x)");
-    const Error with_other_code(Errc::forked, error.message());
+    if (!row.phrase.empty()) CHECK(cause_of(error).reworded(row.cause, "words") == "refused: words (x)");
+    const Error with_other_code(Errc::forked, error.message(), error);
     CHECK(cause_of(with_other_code).has(row.cause) == !row.code);
+    CHECK(CauseSet(sent(Error(inner.code(), inner.message()), true)).bits == 0);
+  }
+}
+
+TEST_CASE("the errors of older releases are recognised only by their start") {
+  const std::string lacks = "the named token lacks a right: bob may not write to \"t\". That needs the right `write`";
+  const std::vector<Error> errors{
+      {Errc::invalid_argument, "the named token is unknown or revoked", Cause::unknown_token},
+      {Errc::invalid_argument, "the named token is unknown or revoked, says the login page"},
+      {Errc::invalid_argument, lacks, Cause::missing_right},
+      {Errc::invalid_argument, "command put: " + lacks, Cause::missing_right},
+      {Errc::invalid_argument, "command put: too long: " + lacks},
+      {Errc::invalid_argument, "argument 2 does not fit the type of its parameter. It must be text", Cause::not_text},
+      {Errc::wrong_cluster, "this member belongs to another cluster", Cause::another_cluster},
+      {Errc::wrong_cluster, "this member has no data and belongs to no cluster yet"},
+      {Errc::overloaded, "9 calls with 80 bytes are waiting; the command was not sent, try again later", Cause::unsent},
+      {Errc::overloaded, "leadership is being transferred. Nothing was changed. Ask the next leader", Cause::unchanged},
+      Error(Errc::outcome_unknown),
+      Error(Errc::unknown_command),
+      Error(Errc::not_leader)};
+  for (const Error& error : errors) {
+    CAPTURE(error.message());
+    CHECK(CauseSet(sent(error, false)).bits == CauseSet(error).bits);
+    CHECK(CauseSet(sent(Error(error.code(), "too long: " + error.message()), false)).bits == 0);
   }
 }
 
 TEST_CASE("the shortages of this C library are recognised") {
   const auto is = [](int number, Cause cause) {
-    const Error error(Errc::disk_full, "open /data/log: " + std::generic_category().message(number));
+    const Error error = ErrorHead{Errc::disk_full}.with("the log cannot be written: open /data/log: " +
+                                                        std::generic_category().message(number));
+    CHECK(CauseSet(error).bits == causes_of_errno(number).bits);
     return cause_of(error).has(cause);
   };
   CHECK(is(ENOMEM, Cause::low_memory));
@@ -38,7 +76,8 @@ TEST_CASE("the shortages of this C library are recognised") {
 }
 
 TEST_CASE("the sentences before an advice are kept") {
-  const Error error(Errc::damaged, "a is bad. So is b. To continue, " + std::string(replace_directory));
+  const Error error(Errc::damaged, "a is bad. So is b. To continue, " + std::string(replace_directory),
+                    Cause::unusable_directory);
   CHECK(cause_of(error).before(Cause::unusable_directory) == "a is bad. So is b");
   CHECK(cause_of(error).before(Cause::dispute) == error.message());
 }

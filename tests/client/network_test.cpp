@@ -240,7 +240,7 @@ TEST_CASE("a client that wants one cluster passes over another, and names both i
   CHECK(eventually([&] {
     by_name->tick(std::chrono::steady_clock::now());
     astray->tick(std::chrono::steady_clock::now());
-    const std::string why = astray->reasons();
+    const std::string why = astray->reasons().message();
     return by_name->is_up() && says(why, "ClientOptions::cluster_id") && says(why, right.status().cluster_id.text()) &&
            says(why, wrong.status().cluster_id.text());
   }));

@@ -3,6 +3,7 @@
 
 #include "client/json.hpp"
 #include "client/record.hpp"
+#include "flotilla/cause.hpp"
 
 using namespace flotilla;
 using namespace flotilla::client;
@@ -15,7 +16,7 @@ TEST_CASE("a status arrives as it was sent") {
   status.leader = MemberInfo{{3}, "a:1", true, false};
   status.members = {*status.leader, {{4}, "b:2", false, true}};
   status.progress = {{{4}, {7}, true, false, std::chrono::milliseconds(9)}};
-  status.refusing = Error(Errc::disk_full, "full");
+  status.refusing = Error(Errc::disk_full, "full", detail::Cause::file_limit);
   status.old_versions = {{"transfer", 2, false}};
   status.typed_commands = {"transfer"};
   const auto received = decode_record<Status>(encode_record(status));
@@ -24,6 +25,7 @@ TEST_CASE("a status arrives as it was sent") {
   CHECK(received->members == status.members);
   CHECK(received->typed_commands == status.typed_commands);
   CHECK(received->refusing->message() == "full");
+  CHECK(detail::cause_of(*received->refusing).has(detail::Cause::file_limit));
 }
 
 TEST_CASE("the release of a member that does not report it follows from its fields") {

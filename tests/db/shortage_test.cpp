@@ -8,6 +8,8 @@
 #include <pthread.h>
 #include <sys/epoll.h>
 
+#include "flotilla/cause.hpp"
+#include "flotilla/client.hpp"
 #include "log/log.hpp"
 #include "member/driver/log_writer.hpp"
 #include "net/tcp/asio_loop.hpp"
@@ -77,6 +79,8 @@ TEST_CASE("a member without free file descriptors refuses commands until there a
           return db.status().refusing.has_value();
         });
         CHECK(db.status().refusing->message().find("Too many open files") != std::string::npos);
+        const Error refusal = db.status().refusing.value();
+        CHECK(detail::cause_of(refusal).has(detail::Cause::file_limit));
         CHECK(db.status().unwritten != Unwritten::nothing);
         CHECK_FALSE(db.compact().get().has_value());
         CHECK_FALSE(db.status().fault.has_value());
@@ -93,6 +97,18 @@ TEST_CASE("a member without free file descriptors refuses commands until there a
     if (!done) CHECK(done.error() == Errc::disk_full);
     if (done) CHECK(get(db, std::to_string(number)) == std::string(1000, 'v'));
   }
+}
+
+TEST_CASE("a client without free file descriptors knows that cause") {
+  const StreamMux port = StreamMux::open({.listen = "127.0.0.1:0"}).value();
+  const ClientOptions options{.addresses = {port.address()}, .timeout = 50ms};
+  Client client = Client::open(options).value();
+  const auto lacks_files = [](const auto& result) {
+    return !result && detail::cause_of(result.error()).has(detail::Cause::file_limit);
+  };
+  const DescriptorLimit none(standard_streams);
+  CHECK(lacks_files(Client::open(options)));
+  eventually([&] { return lacks_files(client.status()); });
 }
 
 TEST_CASE("an old log segment that needs a file descriptor is read as soon as there is one") {

@@ -70,6 +70,8 @@ class Wire {
       const auto frame = reader_.next(rest);
       if (!frame) continue;
       Decoder in(frame->body.view());
+      Decoder head(in.rest().substr(sizeof(std::uint64_t)));
+      CHECK_FALSE(decode_error_head(head).causes);  // like older clients, this one has not asked for them
       return client::decode_result(in);
     }
   }
@@ -350,6 +352,44 @@ TEST_CASE("a revocation ends the token's subscriptions and live queries, also on
   test::eventually([&] { return is_denied(watch) && is_denied(idle) && !live.connected(); });
   CHECK(after == 0);
   CHECK(fails_with(client.get("t", "k"), Errc::invalid_argument, "unknown or revoked"));
+}
+
+TEST_CASE("an application's error is no denial, whatever it quotes") {
+  static constexpr model::Query<std::string()> complaint{"complaint"};
+  const std::string words = state::unknown_token().message();
+  Commands commands = with_tokens();
+  commands.add("quote", [](WriteTxn&, const Args& args) -> Result<Bytes> {
+    return fail(Errc::invalid_argument, Bytes(args[0]));
+  });
+  commands.add(complaint, [words](model::Reader txn) -> Result<std::string> {
+    if (txn.table("t").get("k")) return "solved";
+    return fail(Errc::invalid_argument, words);
+  });
+  test::Cluster cluster(2, patient, commands);
+  const std::vector<Address> addresses = cluster.addresses();
+  Client named = client_of(cluster, "alice", {.commands = {"quote"}, .queries = {"complaint"}});
+  Client relayed = Client::open({.addresses = {addresses[1]}, .timeout = patience, .through = addresses[0]}).value();
+  const auto is_own = [&](const Result<Bytes>& result) {
+    return fails_with(result, Errc::invalid_argument, words) && !model::is_denied(result.error());
+  };
+  CHECK(is_own(named.command("quote", {words}).get()));
+  CHECK(is_own(relayed.command("quote", {words}).get()));
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    CHECK(is_own(cluster[0].command("quote", {words}, {.request_id = "a"}).get()));
+    CHECK(is_own(named.command("quote", {"too long: " + words}, {.request_id = "b"}).get()));
+  }
+  Heard<std::string> heard;
+  const model::LiveQuery live = named.live_query(complaint(), heard.handler()).value();
+  REQUIRE_FALSE(model::is_denied(heard.until_error()));
+  put(cluster[0], "t", "k", "v");
+  heard.until("solved");
+}
+
+TEST_CASE("a repeated request remembers that a right was missing") {
+  test::Cluster cluster(1, patient, with_tokens());
+  Client client = client_of(cluster, "alice", {.read = {"u"}, .write = {"t"}});
+  for (int attempt = 0; attempt < 2; ++attempt)
+    CHECK(lacks(client.command("put", {"u", "k", "v"}, {.request_id = "a"}).get(), "may not write"));
 }
 
 TEST_CASE("a token replaces the secret, with TLS if the client has the authority") {

@@ -2,6 +2,7 @@
 
 #include <doctest/doctest.h>
 
+#include "flotilla/cause.hpp"
 #include "net/support.hpp"
 #include "services/support.hpp"
 
@@ -22,16 +23,18 @@ struct Forwarder {
   }
   std::vector<Refusal> take(const std::vector<ForwardedCall>& calls) {
     received += calls.size();
-    return {};
+    return refusals;
   }
 
   const MemberInfo info;
   Host host;
   net::Mux mux{host.loop, host.transport, {}};
   std::size_t received = 0;
-  Forwarding service{
-      context_of(host, mux, {{1, 2}, info.id, 1, info.address}),
-      {.calls = [this](const auto& calls) { return take(calls); }, .refused = [](const auto&) {}, .link = [](bool) {}}};
+  std::vector<Refusal> refusals;  ///< that it sends, or has got
+  Forwarding service{context_of(host, mux, {{1, 2}, info.id, 1, info.address}),
+                     {.calls = [this](const auto& calls) { return take(calls); },
+                      .refused = [this](const auto& got) { refusals = got; },
+                      .link = [](bool) {}}};
 };
 
 struct World {
@@ -57,6 +60,20 @@ TEST_CASE("the leader receives all calls, even if they need several frames") {
   World world;
   world.forward(world.leader, 3000);
   CHECK(world.leader.received == 3000);
+}
+
+TEST_CASE("a refusal has its causes only for a follower that understands them") {
+  for (const bool is_new : {false, true}) {
+    World world;
+    net::Hello hello{{1, 2}, world.follower.info.id, 1, world.follower.info.address};
+    hello.version = is_new ? 9 : 8;
+    world.follower.service.set_local(hello);
+    world.leader.refusals = {{1, 1, Errc::disk_full, "no", detail::Cause::file_limit}};
+    world.forward(world.leader, 1);
+    const Error error = world.follower.refusals.at(0).error();
+    CHECK(error == Errc::disk_full);
+    CHECK(detail::cause_of(error).has(detail::Cause::file_limit) == is_new);
+  }
 }
 
 TEST_CASE("a follower cannot forward entries that only a leader may make") {

@@ -31,7 +31,8 @@ Reply command_reply(const Exchange& exchange, const model::Function& function, c
   const Result<std::string> shown =
       exchange.target.flag("typed") ? model::result_as_json(function, result) : json_result(result, function.is_typed);
   if (!shown)
-    return make_reply(Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message()));
+    return make_reply(
+        Error(Errc::already_applied, "the command has taken effect, but " + shown.error().message(), shown.error()));
   Reply reply = make_reply(beast::status::ok, "application/json", fmt::format("{{\"result\":{}}}\n", *shown));
   exchange.set_index(reply);
   return reply;

@@ -215,8 +215,9 @@ asio::awaitable<void> Exchange::send(const Error& error) {
     if (target.first == "commands") {
       reply.result(beast::status::not_found);
     } else if (detail::cause_of(error).has(detail::Cause::unregistered)) {
-      reply = make_reply(Error(
-          error.code(), fmt::format("{}. {}", error.message(), detail::row_of(detail::Cause::unregistered).advice)));
+      reply = make_reply(
+          Error(error.code(),
+                fmt::format("{}. {}", error.message(), detail::row_of(detail::Cause::unregistered).advice), error));
       reply.result(beast::status::not_implemented);
     }
   }

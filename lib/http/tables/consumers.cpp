@@ -54,7 +54,7 @@ Result<detail::ConsumerRequest> consumer_request(const Exchange& exchange) {
   if (!limit) return fail(Errc::invalid_argument, "`limit` is a number of events");
   const auto wait =
       detail::read_duration(target.value("wait").value_or("0"), std::chrono::milliseconds(1), std::chrono::seconds(1));
-  if (!wait) return fail(Errc::invalid_argument, "`wait` must be " + wait.error().message());
+  if (!wait) return fail(Errc::invalid_argument, "`wait` must be " + wait.error().message(), wait.error());
   return detail::ConsumerRequest{
       reads ? ConsumerAction::read : ConsumerAction::acknowledge,
       target.second,

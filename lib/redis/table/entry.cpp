@@ -174,7 +174,7 @@ Result<Bytes> whole_replies(DB& db, Bytes result) {
   if (result.empty() || result[0] != in_table) return result;
   // Any other code would tell the caller that the entry took no effect.
   const auto unreadable = [](const Error& error) {
-    return tl::unexpected(Error(Errc::already_applied, "its large result cannot be read: " + error.message()));
+    return tl::unexpected(Error(Errc::already_applied, "its large result cannot be read: " + error.message(), error));
   };
   const ReadResult txn = db.read();
   if (!txn) return unreadable(txn.error());

@@ -24,15 +24,12 @@ void ClientBackup::start() {
 
 void ClientBackup::begin_to_send(Result<Backup> made) {
   if (ended_) return;
-  std::string head;
-  Encoder(head).u64(id_).u32(made ? 0 : static_cast<std::uint32_t>(made.error().code().value()));
+  if (!made) return client::send_answer(*frames_, id_, fail(made.error()));
   std::string size;
-  if (made) {
-    Encoder(size).u64(made->size());
-    backup_ = std::make_shared<const Backup>(std::move(*made));
-    watch(sent_);
-  }
-  frames_->send(client::answer_frame, head, backup_ ? size : made.error().message());
+  Encoder(size).u64(made->size());
+  backup_ = std::make_shared<const Backup>(std::move(*made));
+  watch(sent_);
+  client::send_answer(*frames_, id_, size);
 }
 
 void ClientBackup::watch(std::uint64_t sent) {

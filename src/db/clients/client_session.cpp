@@ -221,6 +221,7 @@ void ClientSession::receive(const net::ReceivedFrame& frame) {
   const client::RequestHead head = client::decode_head(in);
   if (!in.ok()) return frames_->close();
   const auto ask = static_cast<Ask>(frame.type);
+  if (ask == Ask::hello && head.timeout == client::RequestHead::wants_causes) frames_->send_causes();
   Request request{.id = head.id, .call = {.caller = caller_}};
   if (needs_token_) return sign_in(request, ask, in.rest());
   known_ = true;

@@ -66,7 +66,8 @@ void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, 
   const auto changed = [done](Result<Bytes> result) {
     if (result || result.error() != Errc::unknown_command) return done(std::move(result));
     done(fail(Errc::unknown_command,
-              "consumers work only once every voter has model::consumers: " + result.error().message()));
+              "consumers work only once every voter has model::consumers: " + result.error().message(),
+              result.error()));
   };
   db.command(consumers_command, std::vector<std::string_view>(args->begin(), args->end()),
              member::Done(Completion(changed)), {});

@@ -172,7 +172,7 @@ void EventReads::ask_next(const Shared& read) {
     auto opened = open_peer(db_.options(), address, db_.cluster_id());
     if (!opened) {
       lock.unlock();
-      return end(read, fail(Errc::io_error, opened.error().message()));
+      return end(read, fail(Errc::io_error, opened.error().message(), opened.error()));
     }
     peers_[address] = std::make_shared<Client>(std::move(*opened));
   }

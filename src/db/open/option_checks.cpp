@@ -223,7 +223,7 @@ Result<void> check_options(Options& options) {
   if (auto valid = limit_numbers(options); !valid) return valid;
   for (const std::string& text : options.skip_entries) {
     const auto id = state::parse_entry_id(text);
-    if (!id) return fail(Errc::invalid_argument, "Options::skip_entries: " + id.error().message());
+    if (!id) return fail(Errc::invalid_argument, "Options::skip_entries: " + id.error().message(), id.error());
   }
   return check_combinations(options);
 }

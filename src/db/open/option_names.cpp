@@ -148,7 +148,8 @@ Result<void> set_option(Options& options, std::string_view name, std::string_vie
     const auto parsed = set(options, {field, text});
     if (parsed) return {};
     return fail(Errc::invalid_argument,
-                fmt::format("the option {} must be {}, not '{}'", name, parsed.error().message(), text));
+                fmt::format("the option {} must be {}, not '{}'", name, parsed.error().message(), text),
+                parsed.error());
   }
   return fail(Errc::invalid_argument, fmt::format("there is no option {}; options.hpp lists them", name));
 }

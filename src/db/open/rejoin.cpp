@@ -72,8 +72,10 @@ Result<void> prepare_rejoin(const Options& options, const Error& damage) {
     }
   };
   if (const auto moved = datadir::set_aside(options.data_dir, confirm); !moved) {
-    return fail(damage.errc(), fmt::format("{}. The member does not rejoin by itself now, because {}", damage.message(),
-                                           moved.error().message()));
+    return fail(damage.errc(),
+                fmt::format("{}. The member does not rejoin by itself now, because {}", damage.message(),
+                            moved.error().message()),
+                damage);
   }
   log_line(options.log_sink, LogLevel::error,
            "a healthy majority works without this member, so it has moved its damaged files to {}/damaged, and joins "

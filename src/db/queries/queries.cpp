@@ -26,7 +26,7 @@ constexpr int query_niceness = 5;
 Error error_of_query(const Error& error) {
   constexpr std::size_t text_bytes_max = 4096;
   const bool is_kept = error == Errc::invalid_argument || error == Errc::not_found;
-  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, text_bytes_max)};
+  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, text_bytes_max), error};
 }
 
 bool is_linearizable(const detail::QueryOptions& options) {

@@ -38,7 +38,8 @@ Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
 Error explained(const Error& error) {
   if (error != Errc::unknown_command && error != Errc::version_unsupported) return error;
   return {error.code(),
-          "named tokens work only once every voter has model::tokens, which needs version 1.1: " + error.message()};
+          "named tokens work only once every voter has model::tokens, which needs version 1.1: " + error.message(),
+          error};
 }
 
 template <class Database>
@@ -55,7 +56,8 @@ Result<void> revoke_on(Database& database, std::string_view name) {
       Errc::unknown_command,
       fmt::format(
           "{}. Until then, an existing token can still read. To end that now, remove its row: flotilla del {} {}",
-          revoked.error().message(), state::tokens_table, name));
+          revoked.error().message(), state::tokens_table, name),
+      revoked.error());
 }
 
 /// Only the hash leaves this process.

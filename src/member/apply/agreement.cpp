@@ -8,6 +8,7 @@
 #include <fmt/ranges.h>
 
 #include "base/log_sink.hpp"
+#include "flotilla/cause.hpp"
 #include "raft/quorum.hpp"
 
 namespace flotilla::member {
@@ -143,7 +144,8 @@ std::optional<Error> Agreement::differences() const {
     texts.push_back(
         fmt::format("the data of {} has differed from that of a majority since {}", name_of(member), text_of(where)));
   }
-  if (contested_.differs && loop_.now() - contested_since_ >= contest_patience) texts.push_back(contest());
+  const bool is_dispute = contested_.differs && loop_.now() - contested_since_ >= contest_patience;
+  if (is_dispute) texts.push_back(contest());
   if (texts.empty()) return std::nullopt;
   return Error(Errc::diverged,
                fmt::format("{}. A command depends on more than its arguments and its transaction, or the "
@@ -151,7 +153,8 @@ std::optional<Error> Agreement::differences() const {
                            "a disk or memory has changed a value, that only some members have skipped an entry, "
                            "or that an old copy of a directory was started, so "
                            "keep every directory that you replace",
-                           fmt::join(texts, "; ")));
+                           fmt::join(texts, "; ")),
+               is_dispute ? detail::Cause::dispute : detail::CauseSet());
 }
 
 std::string Agreement::contest() const {

@@ -134,8 +134,8 @@ Result<std::vector<state::Outcome>> Applier::apply_to_store() {
     const state::Applied& newest = store_.applied();
     if (outcomes && events_.note) {
       if (auto noted = events_.note(newest.term, {newest.index, newest.digest}); !noted) {
-        return fail(
-            disk_fault(Errc::io_error, "the log cannot be written: " + noted.error().message(), options_.durability));
+        return fail(disk_fault(Errc::io_error, "the log cannot be written: " + noted.error().message(),
+                               options_.durability, noted.error()));
       }
     }
     return outcomes;

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::member {
 
@@ -23,7 +24,8 @@ Result<Calls::Ticket> Calls::begin(std::size_t bytes, Done& done) {
       (bytes_ + bytes > options_.pending_bytes_max && !waiting_.empty())) {
     return fail(Errc::overloaded,
                 fmt::format("{} calls with {} bytes are waiting; the command was not sent, try again later",
-                            waiting_.size(), bytes_));
+                            waiting_.size(), bytes_),
+                detail::Cause::unsent);
   }
   const bool added = waiting_.emplace(next_sequence_, Waiting{std::move(done), bytes});
   FLOTILLA_ASSERT(added);

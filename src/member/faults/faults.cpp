@@ -116,7 +116,7 @@ void Faults::fail_stop(const Error& error) {
   parts_.reporting.announcer().tell(
       LogLevel::error, {.kind = MemberEvent::Kind::fault, .text = "this member stops: " + fault.message()});
   parts_.reporting.board().end(fault);
-  const Error why(Errc::stopped, "this member stopped: " + fault.message());
+  const Error why(Errc::stopped, "this member stopped: " + fault.message(), fault);
   stop_member_(why);
   parts_.replication.log_upkeep().stop();
   if (!context_.address.empty()) context_.peers.services.open<services::Farewell>(context_.services(), why);
@@ -159,7 +159,8 @@ void Faults::judge(const Applier::Report& progress) {
       parts_.reporting.readiness().session_registered();
     } else if (!removed_) {
       if (const auto older = parts_.belonging.runs().refuse(context_.hello())) return rolled_back(*older);
-      return fail_stop(Error(Errc::stopped, "the session of this member was refused: " + outcome.error().message()));
+      return fail_stop(Error(Errc::stopped, "the session of this member was refused: " + outcome.error().message(),
+                             outcome.error()));
     }
   }
 }
@@ -175,7 +176,7 @@ void Faults::check_runs() {
 void Faults::removed(const Error& why) {
   if (has_stopped()) return;
   parts_.requests.end_removed();
-  fail_stop(Error(Errc::removed, fmt::format("{}. {}", why.message(), datadir::after_removal)));
+  fail_stop(Error(Errc::removed, fmt::format("{}. {}", why.message(), datadir::after_removal), why));
 }
 
 void Faults::rolled_back(const Error& why) {

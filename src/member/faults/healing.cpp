@@ -25,9 +25,11 @@ void Healing::begin(const Error& why, Index at_least, bool outvoted) {
   FLOTILLA_ASSERT_ON(parts_.loop);
   FLOTILLA_ASSERT(!reason_);
   const Errc code = why == Errc::diverged ? Errc::diverged : Errc::unknown_command;
-  reason_ = Error(code, fmt::format("{}. This member serves no reads and completes no commands until it has a copy of "
-                                    "the database from another member",
-                                    why.message()));
+  reason_ = Error(code,
+                  fmt::format("{}. This member serves no reads and completes no commands until it has a copy of "
+                              "the database from another member",
+                              why.message()),
+                  why);
   log_line(options_.log_sink, code == Errc::diverged ? LogLevel::error : LogLevel::warning, "{}", reason_->message());
   at_least_ = at_least;
   const Duration now = parts_.loop.now();
@@ -92,7 +94,7 @@ void Healing::tick() {
 
 std::optional<Error> Healing::trouble() const {
   if (!reason_) return damage_;
-  return parts_.store.damage() ? Error(Errc::damaged, reason_->message()) : *reason_;
+  return parts_.store.damage() ? Error(Errc::damaged, reason_->message(), *reason_) : *reason_;
 }
 
 bool Healing::needs_log() const {

@@ -28,7 +28,8 @@ void SpaceWatch::full(Space::Writer writer, const std::optional<Error>& why) {
   const Error waiting(why->code(),
                       fmt::format("the {} cannot be written: {}. Nothing acknowledged is lost. Accepted commands wait, "
                                   "and this member continues by itself once the system allows it{}",
-                                  what, why->message(), in_map ? ", or after a restart with a larger map_size" : ""));
+                                  what, why->message(), in_map ? ", or after a restart with a larger map_size" : ""),
+                      *why);
   if (reported_ != why->code()) refuses(*why, waiting.message());
   parts_.space.set_full(writer, waiting);
 }

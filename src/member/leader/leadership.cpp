@@ -41,7 +41,8 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
       !known) {
     return fail(Errc::unknown_command,
                 "named tokens work only while every voter has model::tokens, which needs version 1.1: " +
-                    known.error().message());
+                    known.error().message(),
+                known.error());
   }
   const auto common = command_sets_.version(name);
   if (!common) command_sets_.refused(name);
@@ -79,7 +80,8 @@ std::vector<services::Refusal> Leadership::append(std::vector<services::Forwarde
   const std::uint64_t time = begin_appending();
   for (services::ForwardedCall& call : calls) {
     if (auto error = append(call, time)) {
-      refusals.push_back({call.sequence, call.attempt, static_cast<Errc>(error->code().value()), error->message()});
+      refusals.push_back(
+          {call.sequence, call.attempt, static_cast<Errc>(error->code().value()), error->message(), *error});
     }
   }
   parts_.driver.schedule();

@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
 #include "member/apply/agreement.hpp"
 #include "member/leader/command_sets.hpp"
 #include "member/storage/space.hpp"
@@ -37,12 +38,12 @@ void erase(std::vector<MemberInfo>& members, NodeId id) {
   std::erase_if(members, [id](const MemberInfo& line) { return line.id == id; });
 }
 
-ChangeAnswer later(std::string why) {
-  return {Verdict::later, {}, Error(Errc::overloaded, std::move(why))};
+ChangeAnswer later(std::string why, detail::CauseSet causes = {}) {
+  return {Verdict::later, {}, Error(Errc::overloaded, std::move(why), causes)};
 }
 
-ChangeAnswer refused(std::string why) {
-  return {Verdict::refused, {}, Error(Errc::invalid_argument, std::move(why))};
+ChangeAnswer refused(std::string why, detail::CauseSet causes = {}) {
+  return {Verdict::refused, {}, Error(Errc::invalid_argument, std::move(why), causes)};
 }
 
 std::string name_of(NodeId id) {
@@ -234,12 +235,12 @@ std::optional<std::string> why_too_early(const LeaderView& view, const std::vect
 }
 
 ChangeAnswer propose(const LeaderView& view, std::vector<MemberInfo> members) {
-  if (auto why = why_too_early(view, members)) return later(std::move(*why));
+  if (auto why = why_too_early(view, members)) return later(std::move(*why), detail::Cause::unchanged);
   auto position = view.core.propose_configuration(raft::Configuration{std::move(members), {}}, view.time);
   if (position)
     return {Verdict::appended, *position, Error(Errc::overloaded, "the change is not yet durable on a majority")};
-  if (position.error() == Errc::invalid_argument) return refused(position.error().message());
-  return later(position.error().message());
+  if (position.error() == Errc::invalid_argument) return refused(position.error().message(), position.error());
+  return later(position.error().message(), position.error());
 }
 
 bool heard_of(const raft::Core& core, const MemberInfo& member, unsigned patience_ticks) {
@@ -285,7 +286,7 @@ ChangeAnswer transfer_leadership(const Change& change, const LeaderView& view) {
     return later(fmt::format("{} is silent, is behind or has wrong data. Check its disk and network first",
                              change.to ? name_of(change.to) : "every other voter"));
   }
-  if (auto ordered = core.transfer_leadership(best); !ordered) return later(ordered.error().message());
+  if (auto ordered = core.transfer_leadership(best); !ordered) return later(ordered.error().message(), ordered.error());
   if (view.transfers != nullptr) (*view.transfers)[best] = {core.term(), core.last_index()};
   return {Verdict::begun, {}, Error(Errc::overloaded, name_of(best) + " has not taken over yet")};
 }

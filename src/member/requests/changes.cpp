@@ -18,9 +18,9 @@ Error not_done(bool may_take_effect, Errc otherwise, const Error& reason) {
   const std::string why = detail::cause_of(reason).reworded(detail::Cause::unchanged, "");
   if (may_take_effect) {
     return Error(Errc::outcome_unknown,
-                 "the change was started, but may not be complete; repeat the call to complete it: " + why);
+                 "the change was started, but may not be complete; repeat the call to complete it: " + why, reason);
   }
-  return Error(otherwise, "nothing was changed: " + why);
+  return Error(otherwise, "nothing was changed: " + why, reason);
 }
 
 }  // namespace

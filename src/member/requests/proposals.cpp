@@ -6,6 +6,7 @@
 #include <fmt/format.h>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::member {
 namespace {
@@ -119,7 +120,7 @@ void Proposals::refused(const std::vector<services::Refusal>& refusals) {
     if (call->unsettled_copies > 0) --call->unsettled_copies;
     if (refusal.attempt != call->attempt) continue;  // a newer copy is on its way
     refused_bytes_ += call->payload.size();
-    refused(call->sequence, Error(refusal.code, refusal.message));
+    refused(call->sequence, refusal.error());
   }
 }
 
@@ -161,9 +162,10 @@ void Proposals::tick(Duration now, bool leader_known, std::string_view obstacle)
                        fmt::format("the deadline passed before the command was accepted; it was not applied{}{}",
                                    obstacle.empty() ? "" : ", because ", obstacle)));
     } else {
-      end(*call,
-          Error(Errc::no_leader, fmt::format("no leader was found before the deadline; the command was not sent{}{}",
-                                             obstacle.empty() ? "" : ". ", obstacle)));
+      end(*call, Error(Errc::no_leader,
+                       fmt::format("no leader was found before the deadline; the command was not sent{}{}",
+                                   obstacle.empty() ? "" : ". ", obstacle),
+                       detail::Cause::unsent));
     }
   }
 }
@@ -172,10 +174,11 @@ void Proposals::end_all(const Error& why) {
   while (!all_.empty()) {
     Call& call = *all_.find(all_.first());
     if (call.unsettled_copies == 0) {
-      end(call, Error(why.code(), fmt::format("{}; the command was not sent", why.message())));
+      end(call,
+          Error(why.code(), fmt::format("{}; the command was not sent", why.message()), why | detail::Cause::unsent));
     } else {
       end(call, Error(Errc::outcome_unknown,
-                      fmt::format("{}; the command had been sent, and may still take effect", why.message())));
+                      fmt::format("{}; the command had been sent, and may still take effect", why.message()), why));
     }
   }
   registration_.reset();

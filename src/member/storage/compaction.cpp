@@ -249,7 +249,7 @@ void Compaction::change_over(const std::shared_ptr<Run>& run) {
 
 void Compaction::failed(const std::shared_ptr<Run>& run, const Error& error) {
   if (run->fault) events_.failed(error);
-  if (!run->ended) end(run, fail(Error(error.code(), error.message() + "; the database is unchanged")));
+  if (!run->ended) end(run, fail(Error(error.code(), error.message() + "; the database is unchanged", error)));
 }
 
 void Compaction::abort(const Error& why) {

@@ -143,7 +143,8 @@ void Journaling::report(Status& status) const {
   if (const Index lost = journal_->backlog().state().lost_through; own.failure && lost > own.last_index) {
     own.failure = Error(own.failure->code(),
                         fmt::format("{}. The entries up to {} could not wait any longer, so the journal gets a gap",
-                                    own.failure->message(), lost.value));
+                                    own.failure->message(), lost.value),
+                        *own.failure);
   }
   const Index missing = journal_->missing_everywhere();
   for (const Status::Consumer& consumer : consumers_) {

@@ -49,9 +49,11 @@ Space::Findings Space::look(const datadir::DataDir& data_dir, const Options& opt
   if (options.disk_reserve_bytes > 0) {
     if (auto room = files::check_room(files, options.data_dir, 0, options.disk_reserve_bytes);
         !room && room.error() == Errc::disk_full) {
-      found.disk = Error(Errc::disk_full, room.error().message() +
-                                              " (Options::disk_reserve_bytes). A refused command has no effect. "
-                                              "Commands are accepted again once the disk has room");
+      found.disk = Error(Errc::disk_full,
+                         room.error().message() +
+                             " (Options::disk_reserve_bytes). A refused command has no effect. "
+                             "Commands are accepted again once the disk has room",
+                         room.error());
     }
   }
   const std::uint64_t buffered = room_per_byte * store.buffer_usage().bytes;  // first, because a flush may be ending

@@ -21,25 +21,27 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
            .failed =
                [&context](const Error& error) {
                  context.fail_stop(disk_fault(error.code(), "the database cannot be made durable: " + error.message(),
-                                              context.options.durability));
+                                              context.options.durability, error));
                }}),
-      compaction_({.loop = context.platform.loop,
-                   .apply = context.platform.apply,
-                   .bulk = context.platform.bulk,
-                   .checkpoint = context.platform.checkpoint,
-                   .log_writer = driver_.log_writer(),
-                   .applier = applying.applier(),
-                   .store = context.data_dir.store(),
-                   .directory = context.data_dir.directory()},
-                  context.options,
-                  {.sync_log = journaling_.syncer(),
-                   .failed =
-                       [&context](const Error& error) {
-                         context.fail_stop(Error(
-                             error.code(), fmt::format("it is unknown whether the compacted database is in use: {}. "
-                                                       "Nothing is lost: restart this member",
-                                                       error.message())));
-                       }}),
+      compaction_(
+          {.loop = context.platform.loop,
+           .apply = context.platform.apply,
+           .bulk = context.platform.bulk,
+           .checkpoint = context.platform.checkpoint,
+           .log_writer = driver_.log_writer(),
+           .applier = applying.applier(),
+           .store = context.data_dir.store(),
+           .directory = context.data_dir.directory()},
+          context.options,
+          {.sync_log = journaling_.syncer(),
+           .failed =
+               [&context](const Error& error) {
+                 context.fail_stop(Error(error.code(),
+                                         fmt::format("it is unknown whether the compacted database is in use: {}. "
+                                                     "Nothing is lost: restart this member",
+                                                     error.message()),
+                                         error));
+               }}),
       idle_compaction_(context.platform.loop, context.data_dir.store(), context.options),
       space_(context.platform.loop, context.platform.log, context.data_dir, context.options,
              applying.applier().waits_for_space()),

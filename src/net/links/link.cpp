@@ -13,6 +13,7 @@
 #include "base/printable.hpp"
 #include "base/random.hpp"
 #include "base/rare_line.hpp"
+#include "flotilla/cause.hpp"
 #include "net/links/channel.hpp"
 #include "net/wire/address.hpp"
 #include "net/wire/known_hosts.hpp"
@@ -143,7 +144,8 @@ class Link::Impl final : public ChannelOwner {
       return Error(Errc::wrong_cluster, fmt::format("{} has no data and belongs to no cluster yet", options_.address));
     }
     if (local.cluster_id && local.cluster_id != remote.cluster_id) {
-      return Error(Errc::wrong_cluster, fmt::format("{} belongs to another cluster", options_.address));
+      return Error(Errc::wrong_cluster, fmt::format("{} belongs to another cluster", options_.address),
+                   detail::Cause::another_cluster);
     }
     if (options_.expected && options_.expected != remote.node_id) {
       return Error(Errc::wrong_cluster, fmt::format("{} is member {:016x}, not {:016x}", options_.address,
@@ -335,15 +337,18 @@ class LinkServer::Impl final : public ChannelOwner {
     const bool unknown = !local.cluster_id || !remote.cluster_id;
     if (!same && !(unknown && options_.admit_unknown_cluster)) {
       const bool is_empty = !local.cluster_id || (remote.cluster_id && events_->has_data && !events_->has_data());
-      return Error(Errc::wrong_cluster, is_empty             ? "this member has no data and belongs to no cluster yet"
-                                        : !remote.cluster_id ? "a member that belongs to no cluster yet must join first"
-                                                             : "this member belongs to another cluster");
+      return Error(Errc::wrong_cluster,
+                   is_empty             ? "this member has no data and belongs to no cluster yet"
+                   : !remote.cluster_id ? "a member that belongs to no cluster yet must join first"
+                                        : "this member belongs to another cluster",
+                   is_empty || !remote.cluster_id ? detail::CauseSet() : detail::Cause::another_cluster);
     }
     if (remote.node_id && remote.node_id == local.node_id) {
       return Error(Errc::wrong_cluster,
                    remote.session == local.session
                        ? "this member has dialled its own address, which is normal while it joins"
-                       : "this member runs a copy of the caller's directory, and so forms another cluster");
+                       : "this member runs a copy of the caller's directory, and so forms another cluster",
+                   remote.session == local.session ? detail::CauseSet() : detail::Cause::another_cluster);
     }
     // A second connection of the same run is harmless, because each connection has an id. One of an earlier run comes
     // from an older copy of the directory.

@@ -11,6 +11,7 @@
 #include "base/assert.hpp"
 #include "base/log_sink.hpp"
 #include "base/rare_line.hpp"
+#include "flotilla/cause.hpp"
 #include "net/links/census.hpp"
 #include "net/tls/tls_connection.hpp"
 #include "net/wire/address.hpp"
@@ -251,7 +252,8 @@ void Mux::Impl::refuse(Unclassified& stranger) {
   const Error why(
       Errc::wrong_cluster,
       "this cluster has a secret or certificates, which the connection did not use: set Options::secret_file "
-      "(--secret), or the options for a certificate");
+      "(--secret), or the options for a certificate",
+      detail::Cause::credentials);
   stranger.connection->send(SharedBytes(encode_refusal(why)));
   stranger.connection->finish();
 }

@@ -9,6 +9,7 @@
 #include "net/port/stream_listener.hpp"
 #include "net/port/stream_mux.hpp"
 #include "net/tcp/asio.hpp"
+#include "net/tcp/socket.hpp"
 
 namespace flotilla {
 
@@ -106,7 +107,8 @@ Result<StreamMux> StreamMux::open(StreamMuxOptions options) {
   try {
     port = net::Port::start(options, failed, {}, 0);
   } catch (const std::exception& thrown) {  // for example, there is no descriptor or no thread left
-    return fail(Errc::io_error, std::string("this process could not open a port: ") + thrown.what());
+    return fail(Errc::io_error, std::string("this process could not open a port: ") + thrown.what(),
+                net::causes_of_exception(thrown));
   }
   StreamMux mux = net::make_stream_mux(std::move(port), true, false);
   if (!options.listen.empty()) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
 #include "net/links/census.hpp"
 
 namespace flotilla::detail {
@@ -14,7 +15,8 @@ namespace {
 constexpr std::size_t read_ahead_bytes = 256u << 10;
 
 Error lack_of_memory() {
-  return Error(Errc::io_error, "this process has too little memory for the data of the stream");
+  return Error(Errc::io_error, "this process has too little memory for the data of the stream",
+               detail::Cause::low_memory);
 }
 
 }  // namespace

@@ -14,6 +14,7 @@
 #include <netdb.h>
 #include <sys/un.h>
 
+#include "base/shortage.hpp"
 #include "flotilla/thread.hpp"
 #include "net/tcp/socket.hpp"
 
@@ -37,7 +38,8 @@ struct Lookups {
   std::mutex mutex;
   std::map<Address, std::vector<Waiter>> running;  // guarded by mutex
 
-  void finish(const Address& name, std::optional<std::vector<HostAddress>> answer, const std::string& why) {
+  void finish(const Address& name, std::optional<std::vector<HostAddress>> answer, const std::string& why,
+              detail::CauseSet causes = {}) {
     std::vector<Waiter> waiters;
     std::vector<HostAddress> found;
     {
@@ -47,7 +49,7 @@ struct Lookups {
     }
     for (Waiter& waiter : waiters) {
       const auto loop = waiter.loop.lock();
-      if (loop) loop->post([done = std::move(waiter.done), found, why] { done(found, why); });
+      if (loop) loop->post([done = std::move(waiter.done), found, why, causes] { done(found, why, causes); });
     }
   }
 };
@@ -157,9 +159,10 @@ void look_up_later(const std::shared_ptr<AsioLoop>& loop, const HostPort& wanted
       std::string why;
       std::vector<SocketAddress> found;
       const int error = ask_resolver(wanted, 0, found, why);
+      const detail::CauseSet causes = causes_of_errno(error == EAI_SYSTEM ? errno : 0);
       // The addresses of a name that was deleted may soon belong to somebody else.
       const bool is_answer = error == 0 || error == EAI_NONAME || error == name_without_address;
-      all->finish(name, is_answer ? std::optional(interleaved(found)) : std::nullopt, why);
+      all->finish(name, is_answer ? std::optional(interleaved(found)) : std::nullopt, why, causes);
     }).detach();
   } catch (const std::system_error& error) {
     all->finish(name, std::nullopt, error.what());

@@ -35,7 +35,7 @@ SocketAddress to_socket_address(const HostAddress& address);
 
 /// Gets the addresses in the order in which to try them. If the lookup has failed, `why` is set. The addresses are then the
 /// last good ones, unless the name servers say that the name does not exist.
-using LookedUp = std::function<void(const std::vector<HostAddress>&, const std::string& why)>;
+using LookedUp = std::function<void(const std::vector<HostAddress>&, const std::string& why, detail::CauseSet)>;
 
 /// Looks a name up without blocking, and calls `done` later, on the loop. Thread: loop.
 ///

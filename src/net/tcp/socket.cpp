@@ -11,7 +11,9 @@
 #include <netinet/tcp.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <boost/system/system_error.hpp>
 
+#include "base/shortage.hpp"
 #include "net/wire/address.hpp"
 
 namespace flotilla::net {
@@ -24,12 +26,19 @@ constexpr Duration give_up_after_default = std::chrono::minutes(1);
 
 }  // namespace
 
+detail::CauseSet causes_of_exception(const std::exception& thrown) {
+  if (const auto* const error = dynamic_cast<const boost::system::system_error*>(&thrown))
+    return causes_of_errno(error->code().value());
+  const auto* const error = dynamic_cast<const std::system_error*>(&thrown);
+  return causes_of_errno(error != nullptr ? error->code().value() : 0);
+}
+
 std::string errno_text(int error) {
   return std::error_code(error, std::generic_category()).message();
 }
 
 Error socket_error(std::string_view what, int error) {
-  return Error(Errc::io_error, fmt::format("{}: {}", what, errno_text(error)));
+  return Error(Errc::io_error, fmt::format("{}: {}", what, errno_text(error)), causes_of_errno(error));
 }
 
 Address to_address(const SocketAddress& from) {

@@ -20,6 +20,7 @@ using ErrorCode = boost::system::error_code;
 
 /// Text of an errno.
 std::string errno_text(int error);
+detail::CauseSet causes_of_exception(const std::exception& thrown);
 /// io_error with what failed and the text of an errno.
 Error socket_error(std::string_view what, int error);
 

@@ -11,6 +11,7 @@
 #include <fmt/format.h>
 #include <sys/socket.h>
 
+#include "base/shortage.hpp"
 #include "net/tcp/tcp_connection.hpp"
 #include "net/wire/address.hpp"
 
@@ -74,11 +75,12 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
     looks_up_ = true;
     untried_ = known_addresses(address_);
     connect_after(std::min(lookup_patience, time_left() / 2));
-    look_up_later(loop_, *parsed, [weak = weak_from_this()](const auto& found, const std::string& reason) {
+    look_up_later(loop_, *parsed, [weak = weak_from_this()](const auto& found, const std::string& reason, auto causes) {
       const auto self = weak.lock();
       if (!self || self->ended_) return;
       self->looks_up_ = false;
       self->lookup_failure_ = reason;
+      self->causes_ = self->causes_ | causes;
       self->try_these(found);
     });
   }
@@ -132,7 +134,8 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
     const std::string why = lookup_failure_.empty() ? why_
                             : tried_.empty()        ? lookup_failure_
                                              : fmt::format("{} at its last known address ({})", why_, lookup_failure_);
-    end(fail(nothing_listens ? Errc::not_found : Errc::io_error, fmt::format("dialling {}: {}", address_, why)));
+    end(fail(nothing_listens ? Errc::not_found : Errc::io_error, fmt::format("dialling {}: {}", address_, why),
+             causes_));
   }
 
   /// Returns 0 or an errno.
@@ -158,6 +161,7 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
   void attempt_failed(const Address& to, int error) {
     if (error == ECONNREFUSED || error == ENOENT) ++refusals_;
     why_ = errno_text(error);
+    causes_ = causes_ | causes_of_errno(error);
     note_unreachable(address_, to);
   }
 
@@ -206,6 +210,7 @@ class TcpDialer final : public Endpoint, public std::enable_shared_from_this<Tcp
   Attempts attempts_;         ///< those that go on, oldest first
   std::size_t refusals_ = 0;  ///< addresses at which nothing listens
   std::string why_ = "no address found";
+  detail::CauseSet causes_;
   Loop::TimerId timer_ = 0;
   Loop::TimerId next_timer_ = 0;
   bool ended_ = false;

@@ -19,6 +19,7 @@
 #include "base/assert.hpp"
 #include "base/file_access.hpp"
 #include "base/log_sink.hpp"
+#include "base/shortage.hpp"
 #include "flotilla/thread.hpp"
 #include "flotilla/unicode.hpp"
 #include "flotilla/value_text.hpp"
@@ -79,7 +80,9 @@ Result<std::string> read_private(const std::filesystem::path& path) {
   std::ifstream in(path, std::ios::binary);
   std::string text;
   for (char letter = 0; in.get(letter);) text += letter;  // an istreambuf_iterator would throw after a failed read
-  if (!in.eof()) return fail(Errc::invalid_argument, "it cannot be read: " + std::generic_category().message(errno));
+  if (!in.eof())
+    return fail(Errc::invalid_argument, "it cannot be read: " + std::generic_category().message(errno),
+                causes_of_errno(errno));
   return text;
 }
 
@@ -100,18 +103,22 @@ Result<Secrets> read_secrets(const std::filesystem::path& path) {
               fmt::format("the secret of the cluster cannot be used: {}: {}. All members need the same one. If the "
                           "file is lost or wrong, copy "
                           "it from another member. For a new cluster, `flotilla secret FILE` makes one",
-                          shown(path), secrets.error().message()));
+                          shown(path), secrets.error().message()),
+              secrets.error());
 }
 
 Result<std::shared_ptr<ssl_ctx_st>> read_certificates(const CredentialFiles& files) {
   if (const auto key = read_private(files.key); !key && !files.certificate.empty()) {
-    return fail(Errc::invalid_argument, fmt::format("the key of the certificate cannot be used: {}: {}",
-                                                    shown(files.key), key.error().message()));
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("the key of the certificate cannot be used: {}: {}", shown(files.key), key.error().message()),
+        key.error());
   }
   for (const auto* path : {&files.certificate, &files.authority}) {
     if (path->empty()) continue;
     if (const auto small = check_small_file(*path); !small)
-      return fail(Errc::invalid_argument, fmt::format("{} cannot be used: {}", shown(*path), small.error().message()));
+      return fail(Errc::invalid_argument, fmt::format("{} cannot be used: {}", shown(*path), small.error().message()),
+                  small.error());
   }
   return make_tls_context(files);
 }

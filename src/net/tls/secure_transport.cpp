@@ -6,6 +6,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
 #include "net/tls/tls_connection.hpp"
 #include "net/wire/known_hosts.hpp"
 
@@ -74,7 +75,8 @@ class SecureDial : public std::enable_shared_from_this<SecureDial> {
     end(fail(Errc::wrong_cluster,
              fmt::format("no connection to {}: {}. Check Options::secret_file and Options::certificate_file on both "
                          "sides",
-                         address_, result.error().message())));
+                         address_, result.error().message()),
+             result.error() | detail::Cause::credentials));
   }
 
   void cancel_timers() {

@@ -12,6 +12,7 @@
 #include <openssl/x509v3.h>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -401,7 +402,8 @@ void TlsConnection::on_data(std::string_view bytes) {
 /// Reads what has arrived, until there is no more or the owner wants none.
 void TlsConnection::advance(std::string_view bytes) {
   if (write_failed_ && handler_ != nullptr)
-    return fail(Error(Errc::io_error, "TLS could not encrypt a message. This process may have too little memory"));
+    return fail(Error(Errc::io_error, "TLS could not encrypt a message. This process may have too little memory",
+                      detail::Cause::low_memory));
   const std::weak_ptr<const bool> alive = alive_;
   const std::string held = held_.empty() ? std::string() : std::exchange(held_, {}).append(bytes);
   arrived_ = held.empty() ? bytes : held;

@@ -5,6 +5,8 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
+
 namespace flotilla::net {
 namespace {
 
@@ -64,7 +66,8 @@ Error open_to_strangers(std::string_view address) {
                   "data. Make a secret with `flotilla secret FILE`, copy it to all members, and set "
                   "Options::secret_file (--secret). Or set Options::plain_text (--plain-text), if every host on the "
                   "network is trusted",
-                  address));
+                  address),
+      detail::Cause::credentials);
 }
 
 }  // namespace flotilla::net

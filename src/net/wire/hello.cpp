@@ -6,6 +6,7 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "base/error_codec.hpp"
 
 namespace flotilla::net {
 namespace {
@@ -67,7 +68,8 @@ std::string encode_refusal(const Error& error) {
   Encoder(body)
       .u8(kind_refusal)
       .u16(static_cast<std::uint16_t>(ours ? error.code().value() : static_cast<int>(Errc::closed)))
-      .bytes(std::string_view(error.message()).substr(0, text_bytes_max));
+      .bytes(std::string_view(error.message()).substr(0, text_bytes_max))
+      .u64(detail::CauseSet(error).bits);
   return seal_block(body, protocol_version_max);
 }
 
@@ -110,7 +112,9 @@ HelloReader::State HelloReader::parse() {
   const std::uint8_t kind = in.u8();
   if (kind == kind_refusal) {  // the same in all versions, so that every member understands the reason
     const Errc code = to_errc(in.u16());
-    error_ = Error(code, fmt::format("refused by the other side: {}", in.bytes()));
+    const std::string_view reason = in.bytes();
+    error_ = Error(code, fmt::format("refused by the other side: {}", reason),
+                   ErrorHead{code, decode_trailing_causes(in)}.with(reason));
     return in.ok() ? State::refusal : malformed(Errc::damaged, "the refusal of the other side is incomplete");
   }
   if (least > protocol_version_max || most < protocol_version_min || least > most) {

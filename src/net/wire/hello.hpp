@@ -13,6 +13,8 @@ namespace flotilla::net {
 
 inline constexpr std::uint16_t protocol_version_min = 7;
 inline constexpr std::uint16_t protocol_version_max = 9;
+/// From this version on, errors travel with their causes.
+inline constexpr std::uint16_t causes_version = 9;
 inline constexpr std::size_t hello_header_bytes = 4 + 2 + 2 + 4 + 4;
 inline constexpr std::size_t hello_body_bytes_max = 2048;
 

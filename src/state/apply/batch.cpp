@@ -16,6 +16,7 @@
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
 #include "state/copies/content.hpp"
@@ -48,13 +49,13 @@ constexpr std::size_t error_text_bytes_max = 4096;
 Error normalised(const Error& error) {
   constexpr std::array kept = {Errc::invalid_argument, Errc::not_found, Errc::too_many_tables};
   const auto code = std::find_if(kept.begin(), kept.end(), [&](Errc one) { return error == one; });
-  return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max)};
+  return {code == kept.end() ? Errc::command_failed : *code, error.message().substr(0, error_text_bytes_max), error};
 }
 
 /// The same by the rules of 0.1.0, which kept every code of the library but one.
 Error normalised_as_in_0_1(const Error& error) {
   const bool is_kept = error.code().category() == category() && error != Errc::session_full;
-  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max)};
+  return {is_kept ? error.errc() : Errc::command_failed, error.message().substr(0, error_text_bytes_max), error};
 }
 
 /// Whether the caller has given the call a request id.
@@ -370,7 +371,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   }
   // This error counts, because what the command returned or threw may only be a consequence of it.
   if (const auto& misuse = state_.misuse(); misuse && (ending.result || !state_.follows_0_1())) {
-    ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message())))};
+    ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message()), *misuse))};
   }
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
@@ -402,7 +403,8 @@ Result<bool> Batch::asks_too_much(const raft::Entry& entry, std::size_t copied_b
         Errc::disk_full,
         fmt::format("this member has too little memory for the command {} of entry {}. It waits and tries again; "
                     "free some memory",
-                    parts_.command.name, entry.index.value));
+                    parts_.command.name, entry.index.value),
+        detail::Cause::low_memory);
   }
   if (++parts_.earlier_runs.out_of_memory[entry.index.value] == out_of_memory_max) return true;
   std::this_thread::sleep_for(out_of_memory_pause);

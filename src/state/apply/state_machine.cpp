@@ -127,7 +127,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
       // The code of `ran` would say that the batch can be tried again, which is no longer true.
       return fail(disk_fault(aborted.error().code(),
                              fmt::format("{}; {}", ran.error().message(), aborted.error().message()), durability_,
-                             "cause"));
+                             aborted.error(), "cause"));
     }
     if (!ran) return fail(ran.error());
     progress = *ran;

@@ -126,8 +126,10 @@ Result<Directory::Found> Directory::look(const std::filesystem::path& data_dir, 
   if (!number) {
     const bool followed = !target && files.list(link).has_value();
     if (!target && !followed)
-      return fail(Errc::damaged, fmt::format("{} is not a link to state.N, or cannot be read ({})", link.string(),
-                                             target.error().message()));
+      return fail(
+          Errc::damaged,
+          fmt::format("{} is not a link to state.N, or cannot be read ({})", link.string(), target.error().message()),
+          target.error());
     return fail(Errc::damaged,
                 fmt::format("{} is not a link to state.N{}", link.string(),
                             followed ? ", but a directory: a copy was made that followed the link, as `cp -L` does. "
@@ -184,7 +186,7 @@ Error Directory::with_unused(const Error& error, std::vector<std::filesystem::pa
   std::string text = error.message();
   for (const auto& path : unused)
     text += fmt::format(". {} is not in use. If you need its space, move it to another disk", path.string());
-  return {error.code(), text};
+  return {error.code(), text, error};
 }
 
 Error Directory::with_other_database(const Error& error, const std::filesystem::path& data_dir,
@@ -196,10 +198,12 @@ Error Directory::with_other_database(const Error& error, const std::filesystem::
   if (!target) return error;
   const auto other = newest_other(data_dir, *target, files);
   if (!other || !other->index || other->index < checkpointed(link, files).value_or(Index{})) return error;
-  return {error.code(), fmt::format("the link {0} leads to {1}, but there is also {2}, which ends at entry {3}. If the "
-                                    "link was changed or copied back, "
-                                    "select {2} with `ln -sfn {2} {0}`. Otherwise: {4}",
-                                    link.string(), *target, other->name, other->index.value, error.message())};
+  return {error.code(),
+          fmt::format("the link {0} leads to {1}, but there is also {2}, which ends at entry {3}. If the "
+                      "link was changed or copied back, "
+                      "select {2} with `ln -sfn {2} {0}`. Otherwise: {4}",
+                      link.string(), *target, other->name, other->index.value, error.message()),
+          error | detail::Cause::wrong_link};
 }
 
 Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::optional<Index> first_index,
@@ -220,7 +224,8 @@ Result<void> Directory::check_link(const std::filesystem::path& data_dir, std::o
                           "move it out of the directory instead",
                           (data_dir / link_name).string(), name_of(found->number),
                           *linked ? fmt::format("ends at entry {}", linked->value) : "has no usable data", newest->name,
-                          newest->index.value));
+                          newest->index.value),
+              detail::Cause::wrong_link);
 }
 
 Result<void> Directory::check_removable(const std::filesystem::path& data_dir, files::FileSystem& files) {
@@ -228,7 +233,8 @@ Result<void> Directory::check_removable(const std::filesystem::path& data_dir, f
     return fail(Errc::damaged,
                 fmt::format("{} {}, so nothing was changed. Choose an empty directory, or move this away. If this is "
                             "the data of a member whose file `node` is lost, {}",
-                            path.string(), what, replace_directory));
+                            path.string(), what, replace_directory),
+                detail::Cause::unusable_directory);
   };
   const auto exists = files.exists(data_dir / link_name);
   if (!exists) return fail(exists.error());

@@ -207,7 +207,8 @@ Error with_advice(const Error& error, const std::filesystem::path& directory) {
   constexpr std::string_view salvage = detail::row_of(detail::Cause::wrong_checksum).advice;
   return {Errc::damaged,
           fmt::format("{}{}. No data was changed. To continue, {}", named ? "" : directory.string() + ": ",
-                      error.message(), can_salvage ? salvage : replace_directory)};
+                      error.message(), can_salvage ? salvage : replace_directory),
+          can_salvage ? detail::CauseSet(error) : error | detail::Cause::unusable_directory};
 }
 
 Result<bool> is_unused(const std::filesystem::path& directory, files::FileSystem& files) {

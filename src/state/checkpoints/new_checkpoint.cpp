@@ -97,7 +97,8 @@ Result<void> NewCheckpoint::make_durable(const std::function<bool()>& hurry, std
     if (!synced) {
       return fail(Errc::io_error,
                   fmt::format("{}. The previous checkpoint is intact; check the disk, then restart this member",
-                              synced.error().message()));
+                              synced.error().message()),
+                  synced.error());
     }
   }
   const auto written = write_checkpoint(env_->directory(), checkpoint_, sync, env_->files());

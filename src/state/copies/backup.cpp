@@ -161,7 +161,8 @@ Result<Backup> read_backup(files::FileSystem& files, const std::filesystem::path
   auto backup = read_last_page(**file);
   if (backup) return backup;
   if (backup.error() == Errc::damaged) return fail(damaged_backup(path, backup.error().message()));
-  return fail(Error(backup.error().code(), fmt::format("{}: {}", path.string(), backup.error().message())));
+  return fail(
+      Error(backup.error().code(), fmt::format("{}: {}", path.string(), backup.error().message()), backup.error()));
 }
 
 Result<void> read_data(files::File& file, const Backup& backup, const OnRead& progress,

@@ -10,6 +10,7 @@
 #include <fmt/format.h>
 
 #include "base/printable.hpp"
+#include "flotilla/cause.hpp"
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/lmdb/lock_file.hpp"
@@ -462,7 +463,8 @@ Result<void> check_checksums(const std::vector<std::string>& damaged) {
   if (damaged.empty()) return {};
   return fail(Errc::damaged,
               fmt::format("{} in table {}{}", wrong_checksum, printable(damaged.front()),
-                          damaged.size() == 1 ? "" : fmt::format(" and in {} more", damaged.size() - 1)));
+                          damaged.size() == 1 ? "" : fmt::format(" and in {} more", damaged.size() - 1)),
+              detail::Cause::wrong_checksum);
 }
 
 Result<Content> read_content(files::File& data_file, const MetaPage& meta) {

@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "flotilla/cause.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/catalog.hpp"
 #include "state/lmdb/checkpoint.hpp"
@@ -52,7 +53,7 @@ Result<SnapshotWriter> SnapshotWriter::make(const Options& options) {
     return fail(room.error());
   }
   if (const std::size_t map = least_map(options.bytes); free_address_space(map) < map) {
-    return fail(Errc::disk_full, no_address_space("the snapshot", map));
+    return fail(Errc::disk_full, no_address_space("the snapshot", map), detail::Cause::no_address_space);
   }
   if (auto made = files.make_directory(options.directory); !made) return fail(made.error());
   auto file = files.open(options.directory / "data.mdb", files::FileSystem::Mode::create);

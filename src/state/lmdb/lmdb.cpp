@@ -11,6 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/shortage.hpp"
+#include "flotilla/cause.hpp"
 #include "state/lmdb/probe.hpp"
 
 namespace flotilla::state::lmdb {
@@ -51,7 +52,7 @@ Error error_of(int code, std::string_view doing) {
                                        doing, mdb_version(nullptr, nullptr, nullptr))};
   }
   const char* const what_to_do = code == MDB_MAP_FULL ? " (Options::map_size)" : "";
-  return {errc_of(code), fmt::format("{}: {}{}", doing, mdb_strerror(code), what_to_do)};
+  return {errc_of(code), fmt::format("{}: {}{}", doing, mdb_strerror(code), what_to_do), causes_of_errno(code)};
 }
 
 Result<void> check_library() {
@@ -91,9 +92,11 @@ Result<Env> open_read_only(const std::filesystem::path& path, unsigned flags, MD
   if (code == 0) code = mdb_env_set_mapsize(raw, 1);
   if (code == 0) code = open(raw, path, flags | MDB_RDONLY | MDB_NOTLS | MDB_NORDAHEAD, 0600);
   if (code == ENOMEM) {
-    return fail(Errc::disk_full, fmt::format("this process has too little address space to map {}. Raise its limit "
-                                             "(ulimit -v), or lower Options::map_size (--map-size)",
-                                             path.string()));
+    return fail(Errc::disk_full,
+                fmt::format("this process has too little address space to map {}. Raise its limit "
+                            "(ulimit -v), or lower Options::map_size (--map-size)",
+                            path.string()),
+                detail::Cause::no_address_space);
   }
   if (code != 0) return fail(error_of(code, fmt::format("open {}", path.string())));
   return env;

@@ -29,7 +29,7 @@ bool has_given_up(MDB_env* env) noexcept {
 Error cause_of_write_error(const Error& error, MDB_env* env, const std::filesystem::path& directory,
                            files::FileSystem& files) {
   if (error == Errc::disk_full || error == Errc::io_error) {
-    if (has_given_up(env)) return {Errc::io_error, error.message() + "; LMDB needs a restart after that"};
+    if (has_given_up(env)) return {Errc::io_error, error.message() + "; LMDB needs a restart after that", error};
   }
   if (error != Errc::io_error) return error;
   const std::filesystem::path probe = directory / "space.tmp";

@@ -9,6 +9,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "flotilla/model/tokens.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -72,7 +73,11 @@ Result<std::optional<Result<Bytes>>> Requests::find(const Rows& rows, const Comm
              "result, send exactly the same bytes, through the same interface. A different or corrected request needs "
              "a new id"));
   }
-  return std::optional(before->result.result());
+  Result<Bytes> result = before->result.result();
+  // Without a token, these can only be the words of the application.
+  if (!result && command.caller.name.empty() && model::is_denied(result.error()))
+    result = fail(result.error().errc(), result.error().message(), {});
+  return std::optional(std::move(result));
 }
 
 int Requests::store(const Rows& rows, const CommandPayload& command, Index index, std::uint64_t time,

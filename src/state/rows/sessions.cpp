@@ -6,6 +6,7 @@
 
 #include "base/assert.hpp"
 #include "base/codec.hpp"
+#include "base/error_codec.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -42,7 +43,7 @@ Result<Bytes> StoredResult::result() const {
   if (code == 0) return bytes;
   const auto errc = static_cast<Errc>(code);
   if (bytes.empty()) return fail(Error(errc));
-  return fail(errc, bytes);
+  return fail(ErrorHead{errc}.with(bytes));
 }
 
 const StoredResult* Session::find(std::uint64_t sequence) const {

@@ -38,7 +38,8 @@ class Migration {
   Result<void> run() {
     for (Span pause = poll_min;; pause = std::min(2 * pause, poll_max)) {
       const auto status = database_.status();
-      if (status && status->fault) return fail(Errc::stopped, "this member stopped: " + status->fault->message());
+      if (status && status->fault)
+        return fail(Errc::stopped, "this member stopped: " + status->fault->message(), *status->fault);
       if (status && status->steps.empty()) return {};
       if (status && is_new(status->steps.front())) pause = poll_min;
       const Result<bool> began = status ? attend(status->steps.front()) : fail(status.error());

@@ -14,6 +14,7 @@
 #include "base/assert.hpp"
 #include "base/codec.hpp"
 #include "files/inode.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/txn.hpp"
 #include "state/copies/content.hpp"
 #include "state/lmdb/lock_file.hpp"
@@ -83,7 +84,8 @@ Result<lmdb::Env> open_env(const EnvironmentOptions& options) {
   if (code == ENOMEM) {
     // With may_map_less, the shortage may pass, because the maps of replaced databases end with their readers.
     return fail(options.may_map_less ? Errc::disk_full : Errc::io_error,
-                no_address_space("the database in " + options.directory.string(), map_size));
+                no_address_space("the database in " + options.directory.string(), map_size),
+                detail::Cause::no_address_space);
   }
   if (code != 0) return fail(system_error("open the database in", options.directory, code));
   if (static_cast<std::size_t>(mdb_env_get_maxkeysize(raw)) < key_bytes_max) {
@@ -119,16 +121,18 @@ Result<void> take_back(const EnvironmentOptions& options, const Checkpoint& chec
   if (!data) return fail(data.error());
   const auto pages = open_pages(options.directory, checkpoint, *options.files);
   if (!pages) return fail(pages.error());
-  const auto damaged_copy = [&](std::string_view what) {
-    return fail(Errc::damaged, fmt::format("{}, the durable copy of data.mdb, is damaged: {}",
-                                           pages_path(options.directory, checkpoint.copy).string(), what));
+  const auto damaged_copy = [&](std::string_view what, detail::CauseSet causes = {}) {
+    return fail(Errc::damaged,
+                fmt::format("{}, the durable copy of data.mdb, is damaged: {}",
+                            pages_path(options.directory, checkpoint.copy).string(), what),
+                causes);
   };
   const auto marked = options.files->exists(damage_marker(options.directory));
   if (!marked) return fail(marked.error());
   if (*marked || (meta.last_page() + 1) * meta.page_bytes() <= options.verify_bytes_max) {
     const auto content = read_unchecked_content(**pages, meta);
     if (!content && content.error() == Errc::damaged && checkpoint.copy != 0)
-      return damaged_copy(content.error().message());
+      return damaged_copy(content.error().message(), content.error());
     if (!content) return fail(content.error());
     if (auto sound = check_checksums(content->damaged_tables); !sound) damage = sound.error();
     if (*marked && !damage) {

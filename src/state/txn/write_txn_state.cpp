@@ -332,8 +332,7 @@ Result<void> WriteTxnState::check(unsigned handle, std::string_view key) {
   }
   if ((handle & guarded_bit) != 0) {
     const std::string_view name = name_of(unguarded(handle));
-    if (auto allowed = permit(Permission::Kind::write, name); !allowed)
-      return misused(Errc::invalid_argument, allowed.error().message());
+    if (auto allowed = permit(Permission::Kind::write, name); !allowed) return set_misuse(allowed.error()), allowed;
     return misused(
         Errc::invalid_argument,
         fmt::format("table {} belongs to the stored schema, so only a command that uses the declaration of {} "

@@ -82,7 +82,8 @@ Result<model::Rights> rights_in(std::optional<std::string_view> row, std::uint64
 }
 
 Error unknown_token() {
-  return {Errc::invalid_argument, std::string(detail::row_of(detail::Cause::unknown_token).phrase)};
+  return {Errc::invalid_argument, std::string(detail::row_of(detail::Cause::unknown_token).phrase),
+          detail::Cause::unknown_token};
 }
 
 Result<void> permit(std::string_view token, const model::Rights& rights, model::Permission wanted,
@@ -94,7 +95,8 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
     return fail(Errc::invalid_argument,
                 fmt::format("{}: {} may not {}{}. That needs the right `{}`",
                             detail::row_of(detail::Cause::missing_right).phrase, token, verb,
-                            is_about_name ? " " + in_quotes(wanted.name, table_name_bytes_max) : "", right));
+                            is_about_name ? " " + in_quotes(wanted.name, table_name_bytes_max) : "", right),
+                detail::Cause::missing_right);
   };
   const auto granted = [&](const std::vector<std::string>& patterns, std::string_view verb, std::string_view right) {
     const bool is_ours = wanted.name.starts_with("__") || (wanted.kind == Kind::read && wanted.name == tokens_table);

@@ -8,6 +8,7 @@
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
 #include "base/printable.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/shape.hpp"
 
 namespace flotilla::state {
@@ -133,7 +134,8 @@ Result<void> Shape::check(std::span<const std::string_view> args, std::size_t fi
     const Misfit& wrong = fit.error();
     return fail(Errc::invalid_argument,
                 fmt::format("argument {} does not fit the type of its parameter. {}{} {}", first + i,
-                            wrong.path.empty() ? "It" : "The value at ", wrong.path, wrong.problem));
+                            wrong.path.empty() ? "It" : "The value at ", wrong.path, wrong.problem),
+                wrong.causes);
   }
   return {};
 }
@@ -165,7 +167,7 @@ Shape::Fit Shape::must_be(const Type& type) {
   switch (type.kind) {
     case 'b': return misfit("must be true or false");
     case 'f': return misfit("must be a number");
-    case 's': return misfit("must be text");
+    case 's': return tl::unexpected(Misfit{"must be text", {}, detail::Cause::not_text});
     case 'i': return misfit(fmt::format("must be an integer from -{} to {}", largest + 1, largest));
     case 'u': return misfit(fmt::format("must be an integer from 0 to {}", largest));
     case '{':

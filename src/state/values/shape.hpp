@@ -38,6 +38,7 @@ class Shape {
   struct Misfit {
     std::string problem;    ///< continues a sentence about the value, such as "must be text"
     std::string path = {};  ///< of the value within its argument, such as ".items[2]"
+    detail::CauseSet causes = {};
   };
   using Fit = tl::expected<void, Misfit>;
 

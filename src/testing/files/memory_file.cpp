@@ -6,6 +6,7 @@
 #include <sys/uio.h>
 
 #include "base/assert.hpp"
+#include "flotilla/cause.hpp"
 
 namespace flotilla::files {
 namespace {
@@ -100,7 +101,7 @@ class MemoryFileSystem::Handle final : public File {
     const std::uint64_t grown = end > node().now.size() ? end - node().now.size() : 0;
     if (grown == 0 || files_.disk_.capacity == no_limit) return {};
     if (files_.bytes_used() + grown <= files_.disk_.capacity) return {};
-    return fail(Errc::disk_full, path_ + ": No space left on device");
+    return fail(Errc::disk_full, path_ + ": No space left on device", detail::Cause::no_disk_space);
   }
   void take(Write write) {
     put(node().now, write);

@@ -1,4 +1,5 @@
 // What assess() says about full, filling and hanging disks.
+#include "flotilla/cause.hpp"
 #include "lib/health/health_fixture.hpp"
 
 using namespace flotilla;
@@ -143,8 +144,9 @@ TEST_CASE("the last voter that would accept commands as the leader must not fail
 
 TEST_CASE("a lack of memory or of file descriptors is not called a full disk") {
   Cluster cluster;
-  cluster[1].refusing = Error(Errc::disk_full, "this member has too little memory for the command put of entry 8");
-  cluster[2].refusing = Error(Errc::disk_full, "open log/2.seg: Too many open files");
+  cluster[1].refusing = Error(Errc::disk_full, "this member has too little memory for the command put of entry 8",
+                              detail::Cause::low_memory);
+  cluster[2].refusing = Error(Errc::disk_full, "open log/2.seg: Too many open files", detail::Cause::file_limit);
   const Health health = assess(cluster.answers);
   CHECK(role_of(health.members[1]) == "low memory");
   CHECK(role_of(health.members[2]) == "file limit");

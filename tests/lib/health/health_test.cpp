@@ -1,4 +1,5 @@
 // What assess() says about a cluster, for the situations of a bad day.
+#include "flotilla/cause.hpp"
 #include "lib/health/health_fixture.hpp"
 
 using namespace flotilla;
@@ -144,8 +145,8 @@ TEST_CASE("without a majority, the first problem says how many members are missi
 
 TEST_CASE("a member with the wrong secret does not advise a recovery, because the others still run") {
   Cluster cluster;
-  cluster.answers[1].status = cluster.answers[2].status =
-      fail(Errc::io_error, "the TLS handshake failed. Check Options::secret_file on both sides");
+  cluster.answers[1].status = cluster.answers[2].status = fail(
+      Errc::io_error, "the TLS handshake failed. Check Options::secret_file on both sides", detail::Cause::credentials);
   cluster.lose_leader();
   const Health health = assess(cluster.answers);
   says(health, "Give all members the same secret.");
@@ -413,7 +414,7 @@ TEST_CASE("a member whose calls cannot reach the leader is reported, although it
 
 TEST_CASE("a cluster is unavailable if its leader is silent, and no other member can pass calls on to it") {
   Cluster cluster;
-  cluster.answers[0].status = fail(Errc::io_error, "check Options::secret_file");
+  cluster.answers[0].status = fail(Errc::io_error, "check Options::secret_file", detail::Cause::credentials);
   cluster[1].cannot_forward = Error(Errc::no_leader, "the handshake failed");
   CHECK(assess(cluster.answers).condition == Condition::degraded);
   cluster[2].leader.reset();
@@ -445,11 +446,11 @@ TEST_CASE("a member that the leader has just admitted does not repeat why it fou
 
 TEST_CASE("nobody is told to replace a member that only has another secret") {
   Cluster cluster;
-  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
+  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file", detail::Cause::credentials);
   says(assess(cluster.answers), "It runs, so do not replace it.");
   says(assess({cluster.answers[2]}), "it runs, and its cluster may work.");
   cluster.stop(2, 60s);
-  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file");
+  cluster.answers[2].status = fail(Errc::io_error, "check Options::secret_file", detail::Cause::credentials);
   says(assess(cluster.answers), "If only a proxy answers there, start the member again");
 }
 
@@ -597,7 +598,7 @@ TEST_CASE("advice names a member by its id if another one has the same address")
 TEST_CASE("a dispute about the data comes before the advice to start a member") {
   Cluster cluster;
   cluster.stop(2);
-  cluster[1].diverged = Error(Errc::diverged, "no majority of the voters agrees");
+  cluster[1].diverged = Error(Errc::diverged, "no majority of the voters agrees", detail::Cause::dispute);
   CHECK(assess(cluster.answers).problems.front().next.starts_with("Before you start, restart or empty any member"));
 }
 

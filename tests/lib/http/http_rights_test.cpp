@@ -351,6 +351,13 @@ TEST_CASE("only a client that sent no token of its own is asked for a password")
   CHECK(has(server.ask("GET", "/", "", bearer("wrong")), "does not know the token"));
 }
 
+TEST_CASE("words that an error quotes do not change its status") {
+  Server server;
+  const std::string reply = server.ask("GET", "/tables/t/k?the+named+token+is+unknown+or+revoked");
+  CHECK(has(reply, "the named token is unknown or revoked"));
+  CHECK(reply.starts_with("HTTP/1.1 400"));
+}
+
 TEST_CASE("a malformed origin is refused") {
   Server server;
   for (const char* const origin :

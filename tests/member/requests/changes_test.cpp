@@ -6,6 +6,7 @@
 #include <doctest/doctest.h>
 
 #include "base/codec.hpp"
+#include "flotilla/cause.hpp"
 #include "support/led_core.hpp"
 #include "testing/sim_loop.hpp"
 #include "testing/sim_transport.hpp"
@@ -26,7 +27,7 @@ const ClusterId cluster{1, 2};
 
 ChangeAnswer answer_of(Verdict verdict, std::string reason = "why") {
   const Errc code = verdict == Verdict::refused ? Errc::invalid_argument : Errc::overloaded;
-  return {verdict, {}, Error(code, std::move(reason))};
+  return {verdict, {}, Error(code, std::move(reason), detail::Cause::unchanged)};
 }
 
 /// A member with its pending changes. The test decides what the leader answers and when a barrier ends.

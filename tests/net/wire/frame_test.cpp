@@ -7,6 +7,7 @@
 
 #include "base/codec.hpp"
 #include "base/crc32c.hpp"
+#include "flotilla/cause.hpp"
 #include "net/support.hpp"
 #include "net/wire/hello.hpp"
 
@@ -163,7 +164,8 @@ TEST_CASE("the bytes of a hello are those of PROTOCOL.md") {
   CHECK(hex(encode_hello(old)) ==
         "464c544c0700070046000000a8970fb200887766554433221100ffeeddccbbaa99080706050403020103000000000000000d000000"
         "31302e302e302e313a373438311011121314151617010000002021222324252627");
-  CHECK(hex(encode_refusal(Error(Errc::wrong_cluster, "no"))) == "464c544c07000900090000003fd7e718012400020000006e6f");
+  CHECK(hex(encode_refusal(Error(Errc::wrong_cluster, "no", detail::Cause::credentials))) ==
+        "464c544c0700090011000000713b23c2012400020000006e6f0200000000000000");
 }
 
 TEST_CASE("a hello arrives unchanged, no matter how the stream is cut, and the bytes after it stay in the stream") {
@@ -185,11 +187,12 @@ TEST_CASE("a hello arrives unchanged, no matter how the stream is cut, and the b
 
 TEST_CASE("a refusal carries its reason, and an unknown error code is read as closed") {
   HelloReader reader;
-  const std::string block = encode_refusal(Error(Errc::overloaded, "try later"));
+  const std::string block = encode_refusal(Error(Errc::overloaded, "try later", detail::Cause::unsent));
   std::string_view bytes = block;
   REQUIRE(reader.feed(bytes) == HelloReader::State::refusal);
   CHECK(reader.error() == Errc::overloaded);
   CHECK(reader.error().message() == "refused by the other side: try later");
+  CHECK(detail::cause_of(reader.error()).has(detail::Cause::unsent));
   HelloReader other;
   const std::string system = encode_refusal(Error(std::make_error_code(std::errc::io_error), "x"));
   bytes = system;

@@ -1,0 +1,103 @@
+#include "base/error_codec.hpp"
+
+#include <algorithm>
+#include <array>
+#include <cstdint>
+#include <string>
+
+#include "flotilla/cause.hpp"
+
+namespace flotilla {
+namespace {
+
+using detail::Cause;
+
+constexpr std::uint32_t causes_follow = 1U << 31;
+
+struct KnownStart {
+  Cause cause;
+  Errc code;
+  /// `#` stands for words without ": ", `*` for any text, and `$` for the end.
+  std::string_view pattern;
+};
+
+/// How the messages of releases before 1.2, and stored ones, begin. The shortages have the words of glibc and of musl.
+constexpr std::array known_starts{
+    KnownStart{Cause::unknown_token, Errc::invalid_argument, "the named token is unknown or revoked$"},
+    KnownStart{Cause::missing_right, Errc::invalid_argument, "the named token lacks a right: # may not "},
+    KnownStart{Cause::missing_right, Errc::invalid_argument, "command #: the named token lacks a right: # may not "},
+    KnownStart{Cause::not_text, Errc::invalid_argument,
+               "argument # does not fit the type of its parameter. *must be text$"},
+    KnownStart{Cause::unregistered, Errc::unknown_command, "no command # is registered"},
+    KnownStart{Cause::another_cluster, Errc::wrong_cluster, "this member belongs to another cluster"},
+    KnownStart{Cause::another_cluster, Errc::wrong_cluster, "this member runs a copy of the caller's directory"},
+    KnownStart{Cause::credentials, Errc::wrong_cluster, "this cluster has a secret"},
+    KnownStart{Cause::credentials, Errc::wrong_cluster, "no connection to *. Check Options::secret_file"},
+    KnownStart{Cause::dispute, Errc::diverged, "the members have had different data since"},
+    KnownStart{Cause::dispute, Errc::diverged, "the data of *; the members have had different data since"},
+    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *too little memory"},
+    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *Cannot allocate memory"},
+    KnownStart{Cause::low_memory, Errc::disk_full, "the # cannot be written: *Out of memory"},
+    KnownStart{Cause::no_address_space, Errc::disk_full, "the # cannot be written: *too little address space"},
+    KnownStart{Cause::file_limit, Errc::disk_full, "the # cannot be written: *Too many open files"},
+    KnownStart{Cause::file_limit, Errc::disk_full, "the # cannot be written: *No file descriptors available"},
+    KnownStart{Cause::no_disk_space, Errc::disk_full, "the # cannot be written: *No space left on device"},
+    KnownStart{Cause::unsent, Errc::no_leader, "#; the command was not sent"},
+    KnownStart{Cause::unsent, Errc::overloaded, "#; the command was not sent"},
+    KnownStart{Cause::unsent, Errc::proposal_dropped, "#; the command was not sent"},
+    KnownStart{Cause::unsent, Errc::stopped, "this member stopped: *; the command was not sent"},
+    KnownStart{Cause::unchanged, Errc::not_leader, "#. Nothing was changed"},
+    KnownStart{Cause::unchanged, Errc::overloaded, "#. Nothing was changed"},
+    KnownStart{Cause::unchanged, Errc::invalid_argument, "the list of members is not valid. Nothing was changed"},
+    KnownStart{Cause::unchanged, Errc::invalid_argument, "the cluster already has these members. Nothing was changed"},
+    KnownStart{Cause::needs_request_id, Errc::outcome_unknown,
+               "the command was sent, but its result did not arrive in time"},
+};
+
+bool begins_like(std::string_view text, std::string_view pattern) {
+  for (char gap = '\0'; gap != '$';) {
+    const std::string_view words = pattern.substr(0, pattern.find_first_of("#*$"));
+    const std::size_t latest = gap == '*' ? text.size() : gap == '#' ? std::min(text.find(": "), text.size()) : 0;
+    const std::size_t at = text.substr(0, latest + words.size()).find(words);
+    if (at == std::string_view::npos) return false;
+    if (words.size() == pattern.size()) return true;
+    text.remove_prefix(at + words.size());
+    gap = pattern[words.size()];
+    pattern.remove_prefix(words.size() + 1);
+  }
+  return text.empty();
+}
+
+detail::CauseSet decode_causes(Decoder& in) {
+  detail::CauseSet causes;
+  causes.bits = in.u64();
+  return causes;
+}
+
+}  // namespace
+
+Error ErrorHead::with(std::string_view message) const {
+  if (causes) return {code, std::string(message), *causes};
+  detail::CauseSet found;
+  for (const KnownStart& known : known_starts) {
+    if (known.code == code && begins_like(message, known.pattern)) found = found | known.cause;
+  }
+  return {code, std::string(message), found};
+}
+
+void encode_error_head(Encoder& out, const Error& error, bool with_causes) {
+  out.u32(static_cast<std::uint32_t>(error.code().value()) | (with_causes ? causes_follow : 0));
+  if (with_causes) out.u64(detail::CauseSet(error).bits);
+}
+
+ErrorHead decode_error_head(Decoder& in) {
+  const std::uint32_t number = in.u32();
+  return {static_cast<Errc>(number & ~causes_follow),
+          (number & causes_follow) != 0 ? std::optional(decode_causes(in)) : std::nullopt};
+}
+
+std::optional<detail::CauseSet> decode_trailing_causes(Decoder& in) {
+  return in.remaining() == 0 ? std::nullopt : std::optional(decode_causes(in));
+}
+
+}  // namespace flotilla
