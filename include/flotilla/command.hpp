@@ -129,6 +129,7 @@ struct CommandTypes {
   /// Both again, with the names of all fields; see model::Function.
   std::vector<std::string> parameter_types = {};
   std::string result_type = {};
+  std::vector<std::string> parameter_meanings = {};  ///< also with the names of enumerators and alternatives
 };
 
 /// Describes a command to callers that discover the commands at run time.
@@ -204,7 +205,7 @@ class Commands {
   Commands& add_removing(const Command<Signature>& command, unsigned version, F run) {
     return insert(std::string(command.name()), version, {command.function(std::move(run)), true, command.types()});
   }
-  /// Registers tables of model.hpp, or model::tokens.
+  /// Registers tables and sequences of model.hpp, or model::tokens.
   template <detail::IsDeclaration First, detail::IsDeclaration... More>
   Commands& add(const First& table, const More&... more) {
     table.flotilla_declaration().add_to(*this);
@@ -219,11 +220,30 @@ class Commands {
     (more.add_to(*this, command.name(), version), ...);
     return *this;
   }
+  template <class Signature, class F, std::same_as<detail::Needs> First, std::same_as<detail::Needs>... More>
+  Commands& add_removing(const Command<Signature>& command, unsigned version, F run, const First& needs,
+                         const More&... more) {
+    add_removing(command, version, std::move(run));
+    needs.add_to(*this, command.name(), version);
+    (more.add_to(*this, command.name(), version), ...);
+    return *this;
+  }
+  /// Do the same for version 1.
+  template <class Signature, class F, std::same_as<detail::Needs> First, std::same_as<detail::Needs>... More>
+  Commands& add(const Command<Signature>& command, F run, const First& needs, const More&... more) {
+    return add(command, 1, std::move(run), needs, more...);
+  }
+  template <class Signature, class F, std::same_as<detail::Needs> First, std::same_as<detail::Needs>... More>
+  Commands& add_removing(const Command<Signature>& command, F run, const First& needs, const More&... more) {
+    return add_removing(command, 1, std::move(run), needs, more...);
+  }
   /// Registers a query (model/query.hpp). `run` takes a model::Reader and the declared parameters, and returns the declared result
-  /// or a Result of it.
-  template <class Signature, class F>
-  Commands& add(const detail::Query<Signature>& query, F run) {
-    return add_query(std::string(query.name()), query.function(std::move(run)), query.types());
+  /// or a Result of it. Until it has what it `needs`, it fails with model::NotReady.
+  template <class Signature, class F, std::same_as<detail::Needs>... Needs>
+  Commands& add(const detail::Query<Signature>& query, F run, const Needs&... needs) {
+    detail::QueryFn function = query.function(std::move(run));
+    (needs.guard(function), ...);
+    return add_query(std::string(query.name()), std::move(function), query.types());
   }
   /// Registers a query that takes and returns bytes: `Result<Bytes>(const ReadTxn&, const Args&)`. Its name has 1 to 128 bytes,
   /// does not begin with "__", and may be that of a command too. DB::open() fails if two queries have the same name.

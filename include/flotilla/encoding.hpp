@@ -239,8 +239,26 @@ template <class T>
 using Portable = typename std::conditional_t<std::is_same_v<T, char> || std::is_same_v<T, wchar_t>, std::make_signed<T>,
                                              std::type_identity<T>>::type;
 
+/// Compilers hide their own warnings in installed headers, so this one comes from the assembler.
+template <class T>
+void warn_if_sorted_by_char() {
+  if constexpr (std::is_unsigned_v<char> && std::is_same_v<typename T::key_type, char>) {
+#ifdef __clang__
+#pragma clang diagnostic push
+#pragma clang diagnostic warning "-Winline-asm"
+#endif
+    __asm__(
+        ".warning \"Flotilla encodes a map or a set with keys of type char, which this processor sorts differently "
+        "than x86-64. Members on both would disagree. Use signed char or unsigned char to avoid this warning\"");
+#ifdef __clang__
+#pragma clang diagnostic pop
+#endif
+  }
+}
+
 template <class T>
 void encode(ValueWriter& out, const T& value, unsigned depth = 0) {
+  if constexpr (!IsConverted<T> && requires { typename T::key_type; }) warn_if_sorted_by_char<T>();
   if constexpr (!IsConverted<T> && (IsMap<T> || IsSequence<T> || IsTuple<T> || IsStructure<T> || IsVariant<T>)) {
     if (depth++ == ValueReader::depth_max) throw std::length_error("a value is nested more than 32 levels deep");
   }

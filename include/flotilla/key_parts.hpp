@@ -106,8 +106,11 @@ Bytes key_prefix(const Parts&... parts) {
     return Bytes(parts...);
   } else if constexpr (IsTuple<K>) {
     return write_parts(std::type_identity<decltype(std::tuple_cat(std::declval<K>()))>(), parts...);
-  } else {
+  } else if constexpr (IsStructure<K>) {
     return write_parts(std::type_identity<FieldTypes<K>>(), parts...);
+  } else {
+    static_assert(sizeof(K) == 0, "prefix() needs a key that is a string or has several parts: use get() or range()");
+    return {};
   }
 }
 

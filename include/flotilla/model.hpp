@@ -33,6 +33,7 @@
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"
+#include "flotilla/model/origin.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/model/reader.hpp"
 #include "flotilla/model/sequence.hpp"

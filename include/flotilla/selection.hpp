@@ -89,6 +89,7 @@ struct Ranges {
   /// Returns the same range with a cursor of its own.
   static Range copy(const Range& range);
   static void reverse(Range& range) noexcept;
+  static bool is_backward(const Range& range) noexcept;
   /// Leave only the keys from, above, below or up to and including those that begin with `start`.
   static void from(Range& range, const KeyStart& start);
   static void above(Range& range, const KeyStart& start);
@@ -177,7 +178,7 @@ class Selection {
   [[nodiscard]] Selection starting_with(const Parts&... parts) const {
     static_assert(IsText<std::tuple_element_t<sizeof...(Parts) - 1, KeyParts<typename Source::Key>>>,
                   "the last argument of starting_with() must stand for a text in the key");
-    KeyStart start = key_start<typename Source::Key, Source::is_index>(parts...);
+    KeyStart start = source_.encoded(parts...);
     if (!std::exchange(start.is_whole, false)) start.bytes.resize(start.bytes.size() - 2);  // the end of the text
     Selection selection = narrowed(Ranges::through, start);
     source_.select_from(selection.range_, start);
@@ -196,14 +197,15 @@ class Selection {
   }
   /// Visits each key, but decodes no row.
   std::size_t count() const { return Ranges::count(Ranges::copy(range_)); }
-  /// Returns at most `count` rows. `next` is PageOf::next of the page before.
+  /// Returns at most `count` rows. `next` is PageOf::next of the page before. Outside a command, a declared table throws
+  /// Rejected if that page was one of another table, index or direction.
   PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
     Range range = Ranges::copy(range_);
-    if (!next.empty()) Ranges::continue_at(range, next);
+    if (!next.empty()) Ranges::continue_at(range, source_.key_of_cursor(next, range));
     PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
-        result.next = pair.first;
+        result.next = source_.cursor_of(pair.first, range);
         break;
       }
       result.rows.push_back(source_.row_of(pair));

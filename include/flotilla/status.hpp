@@ -226,16 +226,19 @@ struct Status {
       index,       ///< builds an index
       drop_index,
       drop_table,
+      rebuild,  ///< compares an index with its rows. If they differ, it removes the index, which is then built again
+      move,     ///< copies all rows to the table's new name; see model::was()
     };
     enum class State : std::uint8_t { pending, running, failed };
 
     Kind kind = Kind::record;
     std::string table;
-    std::string name;  ///< of the layout or the index
+    std::string name;  ///< of the layout, the index or the new table
     State state = State::pending;
     std::uint64_t rows_done = 0;
     std::uint64_t rows_total = 0;  ///< when the step began; rows that are added later may count as done, too
     std::string failure = {};      ///< why it has failed; this names the row
+    std::string note = {};         ///< what to know before it runs, such as the fields that it renames
 
     /// Returns words such as "build the index customer.by_name".
     std::string description() const;

@@ -237,7 +237,13 @@ struct PlainRows {
   static KeyStart start_of(const Parts&... parts) {
     return key_start<K, false>(parts...);
   }
+  template <class... Parts>
+  static KeyStart encoded(const Parts&... parts) {
+    return start_of(parts...);
+  }
   static void select_from(Range& range, const KeyStart& start) { Ranges::from(range, start); }
+  static std::string_view cursor_of(std::string_view key, const Range&) { return key; }
+  static std::string_view key_of_cursor(std::string_view cursor, const Range&) { return cursor; }
 };
 
 /// Calls the function that update() was given.
@@ -289,6 +295,7 @@ class Command<R(P...)> {
 
   static CommandTypes types() {
     CommandTypes types{{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>(), {detail::type_text<P>()...}};
+    types.parameter_meanings = {detail::meaning_text<P>()...};
     if constexpr (!std::is_void_v<R>) types.result_type = detail::type_text<R>();
     return types;
   }

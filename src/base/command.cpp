@@ -1,5 +1,6 @@
 #include "flotilla/command.hpp"
 
+#include <algorithm>
 #include <stdexcept>
 
 #include <fmt/format.h>
@@ -146,8 +147,7 @@ const std::set<std::string, std::less<>>& Commands::replaced_set() const noexcep
 }
 
 std::size_t Commands::size() const noexcept {
-  return commands_.size() - (is_hidden(*this, schema_command) ? 2 : 0) - (is_hidden(*this, tokens_command) ? 1 : 0) -
-         (is_hidden(*this, consumers_command) ? 1 : 0);
+  return std::ranges::count_if(commands_, [this](const auto& command) { return !is_hidden(*this, command.first); });
 }
 
 const CommandFn* Commands::find(std::string_view name, unsigned version) const {

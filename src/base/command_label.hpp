@@ -11,8 +11,10 @@ namespace flotilla {
 /// The commands that change the stored schema. A program has them if it declares a table. The second one only removes data.
 inline constexpr std::string_view schema_command = "__schema";
 inline constexpr std::string_view schema_removal_command = "__schema_remove";
+/// Begins the steps that release 1.1 would run differently.
+inline constexpr std::string_view newer_schema_command = "__schema_1.2";
 inline bool is_schema_command(std::string_view name) {
-  return name == schema_command || name == schema_removal_command;
+  return name == schema_command || name == schema_removal_command || name == newer_schema_command;
 }
 
 /// Creates and revokes named tokens. A program has it if it adds model::tokens. The query of the same name lists them.

@@ -21,6 +21,7 @@ std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
   for (const auto& format : table.formats) add(format.layout, format.row_type, format.is_lossy);
   for (const auto& index : table.indexes)
     add(index.name, index.key_type, index.is_unique, index.has_one_per_row, index.is_dropped);
+  if (!table.moves_to.empty()) add(table.moves_to);
   return hash;
 }
 
@@ -35,6 +36,8 @@ std::string wrong_names(const TableDeclaration& table) {
         "a table is named {}, but a name has 1 to {} bytes, none of them zero, and does not begin with \"__\"",
         in_quotes(table.name), table_name_bytes_max);
   }
+  if (table.moves_to == table.name)
+    return fmt::format("the table {} names itself in model::was(). Other keys need another name too", table.name);
   std::vector<std::string_view> steps;
   std::set<std::uint32_t> tags;
   for (const auto& format : table.formats) {
@@ -58,7 +61,8 @@ std::string wrong_names(const TableDeclaration& table) {
 
 bool has_step(const TableDeclaration& table, const std::string& step) {
   return std::ranges::count(table.indexes, step, &detail::IndexDeclaration::name) > 0 ||
-         std::ranges::count(table.formats, step, &detail::FormatDeclaration::layout) > 0;
+         std::ranges::count(table.formats, step, &detail::FormatDeclaration::layout) > 0 ||
+         (table.was && table.was->name == step);
 }
 
 }  // namespace
@@ -71,7 +75,8 @@ void add_table(detail::Declarations& to, std::shared_ptr<const TableDeclaration>
   if (to.wrong.empty()) to.wrong = wrong_names(*table);
   auto& known = to.tables[table->name];
   if (known && hash_of(*known) != hash_of(*table) && to.wrong.empty())
-    to.wrong = fmt::format("the table {} is registered twice, with different declarations", table->name);
+    to.wrong = fmt::format("the table {} is registered twice, with different declarations{}", table->name,
+                           known->moves_to == table->moves_to ? "" : ". model::was() already stands for the old one");
   known = std::move(table);
 }
 
@@ -87,6 +92,7 @@ void add_all(detail::Declarations& to, const detail::Declarations& other) {
   if (to.wrong.empty()) to.wrong = other.wrong;
   for (const auto& [name, table] : other.tables) add_table(to, table);
   for (const auto& [name, query] : other.queries) add_query(to, name, query);
+  for (const auto& [name, is_dropped] : other.sequences) to.sequences[name] = is_dropped;
   to.has_tokens = to.has_tokens || other.has_tokens;
   to.has_consumers = to.has_consumers || other.has_consumers;
   for (const auto& [command, versions] : other.needs) {
@@ -104,6 +110,8 @@ std::string find_wrong(const detail::Declarations& declarations) {
                          in_quotes(name), Commands::name_bytes_max);
     }
   }
+  if (declarations.tables.empty() && !declarations.sequences.empty())
+    return "a sequence is recorded in the stored schema, so only a program with a model::table() can register one";
   std::set<std::string> names;
   for (const auto& [name, table] : declarations.tables) {
     for (const auto& index : table->indexes) {
@@ -129,6 +137,29 @@ std::string find_wrong(const detail::Declarations& declarations) {
   return {};
 }
 
+TableDeclaration origin_of(TableDeclaration table) {
+  const detail::OriginDeclaration origin = std::exchange(table.was, std::nullopt).value();
+  table.moves_to = std::exchange(table.name, origin.name);
+  table.key_type = origin.key_type;
+  table.key_meaning = origin.key_meaning;
+  for (detail::IndexDeclaration& index : table.indexes) {
+    if (!origin.new_key || !index.add_keys) continue;
+    index.add_keys = [new_key = origin.new_key, add = index.add_keys](std::string_view key, std::string_view row,
+                                                                      std::vector<Bytes>& keys) {
+      add(new_key(key), row, keys);
+    };
+  }
+  return table;
+}
+
+std::set<std::string> sequences_of(const detail::Declarations& declarations) {
+  std::set<std::string> names;
+  for (const auto& [name, is_dropped] : declarations.sequences) {
+    if (!is_dropped) names.insert(name);
+  }
+  return names;
+}
+
 std::string fingerprint_of(const detail::Declarations& declarations) {
   std::uint64_t hash = 1;
   for (const auto& [name, table] : declarations.tables) hash = hash_of(*table, hash);
@@ -149,6 +180,14 @@ detail::LostInLayout::LostInLayout(std::string_view layout)
           fmt::format("the layout {} loses or changes something, because converting the row back gives another "
                       "one. Correct its functions, or declare it as lossy()",
                       layout)) {}
+
+detail::LostInKey::LostInKey()
+    : std::runtime_error(
+          "converting its key and converting it back gives another one. Correct the functions of model::was()") {}
+
+void detail::SequenceDeclaration::add_to(Commands& commands) const {
+  Declarations::to_change(commands).sequences[std::string(name)] = is_dropped;
+}
 
 void detail::Needs::add_to(Commands& commands, std::string_view command, unsigned version) const {
   Declarations::to_change(commands).needs[std::string(command)][version].push_back(*this);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <memory>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -20,6 +21,11 @@ void add_query(detail::Declarations& to, const std::string& name,
 void add_all(detail::Declarations& to, const detail::Declarations& other);
 /// Returns what is invalid; empty if nothing is.
 std::string find_wrong(const detail::Declarations& declarations);
+
+/// Returns the declaration of a table under the name and with the keys of its model::was().
+detail::TableDeclaration origin_of(detail::TableDeclaration table);
+/// Returns the names of those that are not dropped.
+std::set<std::string> sequences_of(const detail::Declarations& declarations);
 
 /// A short text that differs if two programs declare their tables differently.
 std::string fingerprint_of(const detail::Declarations& declarations);

@@ -173,6 +173,8 @@ std::string_view to_string(Status::Step::Kind kind) noexcept {
     case index: return "index";
     case drop_index: return "drop_index";
     case drop_table: return "drop_table";
+    case rebuild: return "rebuild";
+    case move: return "move";
   }
   return "unknown";
 }
@@ -189,6 +191,8 @@ std::string Status::Step::description() const {
     case Kind::index: return "build the index " + table + "." + name;
     case Kind::drop_index: return "drop the index " + table + "." + name;
     case Kind::drop_table: return "drop the table " + table;
+    case Kind::rebuild: return "rebuild the index " + table + "." + name;
+    case Kind::move: return "move the table " + table + " to " + name;
   }
   return "change the table " + table;
 }

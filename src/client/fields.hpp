@@ -81,6 +81,7 @@ void visit_fields(T& step, Visit&& visit) {
   visit("rows_done", step.rows_done);
   visit("rows_total", step.rows_total);
   visit("failure", step.failure);
+  visit("note", step.note);
 }
 
 template <Is<Status::Journal> T, class Visit>

@@ -12,6 +12,7 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
+#include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/values/payload.hpp"
@@ -49,19 +50,23 @@ std::string name_commands(log::Log& log, const state::ReplayCheck::Range& range)
 
 Error diverged(log::Log& log, const state::ReplayCheck::Range& range) {
   const bool exact = range.first == range.last;
-  return {
-      Errc::diverged,
-      fmt::format("{} no longer has the same effect as when it first ran: this program has changed the command {}, or "
-                  "the command depends on more than its arguments and its transaction. None of the changed results was "
-                  "kept. If the command uses something that the program sets up only after it opens the database, set "
-                  "that up first. If it was changed, start the program that ran here before. In the new one, keep the "
-                  "old function, and register the changed one as a new version (Commands::add). If that is impossible, "
-                  "the option accept_changed_replay accepts the new results. If a command fails now, that discards its "
-                  "acknowledged writes. In rare cases, an unchanged command had read a damaged value. If that has "
-                  "happened, and `flotilla doctor` calls the directory sound, the option is the remedy too",
-                  exact ? fmt::format("entry {} of the log", range.first.value)
-                        : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),
-                  name_commands(log, range))};
+  const std::string names = name_commands(log, range);
+  const bool has_step = names.find(fmt::format("'{}", schema_command)) != std::string::npos;
+  return {Errc::diverged,
+          fmt::format(
+              "{} no longer has the same effect as when it first ran: this program has changed the command {}, or "
+              "the command depends on more than its arguments and its transaction. None of the changed results was "
+              "kept. If the command uses something that the program sets up only after it opens the database, set "
+              "that up first. If it was changed, start the program that ran here before. In the new one, keep the "
+              "old function, and register the changed one as a new version (Commands::add). If that is impossible, "
+              "the option accept_changed_replay accepts the new results. If a command fails now, that discards its "
+              "acknowledged writes. In rare cases, an unchanged command had read a damaged value. If that has "
+              "happened, and `flotilla doctor` calls the directory sound, the option is the remedy too{}",
+              exact ? fmt::format("entry {} of the log", range.first.value)
+                    : fmt::format("one of the entries {} to {} of the log", range.first.value, range.last.value),
+              names,
+              has_step ? ". If you have corrected a layout or an index, start the previous program once and close it"
+                       : "")};
 }
 
 /// Logs how far a replay is, and keeps its batches short if somebody may cancel it.

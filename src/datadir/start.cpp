@@ -201,8 +201,8 @@ Result<void> form_after_restore(const Surroundings& surroundings, const Options&
 }
 
 /// A start returns to the checkpoint, so the program must also fit what came before the steps in the log.
-Result<void> check_program(const Opened& started) {
-  const auto fits = started.store->check_program();
+Result<void> check_program(const Opened& started, const Options& options) {
+  const auto fits = started.store->check_program(started.identity.node_id, options.accept_changed_schema);
   if (fits || fits.error() != Errc::version_unsupported || started.log->last_index() <= started.store->applied().index)
     return fits;
   return fail(Errc::version_unsupported,
@@ -235,7 +235,7 @@ Result<Opened> start_again(const Surroundings& surroundings, const Options& opti
   auto store = open_store(surroundings, options, *started.directory, commands);
   if (!store) return fail(store.error());
   started.store = std::move(*store);
-  if (auto fits = check_program(started); !fits) return fail(fits.error());
+  if (auto fits = check_program(started, options); !fits) return fail(fits.error());
 
   const Fit fit = check_fit(started.store->applied(), started.store->last_checkpoint().installed, *started.log);
   if (fit.finding) return fail(fit.finding->error);
@@ -437,6 +437,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   if (*fenced) return started;
   const auto& recovered = started->log->recovered();
   Index last = recovered.known_committed();
+  const Index checked = started->store->applied_index();
   for (;;) {
     const auto done =
         replay(options, *started->store, *started->log, last, [&](bool all) { write_journal(*started, all); });
@@ -458,6 +459,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
     if (started->restored.entries.empty() || !started->is_alone()) break;
     last = recovered.last_index;  // the whole log of an only voter is committed
   }
+  if (auto fits = last > checked ? started->store->check_replayed() : Result<void>(); !fits) return fail(fits.error());
   if (auto kept = check_journal_goes_on(files, options, *started->store); !kept) return fail(kept.error());
   mark_journal(files, options);
   return started;

@@ -73,6 +73,7 @@ class DbImpl {
   StreamMux& streams() { return *streams_; }
   const Options& options() const { return member_->options(); }
   const Declarations& declarations() const { return declarations_; }
+  std::uint64_t schema_revision() const { return member_->schema_revision(); }
   db::Queries& queries() { return *queries_; }
   db::LiveQueries& live_queries() { return *live_queries_; }
   db::JobQueue& jobs() { return *jobs_; }

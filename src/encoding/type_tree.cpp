@@ -77,9 +77,25 @@ std::string unescaped(std::string_view name) {
   return text;
 }
 
+/// Removes the note from a word.
+void take_note(std::string_view& word, TypeTree& type) {
+  const std::size_t brace = word.find('{');
+  if (brace == std::string_view::npos || !word.ends_with('}')) return;
+  std::string_view rest = word.substr(brace + 1);
+  word = word.substr(0, brace);
+  while (!rest.empty()) {
+    const std::string_view item = rest.substr(0, rest.find_first_of(";}"));
+    rest.remove_prefix(item.size() + 1);
+    const std::size_t sign = item.find('=');
+    if (std::int64_t number = 0; integer_of(item.substr(0, sign), number)) type.names[number] = item.substr(sign + 1);
+    type.is_multi = type.is_multi || item == "multi";
+  }
+}
+
 bool parse_type(std::string_view& rest, TypeTree& type, unsigned depth) {
   std::string_view word = take_word(rest);
   if (take_sign(rest, ':')) type.field = unescaped(std::exchange(word, take_word(rest)));
+  take_note(word, type);
   type.kind = word.substr(0, word.find_first_of("0123456789"));
   type.number = word.substr(type.kind.size());
   if (take_sign(rest, '(') && !take_sign(rest, ')')) {

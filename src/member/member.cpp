@@ -11,6 +11,8 @@
 #include "datadir/data_dir.hpp"
 #include "flotilla/cause.hpp"
 #include "net/wire/address.hpp"
+#include "state/schema/steps.hpp"
+#include "state/values/stored_schema.hpp"
 
 namespace flotilla::member {
 
@@ -118,7 +120,8 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
   if (is_schema_command(name)) {
     auto completed = complete_step(name, args);
     if (!completed) return done(fail(completed.error()));
-    step = std::move(*completed);
+    name = completed->command;
+    step = std::move(completed->args);
     args = step_views = {step.begin(), step.end()};
   }
   if (auto refused = refuse(name, args, request, caller)) return done(fail(std::move(*refused)));
@@ -141,10 +144,15 @@ void Member::command(std::string_view name, std::span<const std::string_view> ar
   }
 }
 
-Result<std::vector<std::string>> Member::complete_step(std::string_view name, std::span<const std::string_view> args) {
+std::uint64_t Member::schema_revision() const {
+  const auto schema = data_dir_.store().schema();
+  return schema ? schema->revision() : 0;
+}
+
+Result<state::StepCall> Member::complete_step(std::string_view name, std::span<const std::string_view> args) {
   const std::lock_guard lock(closing_mutex_);
   if (is_closed_) return fail(Errc::shutting_down, "the database was closed");
-  return data_dir_.store().complete_step(name, args).value_or(std::vector<std::string>(args.begin(), args.end()));
+  return data_dir_.store().complete_step(name, args).value_or(state::StepCall{name, {args.begin(), args.end()}});
 }
 
 bool Member::has_command(std::string_view name) const {

@@ -105,11 +105,13 @@ class Member {
   std::size_t pending_calls() const { return calls_.size(); }
   /// Thread: any.
   const std::shared_ptr<BlockedCalls>& blocked_calls() const { return calls_.blocked(); }
+  /// See StoredSchema::revision(). Requires: the member is not being closed.
+  std::uint64_t schema_revision() const;
 
  private:
   Member(Options options, datadir::DataDir data_dir);
 
-  Result<std::vector<std::string>> complete_step(std::string_view name, std::span<const std::string_view> args);
+  Result<state::StepCall> complete_step(std::string_view name, std::span<const std::string_view> args);
   std::optional<Error> refuse(std::string_view name, std::span<const std::string_view> args,
                               const state::RequestName& request, const state::CallerName& caller) const;
   Duration deadline(const CallOptions& call, Duration now) const;

@@ -139,7 +139,8 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
     const bool fits = table != nullptr && !state::misfit_of(*table, stored);
     for (const state::StoredIndex& index : stored.indexes) {
       if (index.phase == state::StoredIndex::Phase::removing) continue;
-      const detail::IndexDeclaration* const declared = fits ? state::find_index(*table, index.name) : nullptr;
+      const detail::IndexDeclaration* declared = fits ? state::find_index(*table, index.name) : nullptr;
+      if (declared != nullptr && !declared->add_keys) declared = nullptr;
       const std::string own = index_table(name, index.name);
       IndexComparison comparison(tree_named(file, content, name), tree_named(file, content, own), stored, index,
                                  declared);

@@ -23,6 +23,7 @@
 #include "state/lmdb/writes.hpp"
 #include "state/rows/checksums.hpp"
 #include "state/rows/timers.hpp"
+#include "state/schema/own_program.hpp"
 #include "state/schema/plan.hpp"
 #include "state/schema/steps.hpp"
 #include "state/schema/verify.hpp"
@@ -38,14 +39,16 @@ struct Store::Parts {
   Parts(const StoreOptions& wanted, Commands registered)
       : options(wanted),
         commands(std::move(registered)),
+        program(commands, log_sink_or_default(wanted.log_sink)),
         last_checkpoint(wanted.sync),
         feed(wanted.feed_bytes_max),
-        machine(commands, log_sink_or_default(wanted.log_sink), feed) {
+        machine(commands, program.notes(), log_sink_or_default(wanted.log_sink), feed) {
     machine.set_durability(wanted.durability);
   }
 
   const StoreOptions options;
   Commands commands;  // changed by close() only
+  OwnProgram program;
   Databases databases;
   LastCheckpoint last_checkpoint;
   Feed feed;
@@ -55,6 +58,15 @@ struct Store::Parts {
 };
 
 namespace {
+
+/// Runs a check of `program` on the data of a store. A damaged one passes, because its member must run to be repaired.
+Result<void> check_on(Store& store, OwnProgram& program, Result<void> (OwnProgram::*check)(const OwnProgram::Data&)) {
+  if (!store.schema() && program.notes()->meanings.tables.empty() && program.notes()->parameters.empty()) return {};
+  const auto txn = store.read();
+  if (!txn) return fail(txn.error());
+  const auto checked = (program.*check)({*txn, *store.nodes(), store.applied().configuration});
+  return checked || (checked.error() == Errc::damaged && store.damage()) ? Result<void>() : checked;
+}
 
 /// Describes the data file that LMDB has open.
 std::optional<struct stat> open_file_of(const Environment& env) {
@@ -354,7 +366,11 @@ Result<DueTimers> Store::due_timers(
   buffer::MergedPairs pairs;
   const auto txn = parts_->databases.current()->read_applied(pairs);
   if (!txn) return fail(txn.error());
-  auto due = state::due_timers(Rows(pairs, env.reserved()), time, from, skips);
+  const auto& early = parts_->machine.setbacks().early_timers;
+  auto due = state::due_timers(
+      Rows(pairs, env.reserved()), time, from,
+      [&](std::string_view id, std::string_view name) { return early.contains(id) || skips(id, name); });
+  if (due) due->has_early_ones = !early.empty();
   if (!due && due.error() == Errc::damaged) env.record_damage(due.error());
   return due;
 }
@@ -436,7 +452,7 @@ Result<void> Store::install(const std::filesystem::path& directory, const std::f
         fmt::format("the snapshot ends at entry {}, but the database already includes entry {}; nothing was changed",
                     (*received)->applied().index.value, applied().index.value));
   }
-  if (auto fits = (*received)->check_program(); !fits) return fits;
+  if (auto fits = check_on(**received, parts_->program, &OwnProgram::check_snapshot); !fits) return fits;
   return adopt(**received, publish);
 }
 
@@ -534,7 +550,9 @@ std::vector<std::string> Store::command_labels() const {
 }
 
 Shapes Store::command_shapes() const {
-  return shapes_of(parts_->commands);
+  Shapes shapes = shapes_of(parts_->commands);
+  parts_->program.notes()->add_to(shapes);
+  return shapes;
 }
 
 std::vector<OldVersion> Store::old_versions(Index first_index) const {
@@ -557,7 +575,7 @@ std::vector<OldVersion> Store::old_versions(Index first_index) const {
 }
 
 std::vector<Status::Step> Store::steps() const {
-  return plan_steps(detail::Declarations::of(parts_->commands), *parts_->databases.get()->catalog());
+  return plan_steps(declarations(), *parts_->databases.get()->catalog(), parts_->program.others(nodes()).mean_the_same);
 }
 
 std::optional<std::string> Store::unmet_need(std::string_view command, unsigned version) const {
@@ -567,19 +585,33 @@ std::optional<std::string> Store::unmet_need(std::string_view command, unsigned 
   return first_unmet(versions->second.at(version), *parts_->databases.get()->catalog());
 }
 
-std::optional<Result<std::vector<std::string>>> Store::complete_step(std::string_view command,
-                                                                     std::span<const std::string_view> args) const {
+std::optional<Result<StepCall>> Store::complete_step(std::string_view command,
+                                                     std::span<const std::string_view> args) const {
   if (!changes_schema(parts_->commands, command)) return std::nullopt;
-  return complete_step_call(detail::Declarations::of(parts_->commands), *parts_->databases.get()->catalog(), args);
+  return complete_step_call(parts_->commands, *parts_->databases.get()->catalog(), args,
+                            parts_->program.others(nodes()).have_notes);
 }
 
-Result<void> Store::check_program() {
-  const detail::Declarations& program = detail::Declarations::of(parts_->commands);
-  if (!parts_->databases.get()->catalog()->schema && program.tables.empty()) return {};
-  const auto txn = read();
-  if (!txn) return fail(txn.error());
-  const auto checked = state::check_program(*txn, program);
-  return checked || (checked.error() == Errc::damaged && damage()) ? Result<void>() : checked;
+std::shared_ptr<const StoredSchema> Store::schema() const {
+  return parts_->databases.get()->catalog()->schema;
+}
+
+const detail::Declarations& Store::declarations() const {
+  return detail::Declarations::of(parts_->commands);
+}
+
+bool Store::has_unsaved_failure() const {
+  const Index failed{parts_->machine.setbacks().failed_step};
+  return failed && failed > last_checkpoint().index && !damage();
+}
+
+Result<void> Store::check_program(NodeId self, bool accepts_changes) {
+  parts_->program.resume(self, accepts_changes);
+  return check_on(*this, parts_->program, &OwnProgram::check_checkpoint);
+}
+
+Result<void> Store::check_replayed() {
+  return check_on(*this, parts_->program, &OwnProgram::check_replayed);
 }
 
 bool Store::removes(std::string_view command, unsigned version) const {

@@ -38,6 +38,9 @@
 
 namespace flotilla::state {
 
+struct StepCall;  // schema/steps.hpp
+class StoredSchema;
+
 class Database;
 class EffectSink;
 class NewCheckpoint;
@@ -238,11 +241,17 @@ class Store {
   std::vector<Status::Step> steps() const;
   /// Returns an index or a layout for which this version of a command still waits, as of the last commit.
   std::optional<std::string> unmet_need(std::string_view command, unsigned version) const;
-  /// If a call begins a step, returns the arguments for its entry; see complete_step_call().
-  std::optional<Result<std::vector<std::string>>> complete_step(std::string_view command,
-                                                                std::span<const std::string_view> args) const;
-  /// Fails with version_unsupported unless the tables of this program fit the database. It may also set damage().
-  [[nodiscard]] Result<void> check_program();
+  /// If a call begins a step, returns the call for its entry; see complete_step_call().
+  std::optional<Result<StepCall>> complete_step(std::string_view command, std::span<const std::string_view> args) const;
+  /// The stored schema as of the last commit; nullptr if there is none.
+  std::shared_ptr<const StoredSchema> schema() const;
+  const detail::Declarations& declarations() const;
+  /// Whether a step has failed since the last checkpoint. A corrected program could not replay that.
+  bool has_unsaved_failure() const;
+  /// Fails with version_unsupported unless this program fits the database. It may also set damage(). A start calls the first
+  /// before it replays the log, and the second afterwards.
+  [[nodiscard]] Result<void> check_program(NodeId self, bool accepts_changes);
+  [[nodiscard]] Result<void> check_replayed();
   /// Whether the command was registered by Commands::add_removing().
   bool removes(std::string_view command, unsigned version) const;
   /// What the log says about members, as of the last commit. Returns the same object until something changes.

@@ -120,7 +120,7 @@ Result<Bytes> Scratch::command(std::string_view name, std::span<const std::strin
   const auto step = parts_->database.store->complete_step(name, args);
   if (step && !*step) return fail(step->error());
   std::vector<std::string_view> step_views;
-  if (step) args = step_views = {(*step)->begin(), (*step)->end()};
+  if (step) name = (*step)->command, args = step_views = {(*step)->args.begin(), (*step)->args.end()};
   const state::CallId call{session, ++parts_->sequence};
   const unsigned newest = known->second.rbegin()->first;
   auto outcomes = parts_->apply(raft::EntryType::command,

@@ -2,6 +2,7 @@
 model_tests = {
   'model': ['tables_test.cpp', 'types_test.cpp', 'property_test.cpp'],
   'schema': ['fit_test.cpp', 'lagging_leader_test.cpp', 'steps_test.cpp', 'upgrade_test.cpp'],
+  'schema_edits': ['changes_test.cpp', 'meaning_test.cpp', 'repair_test.cpp'],
 }
 foreach name, sources : model_tests
   test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)

@@ -106,6 +106,7 @@ def checks(seeds):
         Check("testing", "tests/testing/test_testing"),
         Check("model", "tests/model/test_model"),
         Check("schema", "tests/model/test_schema"),
+        Check("schema_edits", "tests/model/test_schema_edits"),
         Check("model_calls", "tests/model/test_model_calls", times=2),
         Check("services", "tests/services/test_services"),
         Check("durability", "tests/member/test_durability"),

@@ -7,6 +7,7 @@
 //   }).value();
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <optional>
 #include <span>
@@ -26,7 +27,7 @@ struct Changes {
   FeedPosition position;
   /// If true, discard your copy. The present rows follow, possibly in several calls.
   bool reset = false;
-  /// Keys with their new rows, in log order. An empty row was removed. The step of a layout reports each row once more.
+  /// Keys with their new rows, in log order. An empty row was removed. The step of a layout or of was() reports each row once more.
   std::vector<std::pair<K, std::optional<V>>> rows;
 };
 
@@ -53,27 +54,41 @@ struct ChangesHandler {
     } else {
       changes.reset = news.reset;
     }
+    std::string_view copied;  // the rows of this table are also in the other one, so clearing it removes none
     for (const Event& event : news.events) {
+      if constexpr (Declared::has_origin) {
+        if (event.table == moves_topic) copied = event.value;
+        if (event.table != followed.table.name() && !is_origin(event.table)) continue;
+        if (std::exchange(copied, {}) == event.table && event.operation == Write::Operation::clear) continue;
+      }
       if (event.operation == Write::Operation::clear) changes = {{}, true, {}};
-      if (event.operation == Write::Operation::put) add(event.key, event.value, changes);
-      if (event.operation == Write::Operation::remove)
-        changes.rows.emplace_back(followed.table.read_key(event.key, true), std::nullopt);
+      if (event.operation == Write::Operation::put) add(event.table, event.key, event.value, changes);
+      if (event.operation == Write::Operation::remove) add(event.table, event.key, std::nullopt, changes);
     }
     changes.position = news.position;
     handler(std::as_const(changes));
   }
 
-  void add(std::string_view key, std::string_view row, Changes& changes) const {
-    changes.rows.emplace_back(followed.table.read_key(key, true), followed.table.read_row(key, row));
+  bool is_origin(std::string_view table) const {
+    return Declared::has_origin && table == followed.table.keys().origin.name;
+  }
+  void add(std::string_view table, std::string_view bytes, std::optional<std::string_view> row,
+           Changes& changes) const {
+    auto key = is_origin(table) ? followed.table.keys().read_old(bytes) : followed.table.read_key(bytes, true);
+    if (Declared::has_origin && !encode_key(key).starts_with(followed.prefix)) return;
+    auto& added = changes.rows.emplace_back(std::move(key), std::nullopt);
+    if (row) added.second.emplace(followed.table.read_row(bytes, *row));
   }
   void add_view(const ReadTxn& view, Changes& changes) {
     changes.reset = true;
-    for (const auto [key, row] : view.table(followed.table.name()).prefix(followed.prefix)) {
+    std::string_view table = followed.table.name();
+    if constexpr (Declared::has_origin) table = OpenTable(view.table(table), followed.table.opener()).name();
+    for (const auto [key, row] : view.table(table).prefix(is_origin(table) ? Bytes() : followed.prefix)) {
       if (changes.rows.size() == rows_per_call) {
         handler(std::as_const(changes));
         changes = {};
       }
-      add(key, row, changes);
+      add(table, key, row, changes);
     }
   }
 };
@@ -84,12 +99,23 @@ namespace flotilla::model {
 
 /// Subscribes on a DB or a Client, and returns what its subscribe() returns. `rows` is a table, or `table.prefix(...)`.
 /// `from` is Subscribe::from. If a row cannot be decoded, that is logged, and the subscription begins again with a reset.
+/// A Client can follow a table with was() only after its migration, and gets invalid_argument before.
 template <class Database, class Declared, class Handler>
 [[nodiscard]] auto subscribe(Database& database, detail::Followed<Declared> rows, Handler handler,
                              const std::optional<FeedPosition>& from = {}) {
   Subscribe what{.table = std::string(rows.table.name()), .prefix = rows.prefix, .from = from};
-  return database.subscribe(std::move(what),
-                            detail::ChangesHandler<Declared, Handler>{std::move(rows), std::move(handler)});
+  using Changes = detail::ChangesHandler<Declared, Handler>;
+  if constexpr (Declared::has_origin && requires { database.read(); }) {
+    what = {.from = from};  // a subscription has one table or all
+  } else if constexpr (Declared::has_origin) {
+    using Subscribed = decltype(database.subscribe(what, std::declval<Changes>()));
+    const std::string old(rows.table.keys().origin.name);
+    const auto tables = database.tables();
+    if (!tables) return Subscribed(fail(tables.error()));
+    if (std::count(tables->begin(), tables->end(), old) > 0)
+      return Subscribed(fail(Errc::invalid_argument, "the rows are still in the table " + old + ". Migrate first"));
+  }
+  return database.subscribe(std::move(what), Changes{std::move(rows), std::move(handler)});
 }
 template <class Database, detail::IsDeclaration Declared, class Handler>
 [[nodiscard]] auto subscribe(Database& database, const Declared& rows, Handler handler,

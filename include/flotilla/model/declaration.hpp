@@ -49,6 +49,12 @@ class LostInLayout : public std::runtime_error {
   explicit LostInLayout(std::string_view layout);
 };
 
+/// The same for a key of model::was().
+class LostInKey : public std::runtime_error {
+ public:
+  LostInKey();
+};
+
 /// One way to store the rows of a table.
 struct FormatDeclaration {
   std::string layout;  ///< the name of the step that makes it; empty for the first format that the table ever had
@@ -56,6 +62,8 @@ struct FormatDeclaration {
   /// Converts a row of the previous format. Neither has its tag. Empty for the first format that the program declares.
   std::function<Bytes(std::string_view row)> convert;
   bool is_lossy = false;
+  std::string row_meaning = {};                          ///< `row_type` with notes; see meaning_text()
+  std::function<bool(std::string_view row)> loses = {};  ///< whether `convert` discards something of this row
 };
 
 struct IndexDeclaration {
@@ -64,8 +72,17 @@ struct IndexDeclaration {
   bool is_unique = false;
   bool has_one_per_row = false;  ///< it is neither partial nor multi-valued
   bool is_dropped = false;
-  /// Appends the keys that a stored pair has in the index.
+  /// Appends the keys that a stored pair has in the index. Empty if the index is only named to be dropped.
   std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>& keys)> add_keys;
+};
+
+/// What model::was() says.
+struct OriginDeclaration {
+  std::string name;
+  std::string key_type;
+  std::string key_meaning;
+  /// Converts a stored key, and throws if it would not convert back. Empty if the keys stay as they are.
+  std::function<Bytes(std::string_view key)> new_key;
 };
 
 struct TableDeclaration {
@@ -74,16 +91,29 @@ struct TableDeclaration {
   std::vector<FormatDeclaration> formats;  ///< the oldest first; empty if the table is only named to be dropped
   std::vector<IndexDeclaration> indexes;
   bool is_dropped = false;
+  std::string key_meaning = {};
+  std::optional<OriginDeclaration> was = {};
+  /// A table with `was` is also registered under its old name. In that declaration, this is the new one.
+  std::string moves_to = {};
 
   void add_to(Commands& commands) &&;
+};
+
+struct SequenceDeclaration {
+  std::string_view name;
+  bool is_dropped = false;
+
+  void add_to(Commands& commands) const;
 };
 
 /// What model::needs() returns.
 struct Needs {
   std::string table;
   std::vector<std::string> steps;
+  std::string was = {};  ///< the table's name in model::was()
 
   void add_to(Commands& commands, std::string_view command, unsigned version) const;
+  void guard(QueryFn& query) const;
 };
 
 struct QueryDeclaration {
@@ -93,6 +123,7 @@ struct QueryDeclaration {
 
 struct Declarations {
   std::map<std::string, std::shared_ptr<const TableDeclaration>, std::less<>> tables;
+  std::map<std::string, bool, std::less<>> sequences;                                ///< whether each is dropped
   std::map<std::string, std::map<unsigned, std::vector<Needs>>, std::less<>> needs;  ///< by command and version
   std::map<std::string, std::shared_ptr<const QueryDeclaration>, std::less<>> queries;
   /// The standard commands, unless the program has replaced them. A token may call them on the tables that it may write.

@@ -64,6 +64,12 @@ template <class E>
   return fail(detail::typed_error(E::error_name, encode_value(why), sentence));
 }
 
+/// Throws that error, so it also works in a nested function, and in a lambda that returns a plain value.
+template <class E>
+[[noreturn]] void raise(const E& why) {
+  throw detail::Rejected(Errc::command_failed, model::reject(why).value().message());
+}
+
 /// Returns the fields of an error of this type; nullopt for any other error.
 template <class E>
 std::optional<E> error_as(const Error& error) {
@@ -94,7 +100,8 @@ struct Duplicate {
   static constexpr std::string_view error_name = "duplicate";
 };
 
-/// An index was read before DB::migrate() had built it, or after it was dropped. Or a table is being dropped.
+/// An index was read before DB::migrate() had built it, or after it was dropped. Or a table is being dropped, or
+/// cannot do what was asked before its migration. A timer whose command fails with this waits, and runs again.
 struct NotReady {
   std::string table;
   std::string index;

@@ -13,6 +13,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -52,6 +53,15 @@ constexpr decltype(auto) index_part(const F& part, const K& key, const V& row) {
 template <class T>
 concept HasManyKeys = !IsConverted<T> && (IsOptional<T> || (IsSequence<T> && !IsArray<T>::value));
 
+template <class... T>
+constexpr bool has_empty_part(const std::tuple<T...>& parts) {
+  const auto is_empty = []<class Part>([[maybe_unused]] const Part& part) {
+    if constexpr (IsOptional<Part>) return !part;
+    return false;
+  };
+  return std::apply([&](const auto&... part) { return (is_empty(part) || ...); }, parts);
+}
+
 template <bool Unique, class... F>
 struct IndexOf {
   static constexpr bool is_unique = Unique;
@@ -59,6 +69,13 @@ struct IndexOf {
   std::string_view name;
   std::tuple<F...> parts;
   bool is_dropped = false;
+  bool is_sparse = false;
+
+  /// Leaves out each row in which a part is an empty optional. Such rows are then no duplicates in a unique index.
+  constexpr IndexOf sparse() const {
+    static_assert(sizeof...(F) > 1, "an index of one optional already leaves out the rows without a value");
+    return {name, parts, is_dropped, true};
+  }
 
   template <class K, class V>
   constexpr decltype(auto) keys_of(const K& key, const V& row) const {
@@ -82,7 +99,9 @@ struct IndexOf {
     };
     const auto& keys = keys_of(key, row);
     using Keys = std::remove_cvref_t<decltype(keys)>;
-    if constexpr (!HasManyKeys<Keys>) {
+    if constexpr (sizeof...(F) > 1) {
+      if (!is_sparse || !has_empty_part(keys)) add_one(keys);
+    } else if constexpr (!HasManyKeys<Keys>) {
       add_one(keys);
     } else if constexpr (IsOptional<Keys>) {
       if (keys) add_one(*keys);
@@ -91,6 +110,12 @@ struct IndexOf {
     }
   }
 };
+
+struct NoKeys {
+  constexpr std::optional<bool> operator()(const auto&) const { return {}; }
+};
+/// An index that is only named to be dropped.
+using NamedIndex = IndexOf<false, NoKeys>;
 
 template <class Index, class K, class V>
 using KeysOfIndex = std::remove_cvref_t<decltype(std::declval<const Index&>().keys_of(std::declval<const K&>(),
@@ -123,7 +148,8 @@ constexpr auto unique(std::string_view name, First first, More... more) {
   return detail::IndexOf<true, First, More...>{name, {first, more...}};
 }
 
-/// Stands for an index among the parts of its table, so that DB::migrate() drops it. Until then, it is maintained.
+/// Stands for an index among the parts of its table, so that DB::migrate() drops it. Until then, it is maintained,
+/// provided that its functions still give the stored keys. Otherwise, it is like an index that is dropped by its name.
 template <bool Unique, class... F>
 constexpr auto dropped(detail::IndexOf<Unique, F...> index) {
   index.is_dropped = true;

@@ -16,7 +16,7 @@
 #include <utility>
 
 #include "flotilla/encoding.hpp"
-#include "flotilla/member_names.hpp"
+#include "flotilla/model/by_names.hpp"
 
 namespace flotilla::detail {
 
@@ -44,62 +44,12 @@ struct IsLayout : std::false_type {};
 template <class... T>
 struct IsLayout<LayoutOf<T...>> : std::true_type {};
 
-/// The position of the field of T that has this name; the number of its fields if there is none.
-template <class T>
-constexpr std::size_t position_of_member(std::string_view name) {
-  return [&]<std::size_t... I>(std::index_sequence<I...>) {
-    std::size_t position = 0;
-    static_cast<void>(((member_name<T, I> == name || (++position, false)) || ...));
-    return position;
-  }
-  (std::make_index_sequence<count_fields<T>()>());
-}
-
-template <class New, class Type, std::size_t Position>
-constexpr bool has_field_of_type() {
-  if constexpr (Position < count_fields<New>()) {
-    return std::is_same_v<Type, std::tuple_element_t<Position, FieldTypes<New>>>;
-  } else {
-    return false;
-  }
-}
-
-/// The compiler's error shows the arguments of this template.
-template <auto TheField, bool IsKept>
-struct OldField {
-  static_assert(
-      IsKept,
-      "the new row has no field of this name and type. To rename it, rename it in the old row too. To change or "
-      "remove it, give layout() functions for both directions");
-  static constexpr bool is_kept = IsKept;
-};
-
-/// Calls `pair` with each field of the old row, and the field of the same name in the new one.
-template <class OldRow, class NewRow, class F>
-void pair_fields(OldRow& old_row, NewRow& new_row, const F& pair) {
-  using Old = std::remove_const_t<OldRow>;
-  using New = std::remove_const_t<NewRow>;
-  const auto old_fields = with_fields(old_row, TieFields());
-  const auto new_fields = with_fields(new_row, TieFields());
-  const auto pair_one = [&]<std::size_t I>(std::integral_constant<std::size_t, I>) {
-    constexpr std::size_t position = position_of_member<New>(member_name<Old, I>);
-    using Type = std::tuple_element_t<I, FieldTypes<Old>>;
-    if constexpr (OldField<field_at<Old, I>(), has_field_of_type<New, Type, position>()>::is_kept) {
-      pair(std::get<I>(old_fields), std::get<position>(new_fields));
-    }
-  };
-  [&]<std::size_t... I>(std::index_sequence<I...>) {
-    (pair_one(std::integral_constant<std::size_t, I>()), ...);
-  }
-  (std::make_index_sequence<count_fields<Old>()>());
-}
-
 template <class Old, class New, class Fill>
 struct UpByNames {
   Fill fill;
   New operator()(const Old& old) const {
     auto row = New();
-    pair_fields(old, row, [](const auto& from, auto& to) { to = from; });
+    copy_by_names<true>(old, row);
     fill(row);
     return row;
   }
@@ -109,7 +59,7 @@ template <class Old, class New>
 struct DownByNames {
   Old operator()(const New& row) const {
     auto old = Old();
-    pair_fields(old, row, [](auto& to, const auto& from) { to = from; });
+    copy_by_names<false>(row, old);
     return old;
   }
 };
@@ -125,11 +75,12 @@ std::type_identity<std::pair<std::remove_cvref_t<P>, R>> types_of_function(R (*)
 
 namespace flotilla::model {
 
-/// A layout that adds fields or changes their order. Each old field is copied to the new one of the same name. The others
-/// keep their defaults, unless `fill(New&)` sets them. It must leave the old fields as they are.
+/// A layout that adds fields, changes their order or widens integers, also within nested structures and containers. Each old
+/// field is copied to the new one of the same name. The others keep their defaults, unless `fill(New&)` sets them.
+/// It must leave the old fields as they are.
 template <class Old, class New, class Fill = detail::KeepDefaults>
 constexpr auto layout(std::string_view name, Fill fill = {}) {
-  static_assert(detail::IsStructure<Old> && detail::IsStructure<New>,
+  static_assert(detail::can_copy<Old, New>(),
                 "only structures have fields to copy: give layout() functions for both directions");
   using Up = detail::UpByNames<Old, New, Fill>;
   return detail::LayoutOf<Old, New, Up, detail::DownByNames<Old, New>>{name, Up{fill}, {}};

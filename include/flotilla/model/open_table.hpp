@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
@@ -24,6 +25,7 @@ struct Opener {
   std::uint64_t fingerprint;  ///< differs if the types or the names differ
   const void* declared;
   TableDeclaration (*describe)(const void* declared);
+  std::string_view was = {};  ///< the name in model::was()
 };
 
 /// The keys that one row has in the indexes of its table, each with the position of the index in the stored schema.
@@ -36,6 +38,12 @@ class OpenTable {
   OpenTable(const Table& rows, const Opener& opener);
 
   const Table& rows() const noexcept { return rows_; }
+  std::string_view name() const noexcept { return name_; }
+  /// Whether this is still the table that model::was() names.
+  bool is_origin() const noexcept { return is_origin_; }
+  /// Throw model::NotReady for a key or a selection that the old keys cannot express.
+  [[noreturn]] void refuse_key() const;
+  [[noreturn]] void refuse_bound() const;
   bool is_recorded() const noexcept { return known_ != nullptr; }
   /// The tag of the format in which rows are written now; nullopt: the oldest format of the program.
   std::optional<std::uint32_t> tag() const noexcept { return is_recorded() ? std::optional(tag_) : std::nullopt; }
@@ -46,6 +54,9 @@ class OpenTable {
   /// Returns the row to which a pair of an index points.
   KeyValue row_of_entry(const KeyValue& entry, bool is_unique) const;
   static std::string_view key_of_entry(const KeyValue& entry, bool is_unique);
+  /// Convert between a key in a range of the table or of an `index`, and PageOf::next.
+  Bytes cursor_of(std::string_view key, std::string_view index, const Range& range) const;
+  Bytes key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const;
 
   // ---- only in a command
 
@@ -59,22 +70,28 @@ class OpenTable {
   void clear() const;
   /// Changes with each write of the command.
   std::uint64_t writes() const;
-  /// Logs, once in a while, that a row had values for which the stored layout has no room.
-  void warn_of_loss() const;
+  /// To be called before storing a `row` that has values for which the stored layout has no room. It throws, or logs a warning.
+  void report_loss(std::string_view key, std::string_view row) const;
+  /// Returns the next number above `highest` of a sequence; by default, of the table's own. Throws if it is above `largest`.
+  std::int64_t take_id(std::string_view sequence, std::int64_t highest, std::int64_t largest) const;
 
  private:
   const state::KnownTable& known() const;
+  void lacks_entry(std::size_t index, std::string_view key) const;
 
   Table rows_;
   std::string_view name_;
   const state::KnownTable* known_ = nullptr;  ///< lives as long as the transaction
   std::uint32_t tag_ = 0;
   bool has_indexes_ = false;
+  bool is_origin_ = false;
 };
 
 /// Maps a key that is one text to its bytes in a recorded table. LMDB has no empty key, so that one is the byte 0. Throws
 /// for the text that is this byte.
 Bytes stored_text_key(Bytes key);
+/// In the handler of an exception, returns its text, or throws it again if it is not about the row.
+std::string text_of_exception();
 /// Throws an error that names the row. To be called in the handler of the exception that is the cause.
 [[noreturn]] void throw_unreadable(std::string_view table, std::string_view key_type, std::string_view key);
 

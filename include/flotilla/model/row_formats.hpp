@@ -66,9 +66,14 @@ class RowFormats {
   template <std::size_t I = 0>
   void describe(std::vector<FormatDeclaration>& formats) const {
     formats.push_back({std::string(names_[I]), IsText<Type<I>> ? "bytes" : type_text<Type<I>>(), {}});
+    formats.back().row_meaning = IsText<Type<I>> ? "bytes" : meaning_text<Type<I>>();
     if constexpr (I > 0) {
       formats.back().convert = [self = *this](std::string_view row) {
         return encode_value(self.template up<I - 1>(decode_as<I - 1>(row)));
+      };
+      formats.back().loses = [layout = std::get<I - 1>(layouts_)](std::string_view row) {
+        const Type<I - 1> old = decode_as<I - 1>(row);
+        return encode_value(Type<I - 1>(layout.down(layout.up(old)))) != encode_value(old);
       };
       formats.back().is_lossy = std::get<I - 1>(layouts_).is_lossy;
     }

@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <optional>
 #include <string_view>
 #include <tuple>
@@ -12,6 +13,7 @@
 #include "flotilla/key_parts.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/open_table.hpp"
+#include "flotilla/model/sequence.hpp"
 #include "flotilla/model/typed.hpp"
 #include "flotilla/selection.hpp"
 
@@ -26,27 +28,60 @@ struct DeclaredSource {
 
   const Declared* declared;
   OpenTable open;
+  std::string_view index = {};
 
-  std::string_view table_name() const { return declared->name(); }
+  std::string_view table_name() const { return open.name(); }
   Row row_of(KeyValue pair) const {
     if constexpr (is_index) pair = open.row_of_entry(pair, Index::is_unique);
-    return {declared->read_key(pair.first, open.is_recorded()), declared->read_row(pair.first, pair.second)};
+    return {declared->keys().read(open, pair.first), declared->read_row(pair.first, pair.second)};
   }
   typename Declared::Key key_of(KeyValue pair) const {
     if constexpr (is_index) pair.first = OpenTable::key_of_entry(pair, Index::is_unique);
-    return declared->read_key(pair.first, open.is_recorded());
+    return declared->keys().read(open, pair.first);
+  }
+  template <class... Parts>
+  KeyStart encoded(const Parts&... parts) const {
+    if constexpr (is_index) {
+      return key_start<Key, true>(parts...);
+    } else {
+      return declared->keys().encoded(open, parts...);
+    }
   }
   template <class... Parts>
   KeyStart start_of(const Parts&... parts) const {
-    KeyStart start = key_start<Key, is_index>(parts...);
-    if (start.is_whole) start.bytes = declared->stored_key(std::move(start.bytes), open.is_recorded());
-    return start;
+    if constexpr (is_index) {
+      return encoded(parts...);
+    } else {
+      return declared->keys().bound(open, parts...);
+    }
+  }
+  Bytes cursor_of(std::string_view key, const Range& range) const { return open.cursor_of(key, index, range); }
+  Bytes key_of_cursor(std::string_view cursor, const Range& range) const {
+    return open.key_of_cursor(cursor, index, range);
   }
   void select_from(Range& range, const KeyStart& start) const {
     Ranges::from(range, start);
     // This byte is the empty text, which does not begin with it.
     const bool is_zero = start.bytes == empty_text_key;
     if (!is_index && Declared::has_text_key && open.is_recorded() && is_zero) Ranges::above(range, {start.bytes, true});
+  }
+};
+
+template <class Parts, std::size_t Skipped, std::size_t... I>
+std::tuple<std::tuple_element_t<Skipped + I, Parts>...> later_parts(std::index_sequence<I...>);
+
+/// The rows of an index whose first parts are fixed. Bounds compare the `Later` ones.
+template <class Declared, class Index, class Later>
+struct GroupSource : DeclaredSource<Declared, Index, Later> {
+  Bytes fixed;
+
+  template <class... Parts>
+  KeyStart encoded(const Parts&... parts) const {
+    return {fixed + key_start<Later, true>(parts...).bytes};
+  }
+  template <class... Parts>
+  KeyStart start_of(const Parts&... parts) const {
+    return encoded(parts...);
   }
 };
 
@@ -63,7 +98,7 @@ class DeclaredRows {
   Found<V> get(const K& key) const {
     const Bytes bytes = stored_key(key);
     const auto row = open_.rows().get(bytes);
-    return row ? Found<V>(declared_->read_row(bytes, *row)) : Found<V>(declared_->name(), encode_value(key));
+    return row ? Found<V>(declared_->read_row(bytes, *row)) : Found<V>(open_.name(), encode_value(key));
   }
   /// Returns a row that must exist. Otherwise, this throws, and a command fails with model::Missing.
   V at(const K& key) const { return existing(key, stored_key(key)); }
@@ -79,9 +114,9 @@ class DeclaredRows {
   Selection<Source> all() const { return select(open_.rows().all()); }
   Selection<Source> all_backward() const { return select(open_.rows().all_backward()); }
   /// The rows with low <= key < high, or all from `low` on.
-  Selection<Source> range(const K& low) const { return select(open_.rows().range(stored_key(low))); }
+  Selection<Source> range(const K& low) const { return select(open_.rows().range(bound(low))); }
   Selection<Source> range(const K& low, const K& high) const {
-    return select(open_.rows().range(stored_key(low), stored_key(high)));
+    return select(open_.rows().range(bound(low), bound(high)));
   }
   /// The rows whose keys begin with these parts. If the key is a string, the argument is its beginning.
   template <class... Parts>
@@ -89,6 +124,9 @@ class DeclaredRows {
     if constexpr (IsText<K>) {
       return all().starting_with(parts...);
     } else {
+      if constexpr (Declared::Keys::change) {
+        if (open_.is_origin()) return select(open_.rows().prefix(bound(parts...)));
+      }
       return select(open_.rows().prefix(key_prefix<K>(parts...)));
     }
   }
@@ -99,7 +137,19 @@ class DeclaredRows {
     static_assert(Declared::template has_part<Index>, "this index belongs to another table");
     using Key = KeyOfIndex<Index, K, V>;
     return Selection<DeclaredSource<Declared, Index, Key>>(
-        open_.index(index.name).prefix(key_start<Key, true>(parts...).bytes), {declared_, open_});
+        open_.index(index.name).prefix(key_start<Key, true>(parts...).bytes), {declared_, open_, index.name});
+  }
+  /// The same rows, but from(), below() and the other bounds compare the parts after these.
+  template <class Index, class... Parts>
+  auto within(const Index& index, const Parts&... parts) const {
+    static_assert(Declared::template has_part<Index>, "this index belongs to another table");
+    using All = KeyParts<KeyOfIndex<Index, K, V>>;
+    constexpr std::size_t count = std::tuple_size_v<All>, given = sizeof...(Parts);
+    static_assert(given < count, "within() takes fewer parts than the index has: use by()");
+    using Later = decltype(later_parts<All, given>(std::make_index_sequence<(given < count ? count - given : 0)>()));
+    const Bytes fixed = key_start<All, true>(parts...).bytes;
+    return Selection<GroupSource<Declared, Index, Later>>(open_.index(index.name).prefix(fixed),
+                                                          {{declared_, open_, index.name}, fixed});
   }
   /// Whether DB::migrate() has built this index.
   template <class Index>
@@ -121,6 +171,10 @@ class DeclaredRows {
     static_cast<void>(store(key, bytes, row, {}));
     return true;
   }
+  /// Stores a new row, and returns its key. That is above all present keys, and above all that append() has ever returned.
+  K append(const V& row) { return append_with({}, row); }
+  /// Does the same, and the key is also the newest number of this sequence.
+  K append(const V& row, const model::Sequence& ids) { return append_with(ids.flotilla_declaration().name, row); }
   /// Passes a row that must exist to `change`, stores it, and returns it.
   template <class F>
   V update(const K& key, F change) {
@@ -137,6 +191,7 @@ class DeclaredRows {
   /// Returns whether the row existed.
   bool remove(const K& key) {
     const Bytes bytes = stored_key(key);
+    if (is_too_new(bytes)) return false;
     return writable().write(bytes, std::nullopt, present_keys(key, bytes), {});
   }
   void clear() { writable().clear(); }
@@ -147,10 +202,31 @@ class DeclaredRows {
     return open_;
   }
   Selection<Source> select(Range range) const { return Selection<Source>(std::move(range), {declared_, open_}); }
-  Bytes stored_key(const K& key) const { return declared_->stored_key(encode_key(key), open_.is_recorded()); }
+  Bytes stored_key(const K& key) const { return declared_->keys().write(open_, key); }
+  bool is_too_new(std::string_view key) const { return Declared::Keys::change && key.empty() && open_.is_origin(); }
+  template <class... Parts>
+  Bytes bound(const Parts&... parts) const {
+    return declared_->keys().bound(open_, parts...).bytes;
+  }
+  K append_with(std::string_view sequence, const V& row) {
+    constexpr bool is_number = std::is_integral_v<K> && !std::is_same_v<K, bool>;
+    static_assert(is_number, "append() needs a table whose key is an integer: use insert()");
+    if constexpr (is_number) {
+      const auto limited = [](K key) {
+        return can_hold<std::int64_t>(key) ? static_cast<std::int64_t>(key) : INT64_MAX;
+      };
+      const std::int64_t highest = limited(all_backward().keys().first().value_or(0));
+      for (;;) {  // old keys may have another order
+        const auto key = static_cast<K>(writable().take_id(sequence, highest, limited(std::numeric_limits<K>::max())));
+        if (insert(key, row)) return key;
+      }
+    } else {
+      return {};  // so that the assertion is the only error
+    }
+  }
   V existing(const K& key, std::string_view bytes) const {
     const auto row = open_.rows().get(bytes);
-    if (!row) throw_missing(declared_->name(), encode_value(key));
+    if (!row) throw_missing(open_.name(), encode_value(key));
     return declared_->read_row(bytes, *row);
   }
 
@@ -175,6 +251,7 @@ class DeclaredRows {
   }
   /// If the row is stored in an older layout, this returns what is left of it. The indexes must have the keys of that.
   std::optional<V> store(const K& key, std::string_view bytes, const V& row, IndexKeys before) {
+    if (is_too_new(bytes)) open_.refuse_key();
     const auto& formats = declared_->formats();
     const auto tag = open_.tag();
     const std::size_t format = tag ? formats.format_of(*tag) : 0;
@@ -182,7 +259,7 @@ class DeclaredRows {
     std::optional<V> left;
     if (format != formats.newest) {
       left = declared_->read_row(bytes, value);
-      if (encode_row_value(*left) != encode_row_value(row)) open_.warn_of_loss();
+      if (const Bytes whole = encode_row_value(row); encode_row_value(*left) != whole) open_.report_loss(bytes, whole);
     }
     writable().write(bytes, value, std::move(before), keys_of(key, bytes, left ? *left : row));
     return left;

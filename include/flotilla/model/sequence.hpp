@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string_view>
 
+#include "flotilla/model/declaration.hpp"
 #include "flotilla/model/reader.hpp"
 #include "flotilla/txn.hpp"
 
@@ -12,6 +13,9 @@ namespace flotilla::model {
 
 /// Gives out 1, 2, 3 and so on, and no number twice, even if its row was removed. A command that fails uses up none. All
 /// sequences are rows of the table `flotilla:sequences`.
+///
+/// Register it with Commands::add(). After DB::migrate(), a program that has renamed it then cannot start, instead of counting
+/// from 1 again.
 class Sequence {
  public:
   template <std::size_t Size>
@@ -23,6 +27,8 @@ class Sequence {
   std::int64_t last(Reader txn) const;
   /// Makes sure that next() returns more than `used`, for a table that already has rows.
   void skip(WriteTxn& txn, std::int64_t used) const;
+
+  constexpr detail::SequenceDeclaration flotilla_declaration() const { return {name_}; }
 
  private:
   std::string_view name_;

@@ -19,20 +19,11 @@
 #include "flotilla/model/reader.hpp"
 #include "flotilla/model/row_formats.hpp"
 #include "flotilla/model/rows.hpp"
+#include "flotilla/model/table_keys.hpp"
 #include "flotilla/model/type_text.hpp"
 #include "flotilla/model/typed.hpp"
 
 namespace flotilla::detail {
-
-template <class K>
-constexpr bool is_one_text() {
-  if constexpr (IsConverted<K>) {
-    return is_one_text<StoredAs<K>>();
-  } else if constexpr (IsTuple<K> || IsStructure<K>) {
-    if constexpr (std::tuple_size_v<KeyParts<K>> == 1) return is_one_text<std::tuple_element_t<0, KeyParts<K>>>();
-  }
-  return IsText<K>;
-}
 
 /// Some rows of a table, for model::subscribe().
 template <class Declared>
@@ -41,31 +32,33 @@ struct Followed {
   Bytes prefix;
 };
 
-template <class K, class V, class Layouts, class Indexes>
+template <class K, class V, class Layouts, class Indexes, class Origin>
 class DeclaredTable;
 
 /// What model::table() returns.
-template <class K, class V, class... Layouts, class... Indexes>
-class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
+template <class K, class V, class... Layouts, class... Indexes, class Origin>
+class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin> {
   static_assert(is_allowed_or_explained<K, true>(),
                 "this type cannot be the key of a table; keys.hpp lists those that can");
   static_assert(!has_view<V>(), "a table returns copies of its rows: use std::string instead of std::string_view");
   static_assert(is_allowed_or_explained<V>(),
                 "this type cannot be the row of a table; encoding.hpp lists those that can");
   static_assert((is_allowed_or_explained<KeyOfIndex<Indexes, K, V>, true>() && ...),
-                "an index of this table has a type that cannot be a key; keys.hpp lists those that can");
+                "an index of this table has a type that cannot be a key; keys.hpp lists those that can. To combine a "
+                "container with other fields, index a function that returns a std::vector of tuples");
 
  public:
   using Key = K;
   using Value = V;
 
   constexpr DeclaredTable(std::string_view name, std::string_view finished, const std::tuple<Layouts...>& layouts,
-                          const std::tuple<Indexes...>& indexes)
+                          const std::tuple<Indexes...>& indexes, const Origin& origin)
       : name_(name),
         formats_(std::make_from_tuple<RowFormats<V, Layouts...>>(std::tuple_cat(std::tuple(finished), layouts))),
-        indexes_(indexes) {
+        indexes_(indexes),
+        keys_{origin} {
     for (const std::string_view layout : formats_.names()) names_hash_ = hash_of_name(layout, names_hash_);
-    each_index([this](const auto& index) { names_hash_ = hash_of_name(index.name, names_hash_); });
+    each_index([this](const auto& index) { names_hash_ = hash_of_name(index.name, names_hash_ + index.is_sparse); });
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
@@ -86,6 +79,12 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
   static constexpr bool has_text_key = is_one_text<K>();
   template <class Part>
   static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...);
+  static constexpr bool has_origin = IsOrigin<Origin>::value;
+  using Keys = TableKeys<K, Origin>;
+  /// A finished layout is only a name in the table, so Commands::check() looks for that.
+  template <class Part>
+  static constexpr bool may_need =
+      has_part<Part> || IsLayout<Part>::value || std::is_same_v<Part, FinishedLayout> || std::is_same_v<Part, Origin>;
 
   constexpr const RowFormats<V, Layouts...>& formats() const noexcept { return formats_; }
   template <class F>
@@ -93,29 +92,24 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
     std::apply([&](const Indexes&... index) { (visit(index), ...); }, indexes_);
   }
 
-  static Bytes stored_key(Bytes key, bool is_recorded) {
-    if (has_text_key && is_recorded) return stored_text_key(std::move(key));
-    return key;
-  }
-  K read_key(std::string_view bytes, bool is_recorded) const try {
-    auto key = K();
-    const bool is_empty = has_text_key && is_recorded && bytes == empty_text_key;
-    if (!decode_key(is_empty ? std::string_view() : bytes, key))
-      throw std::runtime_error("its key is not of the declared type");
-    return key;
-  } catch (...) {
-    throw_unreadable(name_, type_text<K>(), bytes);
-  }
+  constexpr const Keys& keys() const noexcept { return keys_; }
+  K read_key(std::string_view bytes, bool is_recorded) const { return read_stored_key<K>(name_, bytes, is_recorded); }
   V read_row(std::string_view key, std::string_view row) const try { return formats_.read(row); } catch (...) {
     throw_unreadable(name_, type_text<K>(), key);
   }
 
   // For DB::get() and Client::get().
-  static Bytes key(const K& key) {
-    Bytes bytes = encode_key(key);
-    if (has_text_key && bytes.size() <= 1 && bytes[0] == '\0')
-      bytes.resize(1 - bytes.size());  // no row has an empty key
-    return bytes;
+  static Bytes key(const K& key) { return key_to_find(key); }
+  /// The old table has all rows until one entry clears it, so it is asked first.
+  template <class Get>
+  Result<std::optional<V>> fetch(const K& of, const Get& get) const {
+    if constexpr (has_origin) {
+      if (const auto old = keys_.old_key(of)) {
+        const auto found = get(keys_.origin.name, key_to_find(*old));
+        if (!found || *found) return value(of, found);
+      }
+    }
+    return value(of, get(name_, key(of)));
   }
   Result<std::optional<V>> value(const K& of, const Result<std::optional<Bytes>>& found) const try {
     if (!found) return fail(found.error());
@@ -131,10 +125,20 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
     const auto describe = [](const void* self) {
       return static_cast<const DeclaredTable*>(self)->flotilla_declaration();
     };
-    return {name_, types_hash ^ names_hash_, this, describe};
+    return {name_, types_hash ^ names_hash_, this, describe, keys_.origin.name};
   }
   TableDeclaration flotilla_declaration() const {
     TableDeclaration table{std::string(name_), type_text<K>(), {}, {}};
+    table.key_meaning = meaning_text<K>();
+    if constexpr (has_origin) {
+      using Old = typename Keys::Old;
+      table.was = OriginDeclaration{std::string(keys_.origin.name), type_text<Old>(), meaning_text<Old>(), {}};
+      if constexpr (Keys::change) {
+        table.was->new_key = [keys = keys_](std::string_view key) {
+          return stored_key<K>(encode_key(keys.read_old(key)), true);
+        };
+      }
+    }
     formats_.describe(table.formats);
     each_index([&]<class Index>(const Index& index) {
       const auto add_keys = [self = *this, index](std::string_view key, std::string_view row,
@@ -143,7 +147,8 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
                        [&](Bytes one) { keys.push_back(std::move(one)); });
       };
       table.indexes.push_back({std::string(index.name), type_text<KeyOfIndex<Index, K, V>>(), Index::is_unique,
-                               !HasManyKeys<KeysOfIndex<Index, K, V>>, index.is_dropped, add_keys});
+                               !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse, index.is_dropped, add_keys});
+      if (std::is_same_v<Index, NamedIndex>) table.indexes.back().add_keys = nullptr;
     });
     return table;
   }
@@ -152,6 +157,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>> {
   std::string_view name_;
   RowFormats<V, Layouts...> formats_;
   std::tuple<Indexes...> indexes_;
+  Keys keys_;
   std::uint64_t names_hash_ = 1;
 };
 
@@ -168,58 +174,76 @@ template <class Declared>
 struct DroppedTable {
   Declared table;
 
-  TableDeclaration flotilla_declaration() const {
-    TableDeclaration declaration;
+  auto flotilla_declaration() const {
     if constexpr (IsText<Declared>) {
-      declaration.name = table;
+      return TableDeclaration{std::string(table), {}, {}, {}, true};
     } else {
-      declaration = table.flotilla_declaration();
+      auto declaration = table.flotilla_declaration();
+      declaration.is_dropped = true;
+      return declaration;
     }
-    declaration.is_dropped = true;
-    return declaration;
   }
 };
+using DroppedName = DroppedTable<std::string_view>;
+
+template <class Part>
+constexpr auto tuple_if_index(const Part& part) {
+  if constexpr (std::is_same_v<Part, DroppedName>) {
+    return std::tuple(NamedIndex{part.table, {}, true});
+  } else {
+    return tuple_if<IsIndex<Part>::value>(part);
+  }
+}
 
 }  // namespace flotilla::detail
 
 namespace flotilla::model {
 
-/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, and its layouts with the oldest first.
+/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its layouts with the oldest first, and was().
 /// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
 template <class K, class V, class... Parts>
 constexpr auto table(std::string_view name, const Parts&... parts) {
-  static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value ||
-                  std::is_same_v<Parts, detail::FinishedLayout>)&&...),
-                "the parts of a table are indexes and layouts");
+  static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value || detail::IsOrigin<Parts>::value ||
+                  detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
+                "the parts of a table are indexes and layouts, and was()");
+  static_assert((0 + ... + detail::IsOrigin<Parts>::value) <= 1, "a table has only one was(): migrate before the next");
+  auto origin = std::get<0>(
+      std::tuple_cat(detail::tuple_if<detail::IsOrigin<Parts>::value>(parts)..., std::tuple(detail::NoOrigin())));
   const auto finished = std::tuple_cat(std::tuple(detail::FinishedLayout()),
                                        detail::tuple_if<std::is_same_v<Parts, detail::FinishedLayout>>(parts)...);
   constexpr std::size_t newest = std::tuple_size_v<decltype(finished)> - 1;
   static_assert(newest == 0 || !detail::IsText<V>, "rows that are plain strings have no layouts: use a new table");
   auto layouts = std::tuple_cat(detail::tuple_if<detail::IsLayout<Parts>::value>(parts)...);
-  auto indexes = std::tuple_cat(detail::tuple_if<detail::IsIndex<Parts>::value>(parts)...);
-  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes)>(name, std::get<newest>(finished).name,
-                                                                           layouts, indexes);
+  auto indexes = std::tuple_cat(detail::tuple_if_index(parts)...);
+  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin)>(
+      name, std::get<newest>(finished).name, layouts, indexes, origin);
 }
 
 /// Register this in place of a table, so that DB::migrate() removes its rows and its indexes. Until then, commands can use it.
+/// In place of a sequence, it lets later programs do without that.
 template <detail::IsDeclaration Declared>
 constexpr detail::DroppedTable<Declared> dropped(const Declared& table) {
   return {table};
 }
 /// Does the same for a table that no command of this program uses, or that has no declaration.
+///
+/// Among the parts of a table, it names an index that this program cannot maintain. All members stop using that index as soon as
+/// one voter runs this program.
 constexpr detail::DroppedTable<std::string_view> dropped(std::string_view table) {
   return {table};
 }
 
-/// Makes a version of a command wait for indexes and layouts of a table. Until the indexes are ready and the layouts have
+/// Makes a version of a command wait for indexes, layouts or the was() of a table. Until the indexes are ready and the layouts have
 /// begun, the cluster uses the version before it. If there is none, calls fail with unknown_command.
 ///
 ///   commands.add(payment, 2, pay_by_tier, model::needs(customers, with_tier));
 template <detail::IsDeclaration Declared, class First, class... More>
 detail::Needs needs(const Declared& table, const First& first, const More&... more) {
-  static_assert((Declared::template has_part<First> && ... && Declared::template has_part<More>),
+  static_assert((Declared::template may_need<First> && ... && Declared::template may_need<More>),
                 "this index or layout belongs to another table");
-  return {std::string(table.name()), {std::string(first.name), std::string(more.name)...}};
+  return {std::string(table.name()),
+          {std::string(first.name), std::string(more.name)...},
+          std::string(table.keys().origin.name)};
 }
 
 }  // namespace flotilla::model

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <initializer_list>
 #include <string>
 #include <string_view>
 #include <tuple>
@@ -17,11 +18,18 @@ namespace flotilla::detail {
 /// Puts the commas and the parentheses between the words.
 class TypeWriter {
  public:
+  /// Without `has_notes`, the three functions that add a note do nothing.
+  explicit TypeWriter(bool has_notes = false) : has_notes_(has_notes) {}
+
   /// Precedes the type of a field.
   void field(std::string_view name);
   void word(std::string_view text);
   void word(std::string_view text, long long number);
   void word(std::string_view text, long long numerator, long long denominator);
+  /// These add a note to the last word. The signatures are those of the two functions below.
+  void note(std::string_view text);
+  void enumerators(int first, int count, std::string_view signature);
+  void alternatives(std::initializer_list<const char*> signatures);
   void open() { text_ += '('; }
   void close() { text_ += ')'; }
   std::string take() { return std::move(text_); }
@@ -29,6 +37,42 @@ class TypeWriter {
  private:
   void separate();
   std::string text_;
+  bool has_notes_;
+};
+
+// The compiler spells out the arguments of these templates. One list for all values compiles far faster than a function for each.
+template <auto... Spelled>
+const char* signature_of_values() {
+  return __PRETTY_FUNCTION__;
+}
+template <class Spelled>
+const char* signature_of_type() {
+  return __PRETTY_FUNCTION__;
+}
+
+template <class Enum>
+void add_enumerators(TypeWriter& out) {
+  using Number = std::underlying_type_t<Enum>;
+  constexpr bool has_sign = std::is_signed_v<Portable<Number>>;
+  constexpr int first = has_sign ? -16 : 0;
+  constexpr int last = std::is_same_v<Number, bool> ? 1 : has_sign && sizeof(Number) == 1 ? 127 : 255;
+  // A static_cast would not compile for the numbers that an enumeration without a fixed type cannot hold.
+  [&]<int... I>(std::integer_sequence<int, I...>) {
+    out.enumerators(first, sizeof...(I),
+                    signature_of_values<__builtin_bit_cast(Enum, static_cast<Number>(first + I))...>());
+  }
+  (std::make_integer_sequence<int, last - first + 1>());
+}
+
+/// Compilers spell the other types differently, and the type text already tells those apart.
+template <class... T>
+void add_alternatives(TypeWriter& out, Alternatives<std::variant<T...>>) {
+  out.alternatives({(IsStructure<T> || IsConverted<T> || std::is_enum_v<T> ? signature_of_type<T>() : "")...});
+}
+
+template <class T>
+concept RepeatsKeys = requires(T& all, typename T::key_type, const typename T::value_type& one) {
+  *all.insert(one);
 };
 
 /// `Outer` are the structures around T, the innermost first, with void for a tuple.
@@ -68,11 +112,12 @@ void add_type(TypeWriter& out) {
   } else if constexpr (IsConverted<T>) {
     add_type<StoredAs<T>, Outer...>(out);
   } else if constexpr (IsVariant<T>) {
-    out.word("variant"), add_types<Outer...>(out, std::type_identity<typename Alternatives<T>::type>());
+    out.word("variant"), add_alternatives(out, Alternatives<T>());
+    add_types<Outer...>(out, std::type_identity<typename Alternatives<T>::type>());
   } else if constexpr (std::is_same_v<T, bool>) {
     out.word("bool");
   } else if constexpr (std::is_enum_v<T>) {
-    add_type<std::underlying_type_t<T>>(out);
+    add_type<std::underlying_type_t<T>>(out), add_enumerators<T>(out);
   } else if constexpr (std::is_arithmetic_v<T>) {
     out.word(std::is_floating_point_v<T> ? "f" : std::is_signed_v<Portable<T>> ? "i" : "u", 8 * sizeof(T));
   } else if constexpr (IsText<T>) {
@@ -82,14 +127,16 @@ void add_type(TypeWriter& out) {
   } else if constexpr (IsOptional<T>) {
     out.word("optional"), add_types<Outer...>(out, types<typename T::value_type>);
   } else if constexpr (IsMap<T>) {
-    out.word("map"), add_types<Outer...>(out, types<typename T::key_type, typename T::mapped_type>);
+    out.word("map"), out.note(RepeatsKeys<T> ? "multi" : "");
+    add_types<Outer...>(out, types<typename T::key_type, typename T::mapped_type>);
   } else if constexpr (IsArray<T>::value) {
     out.word("array", std::tuple_size_v<T>), add_types<Outer...>(out, types<typename T::value_type>);
   } else if constexpr (IsSequence<T>) {
     constexpr bool is_set = requires {
       typename T::key_type;
     };
-    out.word(is_set ? "set" : "list"), add_types<Outer...>(out, types<typename T::value_type>);
+    out.word(is_set ? "set" : "list"), out.note(RepeatsKeys<T> ? "multi" : "");
+    add_types<Outer...>(out, types<typename T::value_type>);
   } else if constexpr (IsTuple<T>) {
     out.word("tuple"),
         add_types<void, Outer...>(out, std::type_identity<decltype(std::tuple_cat(std::declval<T>()))>());
@@ -106,6 +153,14 @@ void add_type(TypeWriter& out) {
 template <class T>
 std::string type_text() {
   TypeWriter out;
+  add_type<T>(out);
+  return out.take();
+}
+
+/// The same with notes that say what its numbers stand for, such as `u8{0=open;1=paid}`.
+template <class T>
+std::string meaning_text() {
+  TypeWriter out(true);
   add_type<T>(out);
   return out.take();
 }

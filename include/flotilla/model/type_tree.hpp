@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -17,6 +18,9 @@ struct TypeTree {
   std::string kind;    ///< such as "i", "array" or "duration"
   std::string number;  ///< what follows the kind, such as "64" or "1/1000"
   std::vector<TypeTree> parts;
+  // Only in a text with notes:
+  std::map<std::int64_t, std::string> names = {};  ///< of the enumerators or alternatives, by their numbers
+  bool is_multi = false;                           ///< a map or a set may have a key several times
 
   /// Returns nullopt if the text is malformed.
   static std::optional<TypeTree> parse(std::string_view text);

@@ -102,6 +102,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"checkpoint_growth_bytes", set_field<&Options::checkpoint_growth_bytes>},
     {"checkpoint_interval_ms", set_field<&Options::checkpoint_interval>},
     {"accept_changed_replay", set_field<&Options::accept_changed_replay>},
+    {"accept_changed_schema", set_field<&Options::accept_changed_schema>},
     {"trailing_entries", set_field<&Options::trailing_entries>},
     {"log_bytes_max", set_field<&Options::log_bytes_max>},
     {"disk_reserve_bytes", set_field<&Options::disk_reserve_bytes>},

@@ -16,6 +16,8 @@ namespace {
 constexpr std::chrono::milliseconds run_gap{10};
 /// The time until a query runs again if it could not run, or if the feed cannot tell when it must.
 constexpr std::chrono::milliseconds poll_gap{500};
+/// The feed does not report changes of the schema, so one timer looks for them this often.
+constexpr std::chrono::milliseconds schema_gap{100};
 
 }  // namespace
 
@@ -72,6 +74,10 @@ Result<detail::LiveQuery> LiveQueries::add(client::WantedQuery wanted, detail::A
     live->feed = std::move(*feed);
     live->is_running = true;
     all_.insert(live);
+    if (!schema_revision_ && !db_.declarations().tables.empty()) {
+      schema_revision_ = db_.schema_revision();
+      db_.later(schema_gap, [self = shared_from_this()] { self->watch_schema(); });
+    }
   }
   begin({live});
   return detail::LiveQuery(live);
@@ -92,12 +98,7 @@ void LiveQueries::hear(const News& news) {
   Lives now;
   {
     const std::lock_guard lock(mutex_);
-    if (news.view != nullptr) {
-      for (const auto& live : all_) {
-        live->is_in_doubt = true;
-        plan(*live, live->rested, now);
-      }
-    }
+    if (news.view != nullptr) doubt_all(now);
     for (const Event& event : news.events) {
       if (event.operation == Write::Operation::notify) continue;
       newest_ = event.index;
@@ -108,6 +109,25 @@ void LiveQueries::hear(const News& news) {
       event.operation == Write::Operation::clear ? readers_.find_all(event.table, touch)
                                                  : readers_.find(event.table, event.key, touch);
     }
+  }
+  begin(now);
+}
+
+void LiveQueries::doubt_all(Lives& now) {
+  for (const auto& live : all_) {
+    live->is_in_doubt = true;
+    plan(*live, live->rested, now);
+  }
+}
+
+void LiveQueries::watch_schema() {
+  Lives now;
+  {
+    const std::lock_guard lock(mutex_);
+    if (stopped_ || all_.empty()) return schema_revision_.reset();
+    const std::uint64_t revision = db_.schema_revision();
+    if (std::exchange(schema_revision_, revision) != revision) doubt_all(now);
+    db_.later(schema_gap, [self = shared_from_this()] { self->watch_schema(); });
   }
   begin(now);
 }

@@ -1,4 +1,4 @@
-// Runs each live query again when the change feed reports something that it has read.
+// Runs each live query again when the change feed reports something that it has read, or the stored schema changes.
 #pragma once
 
 #include <map>
@@ -40,9 +40,11 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   void finish(const std::shared_ptr<Live>& live, Run run);
   void remove(const std::shared_ptr<Live>& live);
   void begin_due();
+  void watch_schema();
   Result<void> is_served() const;
   // These require that mutex_ is held.
   void plan(Live& live, Clock::time_point due, Lives& now);
+  void doubt_all(Lives& now);
   void unplan(Live& live);
   void look_later();
 
@@ -54,7 +56,8 @@ class LiveQueries : public std::enable_shared_from_this<LiveQueries> {
   std::set<std::shared_ptr<Live>> all_;
   SpanIndex<Live> readers_;
   std::set<std::pair<Clock::time_point, Live*>> planned_;
-  Index newest_;  ///< of the changes that the feed has reported
+  Index newest_;                                  ///< of the changes that the feed has reported
+  std::optional<std::uint64_t> schema_revision_;  ///< set while it is watched
   bool looks_ = false;
   bool stopped_ = false;
 };

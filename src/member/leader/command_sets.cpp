@@ -77,10 +77,20 @@ void CommandSets::registers(const state::SessionPayload& session) {
 void CommandSets::compare() {
   std::vector<const Labels*> lists;
   std::vector<const state::Shapes*> shapes{&own_shapes_};
+  std::map<std::uint64_t, const state::Shapes*> learners;
+  bool have_all_recorded = true;
   for (const NodeId id : configuration_.ids()) {
-    if (!configuration_.is_voter(id)) continue;
     const Labels* const recorded = recorded_commands(id);
     const auto registering = registering_.find(id);
+    have_all_recorded = have_all_recorded && (recorded != nullptr || registering != registering_.end());
+    if (!configuration_.is_voter(id)) {
+      if (nodes_->shapes.contains(id) && nodes_->runs.contains(id))
+        learners[nodes_->runs.at(id).session] = &nodes_->shapes.at(id);
+      if (registering != registering_.end()) learners[registering->second.session] = &registering->second.shapes;
+      if (const auto at = inherited_.find(id); at != inherited_.end())
+        learners[at->second.session] = &at->second.shapes;
+      continue;
+    }
     if (recorded != nullptr) lists.push_back(recorded);
     if (registering != registering_.end()) lists.push_back(&registering->second.commands);
     if (const auto at = nodes_->shapes.find(id); at != nodes_->shapes.end()) shapes.push_back(&at->second);
@@ -95,6 +105,9 @@ void CommandSets::compare() {
     newest = std::max(newest, command.version);
   }
   collect_shapes(shapes);
+  const auto is_own = [this](const auto& member) { return member.second == own_shapes_; };
+  awaits_own_session_ = std::ranges::none_of(nodes_->shapes, is_own) && state::ProgramNotes::in(own_shapes_);
+  rollout_ = ProgramRollout(shapes, learners, have_all_recorded);
   const std::vector<std::string> reported = std::exchange(without_version_, {});
   partial_.clear();
   std::set<std::string_view> names;
@@ -150,6 +163,7 @@ void CommandSets::collect_shapes(const std::vector<const state::Shapes*>& voters
 }
 
 std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& timer) const {
+  if (awaits_own_session_) return Error(Errc::overloaded, "the leader has not yet recorded its program");
   const auto shapes = shapes_.find(timer.name);
   if (shapes == shapes_.end()) return std::nullopt;
   for (const state::Shape& shape : shapes->second) {
@@ -161,6 +175,13 @@ std::optional<Error> CommandSets::refuse_timer(const state::CommandPayload& time
 std::optional<Error> CommandSets::refuse_step(std::string_view payload) const {
   const auto call = state::decode_command(payload);
   const auto program = call ? state::program_of_step(call->args) : std::nullopt;
+  if (program && rollout_.are_all_newer() && state::lacks_details(call->args))
+    return Error(Errc::unknown_command,
+                 "this member had not yet heard that all others are upgraded. Call migrate again");
+  if (program && call->name == newer_schema_command && !common_.contains(call->name) &&
+      common_.contains(schema_command))
+    return Error(Errc::unknown_command,
+                 "this step needs release 1.2 on all voters. Upgrade them, and call migrate again");
   if (!program || (common_.contains(call->name) && declarations_.size() == 1 && declarations_.contains(*program)))
     return std::nullopt;
   return Error(Errc::unknown_command,

@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "flotilla/error.hpp"
+#include "member/leader/program_rollout.hpp"
 #include "raft/configuration.hpp"
 #include "state/store.hpp"
 #include "state/values/shape.hpp"
@@ -55,6 +56,8 @@ class CommandSets {
   void examine(std::string_view command, std::string_view payload);
   /// See Status::commands_without_version. Requires: update().
   const std::vector<std::string>& without_version() const { return without_version_; }
+  /// Requires: update().
+  const ProgramRollout& rollout() const { return rollout_; }
 
  private:
   const std::vector<std::string>* recorded_commands(NodeId id) const;
@@ -69,6 +72,9 @@ class CommandSets {
   std::map<std::string, unsigned, std::less<>> common_;  ///< the newest version of each command that all voters have
   std::vector<std::string> common_labels_;               ///< all versions that all voters have, sorted
   std::set<std::string, std::less<>> declarations_;      ///< the different fingerprints of the voters' tables
+  ProgramRollout rollout_;
+  /// An entry before that session would count as one of the previous program, which this member may be unable to apply.
+  bool awaits_own_session_ = false;
   std::vector<std::string> without_version_;
   std::set<std::string, std::less<>> partial_;  ///< commands that only some voters have, and that nobody has called yet
   std::map<std::string, std::vector<state::Shape>, std::less<>> shapes_;  ///< the different ones of each typed command

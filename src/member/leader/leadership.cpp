@@ -5,6 +5,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "member/driver/context.hpp"
+#include "state/schema/steps.hpp"
 
 namespace flotilla::member {
 
@@ -12,6 +13,7 @@ void Leadership::update_command_sets() {
   const raft::Core& core = parts_.driver.core();
   if (core.role() == Role::leader && std::exchange(term_, core.term()) != core.term()) {
     command_sets_.inherit(core.unapplied(raft::EntryType::session));
+    retired_.clear();
   }
   command_sets_.update(core.configuration(), parts_.store.nodes());
 }
@@ -22,7 +24,24 @@ std::uint64_t Leadership::begin_appending() {
   return parts_.timekeeper.log_time();
 }
 
-Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view payload) {
+/// A voter that cannot maintain an index could apply no command while that index is in use.
+Result<void> Leadership::retire_indexes() {
+  const state::TableParts& wanted = command_sets_.rollout().unmaintained();
+  if (wanted == retired_ || !command_sets_.version(newer_schema_command)) return {};
+  for (const auto& [table, index] : wanted) {
+    const state::StepCall call = state::retire_call(table, index);
+    const std::vector<std::string_view> args(call.args.begin(), call.args.end());
+    const auto position = parts_.driver.core().propose(
+        raft::EntryType::command, state::encode_command({}, 0, call.command, args), parts_.driver.core().last_time());
+    if (!position) return fail(position.error());
+    parts_.driver.schedule();
+  }
+  retired_ = wanted;
+  return {};
+}
+
+Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry) {
+  const std::string_view payload = entry.view();
   if (type == raft::EntryType::session) {
     const auto session = state::decode_session(payload);
     if (!session) return fail(Errc::invalid_argument, "the session is malformed");
@@ -33,7 +52,9 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
   // A follower answers not_leader instead, so that the caller asks the leader.
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
+  if (auto retired = retire_indexes(); !retired) return fail(retired.error());
   const std::string_view name = state::command_name(payload);
+  if (auto unclear = command_sets_.rollout().refuse(name, payload)) return fail(std::move(*unclear));
   if (auto early = is_schema_command(name) ? command_sets_.refuse_step(payload) : std::nullopt)
     return fail(std::move(*early));
   // Only programs that have the command of the tokens are known to understand a caller.
@@ -55,6 +76,7 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, std::string_view p
       return fail(Errc::proposal_dropped, "the command waits for another leader, whose map may have room for it");
     return fail(std::move(*full));
   }
+  if (command_sets_.rollout().wants_strict(name, payload, parts_.store)) entry = state::as_strict(payload);
   return static_cast<std::uint16_t>(*version - 1);
 }
 
@@ -65,7 +87,12 @@ Result<unsigned> Leadership::usable_version(std::string_view name, unsigned vers
     // The previous leader may have finished the step. The caller tries again.
     const raft::Core& core = parts_.driver.core();
     if (core.role() != Role::leader || applied < core.facts().term_start) return fail(Error(Errc::not_leader));
-    version = command_sets_.version_before(name, version);
+    // An older version would silently do without the rules that callers have come to rely on.
+    const auto schema = parts_.store.schema();
+    const auto used = parts_.store.nodes()->versions;
+    const bool is_established = (schema && schema->notes().retired.contains(*need)) ||
+                                (used && used->contains(name) && used->find(name)->second.version == version);
+    version = is_established ? 0 : command_sets_.version_before(name, version);
     if (version != 0) continue;
     return fail(Errc::unknown_command,
                 fmt::format("the command '{}' needs {}, so the call was not applied. Call DB::migrate(), "
@@ -112,7 +139,7 @@ std::optional<Error> Leadership::append(SharedBytes timed_command) {
 }
 
 std::optional<Error> Leadership::propose(raft::EntryType type, SharedBytes payload, std::uint64_t time) {
-  const auto revision = admit(type, payload.view());
+  const auto revision = admit(type, payload);
   if (!revision) return revision.error();
   const auto position = parts_.driver.core().propose(type, std::move(payload), time, *revision);
   return position ? std::nullopt : std::optional(position.error());
@@ -200,6 +227,10 @@ void Leadership::record_time() {
 }
 
 void Leadership::tick() {
+  if (parts_.driver.core().role() == Role::leader) {
+    update_command_sets();
+    static_cast<void>(retire_indexes());
+  }
   FLOTILLA_ASSERT_ON(parts_.loop);
   raft::Core& core = parts_.driver.core();
   // The caller may have given up, and the next one must not rely on old answers.

@@ -47,8 +47,9 @@ class Leadership {
 
   /// Prepares admit() for calls of this process, and returns the log time for their entries.
   std::uint64_t begin_appending();
-  /// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not.
-  Result<std::uint16_t> admit(raft::EntryType type, std::string_view payload);
+  /// Returns the revision with which the leader may append this entry (raft::Entry), or why it must not. It may make the call
+  /// a strict one.
+  Result<std::uint16_t> admit(raft::EntryType type, SharedBytes& entry);
   /// Appends calls that another member forwarded. Returns those that were refused.
   std::vector<services::Refusal> append(std::vector<services::ForwardedCall> calls);
   /// Appends the command of a timer. Returns why it cannot be appended now.
@@ -73,6 +74,7 @@ class Leadership {
   std::optional<Error> propose(raft::EntryType type, SharedBytes payload, std::uint64_t time);
   Result<unsigned> usable_version(std::string_view name, unsigned version) const;
   void update_command_sets();
+  Result<void> retire_indexes();
   void sweep();
   void record_time();
   Index probe_voters();
@@ -82,7 +84,8 @@ class Leadership {
   NodeId successor_;  ///< the voter that transfer_to_next() has last considered
   const Address& advertised_;
   CommandSets command_sets_;
-  Term term_;  ///< the last one in which this member has used command_sets_ as the leader
+  Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
+  state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
   SilentVoters silent_voters_;
   Transfers transfers_;
   std::optional<unsigned> asked_ticks_;  ///< see LeaderView

@@ -90,7 +90,7 @@ void Timers::append(state::DueTimers due) {
   if (stopped_ || core.role() != Role::leader || core.term() != term_) return;
   const Index before = core.last_index();
   const std::size_t known = lacking_.size();
-  bool refused = false;
+  bool refused = due.has_early_ones;
   for (SharedBytes& command : due.commands) {
     const auto timer = state::decode_command(command.view()).value();
     const std::string name(timer.name);
@@ -118,7 +118,8 @@ void Timers::append(state::DueTimers due) {
     lacking_since_ = parts_.loop.now();
     if (!reported_.insert(name).second) continue;
     log_line(log_sink_, LogLevel::warning,
-             "timers of the command '{}' wait, because not every voter has it, or it needs a step. They run once all "
+             "timers of the command '{}' wait, because not every voter has it with the same parameters, or it needs a "
+             "step. They run once all "
              "voters are "
              "started with a program that registers it, and it has migrated",
              name);

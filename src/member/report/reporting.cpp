@@ -51,6 +51,12 @@ Status Reporting::status() const {
   status.pinned_bytes = store.pinned_bytes();
   status.old_versions = store.old_versions(status.first_index);
   status.steps = store.steps();
+  // Whoever hears of a failure may end the process at once, and start a corrected program.
+  for (Status::Step& step : status.steps) {
+    if (step.state != Status::Step::State::failed || !store.has_unsaved_failure()) continue;
+    step.state = Status::Step::State::running;
+    step.failure.clear();
+  }
   return status;
 }
 

@@ -92,7 +92,7 @@ bool Checkpoints::due() const {
   const bool is_log_long = (log_bytes_ >= growth_bytes_ || log_bytes_ >= options_.checkpoint_log_bytes) &&
                            (buffer.bytes == 0 || log_bytes_ >= 2 * options_.write_buffer_bytes);
   return hastened_ || is_log_long || !waiting_.empty() || is_old || store_.grown_bytes() >= growth_bytes_ ||
-         buffer.has_sealed;
+         buffer.has_sealed || store_.has_unsaved_failure();
 }
 
 void Checkpoints::tick() {

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/log_sink.hpp"
+#include "state/schema/verify.hpp"
 #include "state/txn/paced_check.hpp"
 
 namespace flotilla::member {
@@ -14,6 +16,8 @@ constexpr Duration check_retry = std::chrono::seconds(5);
 constexpr std::uint64_t check_steps_per_second = 10;
 /// LMDB reuses no page while a step reads.
 constexpr std::uint64_t check_step_bytes_max = 4U << 20;
+/// A shorter step could be used up by the pages that lead to its first key, and would then check only that.
+constexpr std::uint64_t check_step_bytes_min = 128U << 10;
 
 }  // namespace
 
@@ -24,6 +28,7 @@ Patrol::Patrol(const Context& context)
 
 void Patrol::stop() {
   check_.reset();  // a step that never ends would keep the database open
+  indexes_.reset();
 }
 
 void Patrol::tick() {
@@ -34,11 +39,13 @@ void Patrol::tick() {
   if (!check_ || begun < next_at_ || store.fenced() || store.damage()) return;
   is_checking_ = true;
   next_at_ = Duration::max();
-  const std::uint64_t bytes =
-      std::min(context_.options.check_bytes_per_second / check_steps_per_second, check_step_bytes_max);
+  const std::uint64_t bytes = std::clamp(context_.options.check_bytes_per_second / check_steps_per_second,
+                                         check_step_bytes_min, check_step_bytes_max);
+  if (indexes_) return compare_indexes(bytes, begun);
   const auto sum = [this, &platform, begun, weak = std::weak_ptr(check_)] {
     if (const auto check = weak.lock())
-      platform.loop.post([this, begun, read = check->sum_pairs()] { stepped(read, begun); });
+      platform.loop.post(
+          [this, begun, read = check->sum_pairs()] { stepped(read, check_ && check_->is_complete(), begun); });
   };
   const auto pass = [&platform, sum, weak = std::weak_ptr(check_)] {
     if (const auto check = weak.lock()) check->pass_keys();
@@ -50,7 +57,27 @@ void Patrol::tick() {
   });
 }
 
-void Patrol::stepped(const Result<std::uint64_t>& bytes, Duration begun) {
+void Patrol::compare_indexes(std::uint64_t bytes, Duration begun) {
+  context_.platform.check.post([this, bytes, begun, weak = std::weak_ptr(indexes_)] {
+    const auto check = weak.lock();
+    if (!check) return;
+    state::Store& store = context_.data_dir.store();
+    bool is_last = false;
+    const Result<std::uint64_t> read = store.read().map([&](const ReadTxn& txn) {
+      const state::PacedIndexCheck::Step step = check->step(txn, store.declarations(), bytes);
+      if (step.difference) {
+        log_line(context_.options.log_sink, LogLevel::error,
+                 "{}. This member refuses reads through that index until `flotilla migrate` has built it again",
+                 *step.difference);
+      }
+      is_last = step.is_last;
+      return step.bytes;
+    });
+    context_.platform.loop.post([this, begun, read, is_last] { stepped(read, is_last, begun); });
+  });
+}
+
+void Patrol::stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration begun) {
   if (!check_) return;
   const Duration now = context_.platform.loop.now();
   next_at_ = now + check_retry;
@@ -61,7 +88,10 @@ void Patrol::stepped(const Result<std::uint64_t>& bytes, Duration begun) {
   }
   bytes_ += *bytes;
   next_at_ = begun + std::chrono::microseconds(*bytes * 1'000'000 / context_.options.check_bytes_per_second);
-  if (!check_->is_complete()) return tick();
+  if (!is_last) return tick();
+  const bool has_indexes_next = !indexes_ && context_.data_dir.store().schema();
+  indexes_ = has_indexes_next ? std::make_shared<state::PacedIndexCheck>() : nullptr;
+  if (indexes_) return tick();
   ++checks_;
   is_checking_ = false;
   next_at_ = std::max<Duration>(next_at_, now + context_.options.check_interval);

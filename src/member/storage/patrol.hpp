@@ -10,7 +10,8 @@
 
 namespace flotilla::state {
 class PacedCheck;
-}
+class PacedIndexCheck;
+}  // namespace flotilla::state
 
 namespace flotilla::member {
 
@@ -25,10 +26,13 @@ class Patrol {
   void report(Status& status) const;
 
  private:
-  void stepped(const Result<std::uint64_t>& bytes, Duration begun);
+  void compare_indexes(std::uint64_t bytes, Duration begun);
+  void stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration begun);
 
   const Context& context_;
   std::shared_ptr<state::PacedCheck> check_;  ///< a step that runs shares it
+  std::shared_ptr<state::PacedIndexCheck>
+      indexes_;  ///< only after the pages, because LMDB follows damaged ones anywhere
   bool is_checking_ = false;
   Duration next_at_;
   std::uint64_t checks_ = 0;

@@ -77,7 +77,7 @@ Batch::Batch(BatchTxn::Open txn, const Parts& parts, const Applied& before)
   state_.record_effects_to(parts.effects);
   parts.requests.record_to(parts.effects);
   state_.checksums().follow(parts.database.passed_keys());
-  state_.serve({&parts.commands, &parts.log_sink});
+  state_.serve({&parts.commands, &parts.log_sink, &parts.voter_shapes.programs()});
 }
 
 /// The leader stamps entries with times that never decrease. If a leader failed to do so, all members still agree,
@@ -240,8 +240,8 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
     if (!*too_much) return BatchStep::again;
   }
   if (payload.request.is_timer() && !ending->result && !skipped) {  // nobody else hears of it
-    log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which failed: {}", payload.name,
-             ending->result.error().message());
+    log_line(parts_.log_sink, LogLevel::warning, "a timer ran the command {}, which {}: {}", payload.name,
+             ending->is_early ? "will run again later" : "failed", ending->result.error().message());
   }
   if (!ending->result && !skipped && !refusal && (ending->out_of_memory || !state_.undo_command())) {
     failed_commands.emplace(entry.index.value, std::move(*ending));
@@ -252,12 +252,18 @@ Result<BatchStep> Batch::execute(const CommandFn& command, const raft::Entry& en
   if (ending->result) effect_.writes = state_.written();
   if (!ending->result && parts_.changes != nullptr) parts_.changes->cut(changes_before);
   if (!ending->result && parts_.effects != nullptr) parts_.effects->cut(effects_before);
+  if (const int code = payload.request.is_timer() && ending->is_early ? keep_timer() : 0; code != 0)
+    return fail(lmdb::error_of(code, "keep a timer"));
   if (is_named(payload) && (ending->result || ending->result.error() != Errc::session_full)) {
     const int code =
         parts_.requests.store(rows(), payload, entry.index, time_of(entry), ending->result, ending->replicated_text);
     if (code != 0) return fail(lmdb::error_of(code, "remember a request"));
   }
-  return finish(entry, std::move(*ending));
+  const bool has_caveat = ending->result && !state_.findings().caveat.empty();
+  finish(entry, std::move(*ending));
+  if (has_caveat)
+    outcomes_.back().result = fail(Errc::already_applied, "the command took effect, but " + state_.findings().caveat);
+  return BatchStep::done;
 }
 
 /// Stores the result in the caller's session, and answers the call.
@@ -287,8 +293,17 @@ int Batch::end_timer(std::string_view id) {
     parts_.command.args = std::move(own->args);
   }
   timer_ended_ = true;
+  if (parts_.effects != nullptr) effects_before_timer_ = parts_.effects->size();
   record(Deed::Kind::end_timer, id);
   return rows().remove(key);
+}
+
+/// Takes back end_timer(). Returns LMDB's code.
+int Batch::keep_timer() {
+  const CommandPayload& timer = parts_.command;
+  if (parts_.effects != nullptr) parts_.effects->cut(effects_before_timer_);
+  parts_.setbacks.early_timers.emplace(timer.request.id);
+  return rows().put(timer_key(timer.request.id), encode_content(timer.name, timer.args));
 }
 
 /// Remembers a change of the version that the log uses.
@@ -322,6 +337,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   has_called_ = true;
   state_.begin_command(entry.term, entry.index, time_of(entry));
   if (entry.is_of_0_1()) state_.follow_0_1();
+  if (payload.is_strict) state_.be_strict();
   parts_.running.command.store(&command, std::memory_order_relaxed);
   parts_.running.crc.store(entry.crc, std::memory_order_relaxed);
   parts_.running.index.store(entry.index.value, std::memory_order_release);
@@ -364,6 +380,8 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                 fmt::format("an invariant broke in command {} of entry {}", payload.name, entry.index.value));
   }
   if (state_.fault()) return fail(*state_.fault());
+  if (const std::string& why = state_.findings().refusal; !why.empty())
+    return fail(Errc::unknown_command, fmt::format("entry {} of the log {}", entry.index.value, why));
   if (cannot_run.has_value()) {
     return fail(Errc::stopped, fmt::format("this process cannot run the command {} of entry {}: {}. Nothing is lost. "
                                            "Correct that, and start the member again",
@@ -376,7 +394,9 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   if (!ending.replicated_text && !payload.request.is_timer()) {
     log_line(parts_.log_sink, LogLevel::info, "entry {}: {}", entry.index.value, ending.result.error().message());
   }
+  ending.is_early = !ending.result && payload.is_strict && state_.findings().is_early;
   if (!ending.result) return ending;
+  if (auto retired = state_.retire_indexes(); !retired) return fail(retired.error());
   ending.is_kept_whole = state_.follows_0_1();
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());
   return ending;
@@ -439,6 +459,7 @@ Result<BatchStep> Batch::commit() {
   if (parts_.requests.take_damage()) {
     parts_.database.environment().record_damage(check_checksums({reserved_table}).error());
   }
+  if (state_.failed_step()) parts_.setbacks.failed_step = state_.failed_step().value;  // before readers see it
   const bool is_announced = state_.readers_need_catalog();
   if (is_announced) {
     MDB_txn* txn = nullptr;

@@ -18,6 +18,7 @@
 #include "raft/entry.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/apply/safeguards.hpp"
+#include "state/apply/setbacks.hpp"
 #include "state/lmdb/lmdb.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/sessions.hpp"
@@ -45,6 +46,7 @@ struct Ending {
   bool out_of_memory = false;    ///< the command threw std::bad_alloc
   std::size_t copied_bytes = 0;  ///< see WriteTxnState::copied_bytes()
   bool is_kept_whole = false;    ///< see StoredResult::of()
+  bool is_early = false;         ///< a strict call has failed, but may succeed after a migration or an upgrade
 };
 
 /// What earlier runs of the same batch found out about its commands. The keys are indexes of their entries.
@@ -82,6 +84,7 @@ class Batch {
     CommandPayload& command;  ///< the command that runs; shared by all batches to reuse its memory
     RunningNow& running;
     const Safeguards& safeguards;
+    Setbacks& setbacks;
     EventList* changes;       ///< gets what the batch changes; nullptr: nobody wants to know
     EffectRecorder* effects;  ///< the same for the journal
     bool redoes;              ///< see Store::redo_effects()
@@ -102,6 +105,7 @@ class Batch {
   /// The digest after each entry, if changes are recorded.
   const std::vector<std::uint64_t>& digests() const noexcept { return digests_; }
   std::uint64_t large_value_bytes() const { return state_.large_value_bytes(); }
+  bool changed_tables() const noexcept { return state_.readers_need_catalog(); }
   bool is_buffered() const noexcept { return txn_->is_buffered(); }
 
  private:
@@ -115,6 +119,7 @@ class Batch {
   Result<BatchStep> execute(const CommandFn& command, const raft::Entry& entry, const std::optional<Error>& refusal);
   BatchStep finish(const raft::Entry& entry, Ending ending);
   int end_timer(std::string_view id);
+  int keep_timer();
   void note_version(std::string_view command, const VersionInUse& newest);
   Result<std::optional<Ending>> ended_before(const raft::Entry& entry) const;
   Result<Ending> call(const CommandFn& command, const raft::Entry& entry);
@@ -141,6 +146,7 @@ class Batch {
   bool configuration_changed_ = false;
   bool versions_changed_ = false;
   SharedBytes own_timer_;  ///< see end_timer()
+  std::size_t effects_before_timer_ = 0;
   bool timer_ended_ = false;
   bool has_called_ = false;  ///< this run has called a command, which another run would call again
   std::size_t sweeps_ = 0;   ///< see Requests::removed_per_sweep

@@ -31,8 +31,9 @@ bool can_run_again(const Error& error) {
 
 }  // namespace
 
-StateMachine::StateMachine(const Commands& commands, const LogSink& log_sink, Feed& feed)
-    : commands_(commands), log_sink_(log_sink), feed_(feed) {}
+StateMachine::StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
+                           Feed& feed)
+    : commands_(commands), log_sink_(log_sink), feed_(feed), voter_shapes_(std::move(notes), log_sink) {}
 
 void StateMachine::use(Applied applied, Sessions sessions) {
   FLOTILLA_ASSERT(applied.index >= applied_.index);
@@ -40,6 +41,7 @@ void StateMachine::use(Applied applied, Sessions sessions) {
   applied_ = std::move(applied);
   sessions_ = std::move(sessions);
   requests_ = {};
+  setbacks_.early_timers.clear();
   publish_applied();
   publish_nodes();
 }
@@ -109,7 +111,7 @@ Result<void> StateMachine::apply_range(Database& database, std::span<const raft:
     if (!txn) return fail(txn.error());
     Batch batch(std::move(*txn),
                 {database, commands_, log_sink_, sessions_, voter_shapes_, requests_, replay_check_, earlier_runs_,
-                 command_, running_, safeguards_, feed_.recording() ? &changes_ : nullptr,
+                 command_, running_, safeguards_, setbacks_, feed_.recording() ? &changes_ : nullptr,
                  sink_ != nullptr ? &effects_ : nullptr, redoes_},
                 applied_);
     const auto ran = batch.run_and_commit(entries);
@@ -156,6 +158,9 @@ void StateMachine::committed(Environment& env, Batch& batch) {
   if (!batch.is_buffered() && batch.large_value_bytes() < mostly_large_bytes) env.extend();
   const bool nodes_changed = sessions_.nodes_changed() || batch.applied().versions != applied_.versions;
   sessions_.committed();
+  constexpr std::uint64_t minute = 60'000'000;
+  if (nodes_changed || batch.changed_tables() || batch.applied().time / minute != applied_.time / minute)
+    setbacks_.early_timers.clear();
   FLOTILLA_ASSERT(batch.applied().index > applied_.index);
   milestones_.insert(milestones_.end(), batch.milestones().begin(), batch.milestones().end());
   applied_ = std::move(batch.applied());

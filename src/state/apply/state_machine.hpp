@@ -30,7 +30,8 @@ namespace flotilla::state {
 class StateMachine {
  public:
   /// `commands` and `feed` must live as long as this.
-  StateMachine(const Commands& commands, const LogSink& log_sink, Feed& feed);
+  StateMachine(const Commands& commands, std::shared_ptr<const ProgramNotes> notes, const LogSink& log_sink,
+               Feed& feed);
 
   /// For the text of faults.
   void set_durability(Durability durability) noexcept { durability_ = durability; }
@@ -58,6 +59,7 @@ class StateMachine {
   ReplayCheck& replay_check() noexcept { return replay_check_; }
   /// See Store::safeguards().
   Safeguards& safeguards() noexcept { return safeguards_; }
+  const Setbacks& setbacks() const noexcept { return setbacks_; }
   /// Thread: any.
   Index applied_index() const noexcept { return Index{applied_index_.load(std::memory_order_acquire)}; }
   std::uint64_t applied_time() const noexcept { return applied_time_.load(std::memory_order_relaxed); }
@@ -101,6 +103,7 @@ class StateMachine {
   std::optional<Error> fault_;
   ReplayCheck replay_check_;
   Safeguards safeguards_;
+  Setbacks setbacks_;
   std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:
   EarlierRuns earlier_runs_;

@@ -230,11 +230,11 @@ Result<Applied> read_applied(const GetRow& get) {
     return fail(lmdb::error_of(code, "read the format row"));
   }
   const auto version = decode_format(bytes);
-  if (version != format_version && version != schema_format_version) {
+  if (version < format_version || version > newer_step_format_version) {
     return fail(Errc::version_unsupported,
-                fmt::format("the database has format {}, but this build reads only {} and {}; nothing was changed. Use "
+                fmt::format("the database has format {}, but this build reads only {} to {}; nothing was changed. Use "
                             "a build that reads this format",
-                            version.value_or(0), format_version, schema_format_version));
+                            version.value_or(0), format_version, newer_step_format_version));
   }
   if (const int code = get(applied_key, bytes); code != 0) {
     return fail(lmdb::error_of(code, "read the applied row"));

@@ -25,6 +25,8 @@ class StoredSchema;
 inline constexpr std::uint32_t format_version = 5;
 /// The format of a database that has a stored schema. Programs that would bypass the schema cannot open it.
 inline constexpr std::uint32_t schema_format_version = 6;
+/// The format for as long as a step runs that release 1.1 would get wrong.
+inline constexpr std::uint32_t newer_step_format_version = 7;
 
 inline constexpr std::string_view format_key = "format";
 inline constexpr std::string_view applied_key = "applied";

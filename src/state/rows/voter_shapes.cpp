@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "base/command_label.hpp"
+#include "base/log_sink.hpp"
 
 namespace flotilla::state {
 
@@ -12,12 +13,17 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   if (nodes_version_ == sessions.nodes_version() && configuration_index_ == applied.configuration_index) return;
   std::map<std::string, std::map<std::string_view, NodeId>> recorded;
   const Shapes own_shapes = shapes_of(own);
+  std::vector<const Shapes*> voters;
   for (const NodeId id : applied.configuration.ids()) {
     const Shapes* const shapes = applied.configuration.is_voter(id) ? sessions.shapes_of(id) : nullptr;
     if (shapes == nullptr) continue;
+    voters.push_back(shapes);
     for (const auto& [label, text] : *shapes) recorded[label].emplace(text, id);
     for (const auto& [label, text] : own_shapes) recorded[label];  // a command that no voter types accepts any bytes
   }
+  recorded.erase("");  // the notes
+  programs_ = Programs(voters, own_notes_);
+  warn_of_platforms();
   differing_.clear();
   for (const auto& [label, texts] : recorded) {
     const auto mine = own_shapes.find(label);
@@ -32,7 +38,22 @@ void VoterShapes::update(const Commands& own, const Sessions& sessions, const Ap
   configuration_index_ = applied.configuration_index;
 }
 
+void VoterShapes::warn_of_platforms() {
+  for (const ProgramNotes& voter : programs_.known()) {
+    if (voter.platform == own_notes_->platform || std::exchange(has_warned_, true)) continue;
+    log_line(
+        log_sink_, LogLevel::warning,
+        "this program was built with {}, but one that has written this data with {}. Some types differ between them; "
+        "see docs/tables.md#portable-types",
+        own_notes_->platform, voter.platform);
+  }
+}
+
 Result<std::optional<Error>> VoterShapes::refuse(const CommandPayload& call, unsigned version, Index entry) const {
+  if (const auto* const dispute = programs_.own_dispute(call.name); dispute != nullptr && dispute->misreads) {
+    return fail(Errc::unknown_command,
+                fmt::format("this program would misread entry {} of the log, because {}", entry.value, dispute->why));
+  }
   if (differing_.empty()) return std::nullopt;
   const auto at = differing_.find(command_label(call.name, version));
   if (at == differing_.end()) return std::nullopt;

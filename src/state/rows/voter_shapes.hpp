@@ -12,9 +12,11 @@
 #include <vector>
 
 #include "flotilla/command.hpp"
+#include "flotilla/options.hpp"
 #include "state/rows/sessions.hpp"
 #include "state/values/applied.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/programs.hpp"
 #include "state/values/shape.hpp"
 
 namespace flotilla::state {
@@ -22,13 +24,17 @@ namespace flotilla::state {
 /// Thread: apply.
 class VoterShapes {
  public:
+  VoterShapes(std::shared_ptr<const ProgramNotes> own, LogSink log_sink)
+      : own_notes_(std::move(own)), log_sink_(std::move(log_sink)) {}
+
   /// Cheap if neither the configuration nor the recorded shapes have changed.
   void update(const Commands& own, const Sessions& sessions, const Applied& applied);
 
   /// Returns the result of a call that must not run: unknown_command if only some voters can decode its arguments, and
   /// the usual invalid_argument if none can. Returns nullopt if running the command gives the right result.
-  /// Fails with unknown_command if all voters can decode the arguments, but this program cannot.
+  /// Fails with unknown_command if all voters can decode the arguments, but this program cannot, or would misread them.
   Result<std::optional<Error>> refuse(const CommandPayload& call, unsigned version, Index entry) const;
+  const Programs& programs() const noexcept { return programs_; }
 
  private:
   struct Differing {
@@ -36,6 +42,12 @@ class VoterShapes {
     std::vector<std::pair<NodeId, Shape>> voters;
   };
 
+  void warn_of_platforms();
+
+  const std::shared_ptr<const ProgramNotes> own_notes_;
+  const LogSink log_sink_;
+  bool has_warned_ = false;
+  Programs programs_;
   std::shared_ptr<const void> nodes_version_;
   Index configuration_index_;
   std::map<std::string, Differing>

@@ -89,13 +89,6 @@ struct Comparison {
   }
 };
 
-Problem misfit_of_rows(std::string_view table, std::string_view stored, std::string_view own) {
-  return Comparison{fmt::format("the rows of {}", table)}.texts(
-      stored, own,
-      "A row may gain optional fields at its end, and a field may be renamed. Any other change needs a "
-      "model::layout()");
-}
-
 Problem misfit_of_index(const detail::TableDeclaration& table, const StoredIndex& stored) {
   const detail::IndexDeclaration* const own = find_index(table, stored.name);
   if (own == nullptr) {
@@ -104,7 +97,10 @@ Problem misfit_of_index(const detail::TableDeclaration& table, const StoredIndex
         "model::dropped() and migrate",
         table.name, stored.name);
   }
-  constexpr std::string_view advice = "To change an index, give it a new name, and drop the old one";
+  if (!own->add_keys) return std::nullopt;
+  const std::string advice = own->is_dropped
+                                 ? fmt::format(R"(Declare it as it was, or as model::dropped("{}"))", stored.name)
+                                 : "To change an index, give it a new name, and drop the old one";
   if (own->is_unique != stored.is_unique || own->has_one_per_row != stored.has_one_per_row)
     return fmt::format("the index {}.{} is of another kind in this program. {}", table.name, stored.name, advice);
   return Comparison{fmt::format("the keys of the index {}.{}", table.name, stored.name), true}.texts(
@@ -128,15 +124,36 @@ const detail::IndexDeclaration* find_index(const detail::TableDeclaration& table
   return at == table.indexes.end() ? nullptr : &*at;
 }
 
+std::vector<std::pair<Bytes, Bytes>> index_pairs(const detail::IndexDeclaration& index, std::string_view key,
+                                                 std::string_view row) {
+  std::vector<Bytes> keys;
+  index.add_keys(key, row, keys);
+  std::vector<std::pair<Bytes, Bytes>> pairs;
+  for (Bytes& one : keys) pairs.push_back(index_entry(index.is_unique, std::move(one), key));
+  return pairs;
+}
+
+Problem misfit_of_rows(std::string_view table, std::string_view stored, std::string_view own) {
+  return Comparison{fmt::format("the rows of {}", table)}.texts(
+      stored, own,
+      "A row may gain optional fields at its end, and a field may be renamed. Any other change needs a "
+      "model::layout()");
+}
+
 Problem misfit_of_types(std::string_view table, const StoredTable& stored, std::string_view key_type,
                         std::string_view row_type) {
   const Comparison keys{fmt::format("the keys of {}", table), true};
-  if (Problem problem = keys.texts(stored.key_type, key_type, "Another key needs a new table")) return problem;
+  const std::string advice = fmt::format(R"(Another key needs a new table, with model::was<OldKey>("{}"))", table);
+  if (Problem problem = keys.texts(stored.key_type, key_type, advice)) return problem;
   return misfit_of_rows(table, stored.format.row_type, row_type);
 }
 
 Problem misfit_of(const detail::TableDeclaration& table, const StoredTable& stored) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
+  if (stored.is_moving() && table.moves_to != stored.step->name) {
+    return fmt::format("the table {0} is being moved to {1}, so the program must still declare {1} with model::was()",
+                       table.name, stored.step->name);
+  }
   const detail::FormatDeclaration* const format = find_format(table, stored.format.layout);
   if (format == nullptr) {
     return fmt::format("the rows of {} are stored in {}, which this program does not declare", table.name,
@@ -168,15 +185,16 @@ Problem misfit_of(const detail::Declarations& program, std::string_view name, co
   const detail::TableDeclaration* const table = find_table(program, name);
   if (table != nullptr && !table->formats.empty()) return misfit_of(*table, stored);
   if (table != nullptr) {
-    if (!stored.step || (stored.step->kind != StepKind::layout && stored.step->kind != StepKind::index))
+    if (!stored.step || stored.step->kind == StepKind::record || stored.step->kind == StepKind::drop_index)
       return std::nullopt;
     return fmt::format(
         "a step of {} runs, and needs the table's declaration. Pass that to model::dropped() instead of the name",
         name);
   }
   return fmt::format(
-      "it has the table {}, which this program does not register. Pass its declaration to Commands::add(). To "
-      "remove a table, register it as model::dropped() and migrate",
+      "it has the table {0}, which this program does not register. Pass its declaration to Commands::add(). To "
+      "rename it, give the new table the part model::was(\"{0}\"). To delete it with all its rows, register it as "
+      "model::dropped() and migrate",
       name);
 }
 
@@ -189,6 +207,10 @@ Result<void> check_fit(const detail::Declarations& program, const StoredSchema* 
   if (schema == nullptr) return {};
   for (const auto& [name, known] : schema->tables()) {
     if (const Problem problem = misfit_of(program, name, known->stored)) return fail(misfit_error(*problem));
+    const detail::TableDeclaration* const table = find_table(program, name);
+    if (known->stored.phase != StoredTable::Phase::recorded || !has_moved(schema, name, table->moves_to)) continue;
+    return fail(misfit_error(fmt::format("it has both {} and {}, so one cannot become the other. Choose another name",
+                                         name, table->moves_to)));
   }
   return {};
 }

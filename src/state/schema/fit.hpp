@@ -4,6 +4,8 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "flotilla/error.hpp"
 #include "flotilla/model/declaration.hpp"
@@ -14,6 +16,7 @@ namespace flotilla::state {
 /// Says why a table with these types would misread the stored one; nullopt if it would not.
 std::optional<std::string> misfit_of_types(std::string_view table, const StoredTable& stored, std::string_view key_type,
                                            std::string_view row_type);
+std::optional<std::string> misfit_of_rows(std::string_view table, std::string_view stored, std::string_view own);
 /// The same for a whole declaration.
 std::optional<std::string> misfit_of(const detail::TableDeclaration& table, const StoredTable& stored);
 /// The same for a table of a program, which may lack it.
@@ -27,5 +30,8 @@ Error misfit_error(std::string_view problem);
 const detail::TableDeclaration* find_table(const detail::Declarations& program, std::string_view name);
 const detail::FormatDeclaration* find_format(const detail::TableDeclaration& table, std::string_view layout);
 const detail::IndexDeclaration* find_index(const detail::TableDeclaration& table, std::string_view name);
+/// Returns the pairs that a row must have in an index. Throws what the program's functions throw.
+std::vector<std::pair<Bytes, Bytes>> index_pairs(const detail::IndexDeclaration& index, std::string_view key,
+                                                 std::string_view row);
 
 }  // namespace flotilla::state

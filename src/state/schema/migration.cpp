@@ -40,9 +40,12 @@ class Migration {
       const auto status = database_.status();
       if (status && status->fault)
         return fail(Errc::stopped, "this member stopped: " + status->fault->message(), *status->fault);
-      if (status && status->steps.empty()) return {};
-      if (status && is_new(status->steps.front())) pause = poll_min;
-      const Result<bool> began = status ? attend(status->steps.front()) : fail(status.error());
+      const bool is_idle = status && status->steps.empty();
+      if (is_idle && rebuilt_ == options_.rebuild.size()) return {};
+      if (status && (is_idle || is_new(status->steps.front()))) pause = poll_min;
+      const Result<bool> began = is_idle  ? rebuild_next()
+                                 : status ? attend(status->steps.front())
+                                          : fail(status.error());
       if (began) failing_since_.reset();
       if (!began && !failing_since_) failing_since_ = database_.now();
       if (!began && database_.now() - *failing_since_ >= patience_for(began.error())) return fail(began.error());
@@ -64,6 +67,14 @@ class Migration {
             fmt::format("the migration has not ended in time{}. A step that has begun goes on by itself. Call "
                         "migrate again for the rest",
                         why)};
+  }
+
+  Result<bool> rebuild_next() {
+    seen_ = {};
+    const Status::Step step{Status::Step::Kind::rebuild, {}, options_.rebuild[rebuilt_]};
+    const auto called = database_.call(step_call(step, options_.rows_per_second), {});
+    if (!called) return fail(called.error());
+    return *called != table_is_busy && ++rebuilt_ > 0;
   }
 
   /// Begins the step if that is needed. Returns whether this has begun it for the first time.
@@ -91,6 +102,7 @@ class Migration {
   Span progressed_ = begun_;
   Span reported_ = begun_;
   std::optional<Span> failing_since_;
+  std::size_t rebuilt_ = 0;  ///< how many of the indexes in the options have had their step begun
   Status::Step seen_;
   bool has_begun_ = false;  ///< this call has begun seen_
 };

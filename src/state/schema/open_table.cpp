@@ -9,8 +9,11 @@
 
 #include <fmt/format.h>
 
+#include "base/declarations.hpp"
 #include "base/log_sink.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/move.hpp"
+#include "state/schema/rollout.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -20,19 +23,6 @@ namespace {
 using state::StoredIndex;
 using state::StoredTable;
 
-/// In the handler of an exception, returns its text, or throws it again if it is not about the row.
-std::string text_of_exception() {
-  try {
-    throw;
-  } catch (const std::bad_alloc&) {
-    throw;
-  } catch (const StopMember&) {
-    throw;
-  } catch (const std::exception& thrown) {
-    return thrown.what();
-  }
-}
-
 /// Returns the sorted keys that only `these` has.
 IndexKeys only_in(const IndexKeys& these, const IndexKeys& others) {
   IndexKeys keys;
@@ -40,9 +30,10 @@ IndexKeys only_in(const IndexKeys& these, const IndexKeys& others) {
   return keys;
 }
 
-/// The feed does not report the end of a step, so a live query has to ask again.
-void awaits_step(const Table& rows) {
-  if (QueryScope* const query = TableAccess::state_of(rows).query()) query->read_unreported();
+[[noreturn]] void throw_not_ready(const Table& rows, std::string_view table, std::string_view index,
+                                  std::string_view sentence) {
+  if (WriteTxnState* const command = TableAccess::command_of(rows)) command->came_too_early();
+  throw state::not_ready_error(table, index, sentence);
 }
 
 void sort_distinct(IndexKeys& keys) {
@@ -54,9 +45,12 @@ void sort_distinct(IndexKeys& keys) {
 
 OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), name_(opener.name) {
   const state::StoredSchema* const schema = TableAccess::state_of(rows).catalog().schema.get();
+  is_origin_ = !opener.was.empty() && !state::has_moved(schema, opener.was, name_);
+  if (is_origin_) rows_ = TableAccess::beside(rows, name_ = opener.was);
   const state::KnownTable* const known = schema == nullptr ? nullptr : schema->find(name_);
+  WriteTxnState* const command = TableAccess::command_of(rows);
+  if (command != nullptr) state::require_same_writes(*command, name_, known == nullptr ? nullptr : &known->stored);
   if (known == nullptr || !known->stored.is_guarded()) {
-    const WriteTxnState* const command = TableAccess::command_of(rows);
     if (command != nullptr && state::find_table(Declarations::of(*command->program().commands), name_) == nullptr)
       throw Rejected(Errc::invalid_argument,
                      fmt::format("the table {} is not registered: pass it to Commands::add()", name_));
@@ -66,13 +60,12 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
     return;
   }
   const StoredTable& stored = known->stored;
-  if (stored.phase == StoredTable::Phase::removing) {
-    awaits_step(rows);
-    throw state::not_ready_error(name_, {}, fmt::format("the table {} is being dropped", name_));
-  }
+  if (stored.phase == StoredTable::Phase::removing)
+    throw_not_ready(rows, name_, {}, fmt::format("the table {} is being dropped", name_));
   // The program as a whole fits, but this may be another declaration than the registered one.
   if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint) {
-    if (const auto problem = state::misfit_of(opener.describe(opener.declared), stored))
+    const TableDeclaration declared = opener.describe(opener.declared);
+    if (const auto problem = state::misfit_of(is_origin_ ? origin_of(declared) : declared, stored))
       throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
     known->accepted.store(opener.fingerprint, std::memory_order_relaxed);
   }
@@ -88,17 +81,34 @@ const state::KnownTable& OpenTable::known() const {
 
 bool OpenTable::is_ready(std::string_view index) const {
   const StoredIndex* const stored = has_indexes_ ? known().stored.index(index) : nullptr;
-  const bool ready = stored != nullptr && stored->phase == StoredIndex::Phase::ready;
-  if (!ready) awaits_step(rows_);
-  return ready;
+  if (stored == nullptr || stored->phase != StoredIndex::Phase::ready) return false;
+  // Other members may have no doubt yet, so a command must not depend on it.
+  return TableAccess::command_of(rows_) != nullptr || !known_->doubt_about(*stored);
+}
+
+void OpenTable::refuse_key() const {
+  throw_not_ready(
+      rows_, name_, {},
+      fmt::format("the rows are still in the table {}, which cannot have this key. Call DB::migrate()", name_));
+}
+
+void OpenTable::refuse_bound() const {
+  WriteTxnState* const command = TableAccess::command_of(rows_);
+  if (command != nullptr && command->program().voters->are_mixed())
+    command->refuse_entry(fmt::format("selects rows of {} by keys that this program has changed", name_));
+  throw_not_ready(
+      rows_, name_, {},
+      fmt::format("the rows are still in the table {}, whose keys cannot express this range. Call DB::migrate()",
+                  name_));
 }
 
 Table OpenTable::index(std::string_view name) const {
   if (!is_ready(name)) {
-    throw state::not_ready_error(name_, name,
-                                 fmt::format("the index {}.{} is not ready: DB::migrate() has not built it, or has "
-                                             "dropped it",
-                                             name_, name));
+    const bool is_doubted = is_recorded() && known().stored.offers(name);
+    throw_not_ready(rows_, name_, name,
+                    fmt::format("the index {}.{} is not ready: {}", name_, name,
+                                is_doubted ? "it differs from its rows. DB::migrate() builds it again"
+                                           : "DB::migrate() has not built it, or has dropped it"));
   }
   return TableAccess::beside(rows_, known_->index_tables[known_->stored.index(name) - known_->stored.indexes.data()]);
 }
@@ -139,7 +149,11 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
 bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
                       IndexKeys after) const {
   WriteTable table = TableAccess::unguarded(rows_);
-  const auto write_row = [&] { return row ? (table.put(key, *row), true) : table.remove(key); };
+  const auto write_row = [&] {
+    if (is_recorded() && known_->stored.is_moving() && key < known_->stored.step->next)
+      state::TableCopy(rows_, known_->stored.step->name).write(key, row);
+    return row ? (table.put(key, *row), true) : table.remove(key);
+  };
   sort_distinct(before);
   sort_distinct(after);
   if (before == after) return write_row();
@@ -161,12 +175,7 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
   for (auto& [at, index_key] : only_in(before, after)) {
     const StoredIndex& index = stored.indexes[at];
     const auto entry = state::index_entry(index.is_unique, std::move(index_key), key);
-    if (key_fits(entry.first) && index_at(at).remove(entry.first, entry.second)) continue;
-    TableAccess::command_of(rows_)->set_misuse(
-        {Errc::command_failed,
-         fmt::format("the index {}.{} lacks the key that this program computes for the row {}. To change "
-                     "an index, give it a new name, and drop the old one",
-                     name_, index.name, text_of(key))});
+    if (!key_fits(entry.first) || !index_at(at).remove(entry.first, entry.second)) lacks_entry(at, key);
   }
   for (auto& [at, index_key] : added) {
     const auto entry = state::index_entry(stored.indexes[at].is_unique, std::move(index_key), key);
@@ -175,8 +184,27 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
   return existed;
 }
 
+/// An index that is about to be repaired or dropped gives way. Any other one fails the command.
+void OpenTable::lacks_entry(std::size_t index, std::string_view key) const {
+  WriteTxnState& command = *TableAccess::command_of(rows_);
+  const state::Programs& voters = *command.program().voters;
+  const std::string& name = known_->stored.indexes[index].name;
+  *known_->doubts[index] = true;
+  if (command.catalog().schema->notes().comparisons.contains(name_) ||
+      (command.is_strict() && voters.all_drop(name_, name)))
+    return command.retire_later(name_, name);
+  if (voters.own().dropped.contains({std::string(name_), name}) && !voters.all_drop(name_, name))
+    command.refuse_entry(fmt::format("needs the index {}.{}, for which this program computes other keys", name_, name));
+  command.came_too_early();
+  command.set_misuse({Errc::command_failed,
+                      fmt::format("the index {}.{} lacks the key that this program computes for the row {}. To change "
+                                  "an index, give it a new name, and drop the old one",
+                                  name_, name, state::key_text(known_->stored.key_type, key))});
+}
+
 void OpenTable::clear() const {
   TableAccess::unguarded(rows_).clear();
+  if (is_recorded() && known().stored.is_moving()) state::TableCopy(rows_, known_->stored.step->name).clear();
   if (!has_indexes_) return;
   for (const std::string& index : known().index_tables)
     TableAccess::unguarded(TableAccess::beside(rows_, index)).clear();
@@ -186,7 +214,9 @@ std::uint64_t OpenTable::writes() const {
   return TableAccess::command_of(rows_)->written();
 }
 
-void OpenTable::warn_of_loss() const {
+void OpenTable::report_loss(std::string_view key, std::string_view row) const {
+  if (state::guard_numbers(*TableAccess::command_of(rows_), name_, is_recorded() ? &known().stored : nullptr, key, row))
+    return;
   static constinit std::atomic<std::int64_t> last_minute = -1;
   const auto minute =
       std::chrono::duration_cast<std::chrono::minutes>(std::chrono::steady_clock::now().time_since_epoch()).count();
@@ -203,6 +233,18 @@ Bytes stored_text_key(Bytes key) {
   if (key == empty_text_key)
     throw Rejected(Errc::invalid_argument, R"(the text "\x00" cannot be a key of a declared table)");
   return key;
+}
+
+std::string text_of_exception() {
+  try {
+    throw;
+  } catch (const std::bad_alloc&) {
+    throw;
+  } catch (const StopMember&) {
+    throw;
+  } catch (const std::exception& thrown) {
+    return thrown.what();
+  }
 }
 
 void throw_unreadable(std::string_view table, std::string_view key_type, std::string_view key) {

@@ -14,6 +14,8 @@
 #include "base/log_sink.hpp"
 #include "encoding/type_tree.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/move.hpp"
+#include "state/schema/rollout.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
@@ -23,6 +25,8 @@ namespace {
 
 /// A row counts as one more for each so many bytes.
 constexpr std::size_t bytes_per_row = 4096;
+/// In a comparison, it also counts as one more for each so many pairs in an index.
+constexpr std::size_t pairs_per_row = 16;
 
 class Piece {
  public:
@@ -33,9 +37,14 @@ class Piece {
   void run() {
     if (step_.phase == RunningStep::Phase::complete) return table_.step.reset();
     if (step_.phase == RunningStep::Phase::undoing) return drop_index();
+    const bool compares = running_schema() != nullptr && running_schema()->notes().comparisons.contains(name_);
+    if (compares || step_.kind == StepKind::index || step_.kind == StepKind::move)
+      require_same_writes(*detail::running_command.state, name_, &table_);
     switch (step_.kind) {
       case StepKind::record: return check_rows();
-      case StepKind::layout: return convert_rows();
+      case StepKind::layout: return compares ? compare_indexes() : end_pass(convert_rows({}));
+      case StepKind::rebuild: return compare_indexes();
+      case StepKind::move: return copy_rows();
       case StepKind::index: return build_index();
       case StepKind::drop_index: return drop_index();
       case StepKind::drop_table: return drop_table();
@@ -55,7 +64,11 @@ class Piece {
   /// Visits rows until the piece is full or has failed. Returns whether it has reached the end of the table.
   template <class Visit>
   bool scan(const Visit& visit) {
-    for (const auto [key, row] : txn_.table(name_).range(step_.next)) {
+    return scan(name_, visit);
+  }
+  template <class Visit>
+  bool scan(std::string_view table, const Visit& visit) {
+    for (const auto [key, row] : txn_.table(table).range(step_.next)) {
       if (left_ == 0) return step_.next = key, false;
       spend(1 + row.size() / bytes_per_row);
       visit(key, row);
@@ -75,6 +88,8 @@ class Piece {
     } catch (const StopMember&) {
       throw;
     } catch (const detail::LostInLayout& lost) {
+      fail_at(key, fmt::format("{}: {}", problem, lost.what()));
+    } catch (const detail::LostInKey& lost) {
       fail_at(key, fmt::format("{}: {}", problem, lost.what()));
     } catch (const std::exception& thrown) {
       log_line(*detail::running_command.state->program().log_sink, LogLevel::warning, "the row {} of {} {}: {}",
@@ -106,24 +121,113 @@ class Piece {
     if (is_done) table_.step.reset();
   }
 
-  void convert_rows() {
+  /// Also compares each row with these indexes. Returns whether it has reached the end of the table.
+  bool convert_rows(const std::vector<std::string>& indexes) {
     const auto& convert = find_format(declared(), step_.name)->convert;
     const std::uint32_t tag = detail::tag_of_layout(step_.name);
     std::vector<std::pair<std::string_view, Bytes>> converted;
     const bool is_done = scan([&](std::string_view key, std::string_view row) {
-      if (detail::take_tag(row) == tag) return;
+      const std::string_view stored = row;
+      if (detail::take_tag(row) == tag) return compare_row(indexes, key, stored);
       Bytes bytes;
       call(key, "cannot be converted", [&] { bytes = detail::with_tag(tag, convert(row)); });
       if (bytes.size() > value_bytes_max) fail_at(key, "would be too large in the new layout");
       spend(bytes.size() / bytes_per_row);
+      if (!table_.failure) compare_row(indexes, key, bytes);
       if (!table_.failure) converted.emplace_back(key, std::move(bytes));
     });
     WriteTable rows = table_for_step(txn_, name_);
     for (const auto& [key, row] : converted) rows.put(key, row);
+    return is_done;
+  }
+
+  void end_pass(bool is_done) {
     if (table_.failure) return table_.step.reset();  // both layouts stay readable
     if (!is_done) return;
-    table_.previous.reset();
+    if (step_.kind == StepKind::layout) table_.previous.reset();
     step_.phase = RunningStep::Phase::complete;
+  }
+
+  /// Takes each index out of use that differs from its rows, and then removes those. The plan has them built again.
+  void compare_indexes() {
+    SchemaNotes notes = stored_notes();
+    IndexComparisons& work = notes.comparisons.at(name_);
+    for (; work.pass <= work.indexes.size() && compare(work); ++work.pass) step_.next.clear();
+    const bool is_compared = work.pass > work.indexes.size();
+    for (const std::string& index : work.indexes) {
+      if (!table_.offers(index)) notes.retired.insert(index_table(name_, index));
+      const KnownTable& known = *running_schema()->find(name_);
+      if (is_compared && table_.offers(index)) known.doubt_about(*known.stored.index(index)) = false;
+    }
+    const bool is_done = is_compared && remove_retired();
+    if (is_done || table_.failure) notes.comparisons.erase(name_);
+    store_notes(notes);
+    end_pass(is_done);
+  }
+
+  /// Returns whether the pass is complete.
+  bool compare(const IndexComparisons& work) {
+    if (work.pass > 0) return compare_pairs(work.indexes[work.pass - 1]);
+    if (step_.kind == StepKind::layout) return convert_rows(work.indexes);
+    return !table_.offers(step_.name) ||
+           scan([&](std::string_view key, std::string_view row) { compare_row(work.indexes, key, row); });
+  }
+
+  std::vector<std::pair<Bytes, Bytes>> pairs_of(const std::string& index, std::string_view key, std::string_view row) {
+    std::vector<std::pair<Bytes, Bytes>> pairs;
+    call(key, "cannot be indexed", [&] { pairs = index_pairs(*find_index(declared(), index), key, row); });
+    spend(pairs.size() / pairs_per_row);
+    return pairs;
+  }
+
+  void compare_row(const std::vector<std::string>& indexes, std::string_view key, std::string_view row) {
+    for (const std::string& index : indexes) {
+      if (!table_.offers(index)) continue;
+      const Table stored = txn_.table(index_table(name_, index));
+      for (const auto& [entry, value] : pairs_of(index, key, row)) {
+        if (!stored.contains(entry, value)) table_.retire(index);
+      }
+    }
+  }
+
+  /// The index has the pairs of all rows, so this looks for further ones.
+  bool compare_pairs(const std::string& index) {
+    if (!table_.offers(index)) return true;
+    const StoredIndex& stored = *table_.index(index);
+    const std::string name = index_table(name_, index);
+    const Table rows = txn_.table(name_);
+    if (stored.has_one_per_row) return txn_.table(name).size() == rows.size() || table_.retire(index);
+    return scan(name, [&](std::string_view entry, std::string_view value) {
+      const std::string_view key = row_key_of_entry(stored.is_unique, entry, value);
+      const auto row = rows.get(key);
+      const bool is_right =
+          row && std::ranges::count(pairs_of(index, key, *row), std::pair<Bytes, Bytes>(entry, value)) > 0;
+      if (!is_right && !table_.failure) table_.retire(index);
+    });
+  }
+
+  /// Returns whether all are gone now.
+  bool remove_retired() {
+    for (;;) {
+      const auto index = std::ranges::find(table_.indexes, StoredIndex::Phase::removing, &StoredIndex::phase);
+      if (index == table_.indexes.end()) return true;
+      if (!remove_index(index->name)) return false;
+    }
+  }
+
+  void copy_rows() {
+    const TableCopy copy(txn_.table(name_), step_.name);
+    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+      call(key, "cannot be moved", [&] {
+        try {
+          copy.write(key, row);
+        } catch (const detail::Rejected& refused) {
+          fail_at(key, fmt::format("cannot be moved: {}", refused.what()));
+        }
+      });
+      spend(table_.indexes.size() / 2);
+    });
+    if (is_done || table_.failure) end_move(txn_, name_, table_);
   }
 
   void build_index() {
@@ -202,6 +306,27 @@ class Piece {
 };
 
 }  // namespace
+
+const detail::Declarations& running_program() {
+  return detail::Declarations::of(*detail::running_command.state->program().commands);
+}
+
+const StoredSchema* running_schema() {
+  return detail::running_command.state->catalog().schema.get();
+}
+
+StoredTable stored_table(std::string_view name) {
+  const KnownTable* const known = running_schema() == nullptr ? nullptr : running_schema()->find(name);
+  return known == nullptr ? StoredTable() : known->stored;
+}
+
+SchemaNotes stored_notes() {
+  return running_schema() == nullptr ? SchemaNotes() : running_schema()->notes();
+}
+
+void store_notes(const SchemaNotes& notes) {
+  if (notes != stored_notes()) store_table(std::string(notes.row_name), notes.as_row());
+}
 
 WriteTable table_for_step(WriteTxn& txn, std::string_view name) {
   const Catalog& catalog = detail::running_command.state->catalog();

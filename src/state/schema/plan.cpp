@@ -2,8 +2,15 @@
 
 #include <algorithm>
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include "base/declarations.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/meanings.hpp"
+#include "state/schema/sequence.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
 
 namespace flotilla::state {
@@ -16,7 +23,7 @@ const StoredTable* stored_in(const Catalog& catalog, std::string_view name) {
 
 class Plan {
  public:
-  explicit Plan(const Catalog& catalog) : catalog_(catalog) {
+  Plan(const Catalog& catalog, bool records_meanings) : catalog_(catalog), records_meanings_(records_meanings) {
     if (!catalog.schema) return;
     for (const auto& [name, known] : catalog.schema->tables()) {
       const auto& step = known->stored.step;
@@ -26,19 +33,47 @@ class Plan {
     }
   }
 
+  void add_origin(const detail::TableDeclaration& origin) {
+    if (has_moved(catalog_.schema.get(), origin.name, origin.moves_to)) return;
+    add_record(origin);
+    const StoredTable* const stored = recorded(origin);
+    if (stored != nullptr && stored->previous) add(StepKind::layout, origin.name, stored->format.layout);
+    add(StepKind::move, origin.name, origin.moves_to);
+  }
+
   void add_changes(const detail::TableDeclaration& table) {
+    if (!awaits_move(table)) add_record(table);
+    add_layouts(table, false);
     const StoredTable* const stored = recorded(table);
-    const auto* const format = stored == nullptr ? nullptr : find_format(table, stored->format.layout);
-    if (format == nullptr || stored->key_type != table.key_type || stored->format.row_type != format->row_type)
-      add(StepKind::record, table.name, {});
-    if (format != nullptr && stored->previous) add(StepKind::layout, table.name, format->layout);
-    const std::size_t present = format == nullptr ? 0 : static_cast<std::size_t>(format - table.formats.data());
-    for (std::size_t at = present + 1; at < table.formats.size(); ++at)
-      add(StepKind::layout, table.name, table.formats[at].layout);
     for (const auto& index : table.indexes) {
       const StoredIndex* const built = stored == nullptr ? nullptr : stored->index(index.name);
-      if (!index.is_dropped && (built == nullptr || built->phase == StoredIndex::Phase::removing))
+      if (index.is_dropped) continue;
+      if (built != nullptr && !awaits_move(table) && needs_rebuild(table.name, *built))
+        add(StepKind::rebuild, table.name, index.name);
+      if (built == nullptr || built->phase == StoredIndex::Phase::removing)
         add(StepKind::index, table.name, index.name);
+    }
+  }
+
+  void add_sequences(const detail::Declarations& program) {
+    const bool are_recorded = catalog_.schema ? catalog_.schema->notes().meanings.sequences == sequences_of(program)
+                                              : sequences_of(program).empty();
+    if (records_meanings_ && !are_recorded) add(StepKind::record, std::string(sequences_table), {});
+  }
+
+  /// Adds those before the first lossy one that has not begun, or else the others.
+  void add_layouts(const detail::TableDeclaration& table, bool wants_late) {
+    const StoredTable* const stored = recorded(table);
+    const auto* const format = stored == nullptr ? nullptr : find_format(table, stored->format.layout);
+    if (!wants_late && format != nullptr && stored->previous && !awaits_move(table))
+      add(StepKind::layout, table.name, format->layout);
+    const std::size_t present = format == nullptr ? 0 : static_cast<std::size_t>(format - table.formats.data());
+    bool is_late = false;
+    for (std::size_t at = present + 1; at < table.formats.size(); ++at) {
+      const bool is_lossy = table.formats[at].is_lossy;
+      is_late = is_late || is_lossy;
+      if (is_late == wants_late)
+        add(StepKind::layout, table.name, table.formats[at].layout, is_lossy ? "it discards data" : "");
     }
   }
 
@@ -48,7 +83,7 @@ class Plan {
       const bool exists =
           stored == nullptr ? catalog_.contains(table.name) : stored->phase != StoredTable::Phase::dropped;
       if (exists) add(StepKind::drop_table, table.name, {});
-    } else if (const StoredTable* const stored = recorded(table)) {
+    } else if (const StoredTable* const stored = table.moves_to.empty() ? recorded(table) : nullptr) {
       for (const auto& index : table.indexes) {
         if (index.is_dropped && stored->index(index.name) != nullptr) add(StepKind::drop_index, table.name, index.name);
       }
@@ -58,12 +93,31 @@ class Plan {
   std::vector<Status::Step> take() { return std::move(steps_); }
 
  private:
+  bool awaits_move(const detail::TableDeclaration& table) const {
+    return table.was && !has_moved(catalog_.schema.get(), table.was->name, table.name);
+  }
+  /// Before its move, a table has the layouts and the indexes of its origin.
   const StoredTable* recorded(const detail::TableDeclaration& table) const {
-    const StoredTable* const stored = stored_in(catalog_, table.name);
+    const StoredTable* const stored = stored_in(catalog_, awaits_move(table) ? table.was->name : table.name);
     return stored != nullptr && stored->phase == StoredTable::Phase::recorded ? stored : nullptr;
   }
-  void add(StepKind kind, const std::string& table, const std::string& name) {
-    Status::Step step{kind, table, name};
+  bool needs_rebuild(const std::string& table, const StoredIndex& index) const {
+    const KnownTable& known = *catalog_.schema->find(table);
+    if (index.phase != StoredIndex::Phase::ready) return !known.stored.step;  // otherwise, that step may remove it
+    const auto& failure = known.stored.failure;
+    return known.doubt_about(index) || (failure && failure->kind == StepKind::rebuild && failure->name == index.name);
+  }
+  void add_record(const detail::TableDeclaration& table) {
+    const StoredTable* const stored = recorded(table);
+    const auto* const format = stored == nullptr ? nullptr : find_format(table, stored->format.layout);
+    if (format == nullptr) return add(StepKind::record, table.name, {});
+    const TableChange change = change_of(table, *stored, catalog_.schema->notes());
+    if (stored->key_type != table.key_type || stored->format.row_type != format->row_type ||
+        (records_meanings_ && change.is_any))
+      add(StepKind::record, table.name, {}, fmt::format("{}", fmt::join(change.renames, "; ")));
+  }
+  void add(StepKind kind, const std::string& table, const std::string& name, std::string note = {}) {
+    Status::Step step{.kind = kind, .table = table, .name = name, .note = std::move(note)};
     if (const StoredTable* const stored = stored_in(catalog_, table)) {
       if (stored->step && stored->step->kind == kind && stored->step->name == name) return;
       if (stored->failure && stored->failure->kind == kind && stored->failure->name == name) {
@@ -73,23 +127,32 @@ class Plan {
     }
     // What is about to be dropped need not be finished first.
     const auto is_needless = [&](const Status::Step& running) {
-      return running.table == table &&
-             (kind == StepKind::drop_table || (kind == StepKind::drop_index && running.name == name));
+      return running.table == table && running.kind != StepKind::move &&
+             (kind == StepKind::drop_table ||
+              (kind == StepKind::drop_index && running.kind == StepKind::index && running.name == name));
     };
     const auto needless = std::ranges::find_if(steps_, is_needless);
     needless == steps_.end() ? steps_.push_back(std::move(step)) : void(*needless = std::move(step));
   }
 
   const Catalog& catalog_;
+  const bool records_meanings_;
   std::vector<Status::Step> steps_;
 };
 
 }  // namespace
 
-std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog) {
-  Plan plan(catalog);
+std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
+                                     bool records_meanings) {
+  Plan plan(catalog, records_meanings);
   for (const auto& [name, table] : program.tables) {
-    if (!table->is_dropped) plan.add_changes(*table);
+    if (table->is_dropped || !table->moves_to.empty()) continue;
+    if (table->was) plan.add_origin(*find_table(program, table->was->name));
+    plan.add_changes(*table);
+  }
+  if (!program.tables.empty()) plan.add_sequences(program);
+  for (const auto& [name, table] : program.tables) {
+    if (!table->is_dropped && table->moves_to.empty()) plan.add_layouts(*table, true);
   }
   for (const auto& [name, table] : program.tables) plan.add_drops(*table);
   return plan.take();
@@ -97,12 +160,23 @@ std::vector<Status::Step> plan_steps(const detail::Declarations& program, const 
 
 std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, const Catalog& catalog) {
   for (const detail::Needs& one : needs) {
-    const StoredTable* const stored = stored_in(catalog, one.table);
+    const bool is_there = one.was.empty() || has_moved(catalog.schema.get(), one.was, one.table);
+    const std::string& table = is_there ? one.table : one.was;
+    const StoredTable* const stored = stored_in(catalog, table);
     for (const std::string& step : one.steps) {
-      if (stored == nullptr || !stored->offers(step)) return index_table(one.table, step);
+      if (step == one.was && !is_there) return one.table;
+      if (step != one.was && (stored == nullptr || !stored->offers(step))) return index_table(table, step);
     }
   }
   return std::nullopt;
 }
 
 }  // namespace flotilla::state
+
+void flotilla::detail::Needs::guard(QueryFn& query) const {
+  query = [needs = std::vector{*this}, run = std::move(query)](const ReadTxn& txn, const Args& args) {
+    if (const auto unmet = state::first_unmet(needs, ReadTxnState::of(txn).catalog()))
+      throw state::not_ready_error(needs[0].table, {}, fmt::format("the query needs {}. Call DB::migrate()", *unmet));
+    return run(txn, args);
+  };
+}

@@ -11,8 +11,10 @@
 
 namespace flotilla::state {
 
-/// See Status::steps. Running steps come first, and drops last: a new index is ready before the one that it replaces goes.
-std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog);
+/// See Status::steps. Running steps come first, and those that discard data last: if another one fails, nothing is gone, and a
+/// new index is ready before the one that it replaces goes. Without `records_meanings`, it leaves out the steps that only do that.
+std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
+                                     bool records_meanings = false);
 
 /// Returns the first of these indexes and layouts that a command cannot use yet, as "table.name".
 std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, const Catalog& catalog);

@@ -1,38 +1,55 @@
 #include "flotilla/model/sequence.hpp"
 
+#include <algorithm>
 #include <limits>
 #include <stdexcept>
 
 #include <fmt/format.h>
 
 #include "flotilla/encoding.hpp"
+#include "flotilla/model/open_table.hpp"
 #include "flotilla/selection.hpp"
+#include "state/schema/sequence.hpp"
+#include "state/txn/table_access.hpp"
 
-namespace flotilla::model {
+namespace flotilla {
 namespace {
 
-constexpr std::string_view sequences_table = "flotilla:sequences";
-
-}  // namespace
-
-std::int64_t Sequence::last(Reader txn) const {
+std::int64_t last_of_sequence(const Table& sequences, std::string_view name) {
   std::int64_t number = 0;
-  const auto row = txn.table(sequences_table).get(name_);
+  const auto row = sequences.get(name);
   if (row && !decode_value(*row, number))
-    throw std::runtime_error(fmt::format("the row of the sequence {} is no number", name_));
+    throw std::runtime_error(fmt::format("the row of the sequence {} is no number", name));
   return number;
 }
 
-std::int64_t Sequence::next(WriteTxn& txn) const {
-  const std::int64_t used = last(txn);
-  if (used == std::numeric_limits<std::int64_t>::max())
-    throw detail::Rejected(Errc::command_failed, fmt::format("the sequence {} has no number left", name_));
-  txn.table(sequences_table).put(name_, encode_value(used + 1));
+std::int64_t next_of_sequence(WriteTable sequences, std::string_view name, std::int64_t highest, std::int64_t largest) {
+  const std::int64_t used = std::max(last_of_sequence(sequences, name), highest);
+  if (used >= largest)
+    throw detail::Rejected(Errc::command_failed, fmt::format("the sequence {} has no number left", name));
+  sequences.put(name, encode_value(used + 1));
   return used + 1;
 }
 
-void Sequence::skip(WriteTxn& txn, std::int64_t used) const {
-  if (used > last(txn)) txn.table(sequences_table).put(name_, encode_value(used));
+}  // namespace
+
+std::int64_t model::Sequence::last(Reader txn) const {
+  return last_of_sequence(txn.table(state::sequences_table), name_);
 }
 
-}  // namespace flotilla::model
+std::int64_t model::Sequence::next(WriteTxn& txn) const {
+  using Limits = std::numeric_limits<std::int64_t>;
+  return next_of_sequence(txn.table(state::sequences_table), name_, Limits::min(), Limits::max());
+}
+
+void model::Sequence::skip(WriteTxn& txn, std::int64_t used) const {
+  if (used > last(txn)) txn.table(state::sequences_table).put(name_, encode_value(used));
+}
+
+std::int64_t detail::OpenTable::take_id(std::string_view sequence, std::int64_t highest, std::int64_t largest) const {
+  const std::string own = state::own_sequence(name_);
+  return next_of_sequence(TableAccess::unguarded(TableAccess::beside(rows_, state::sequences_table)),
+                          sequence.empty() ? own : sequence, highest, largest);
+}
+
+}  // namespace flotilla

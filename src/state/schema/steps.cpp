@@ -9,11 +9,12 @@
 
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
-#include "encoding/type_tree.hpp"
 #include "flotilla/encoding.hpp"
-#include "flotilla/keys.hpp"
+#include "state/schema/beginning.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/meanings.hpp"
 #include "state/schema/pieces.hpp"
+#include "state/schema/sequence.hpp"
 #include "state/txn/table_access.hpp"
 
 namespace flotilla::state {
@@ -21,23 +22,9 @@ namespace {
 
 constexpr std::string_view begin_word = "begin";
 constexpr std::string_view piece_word = "piece";
+constexpr std::string_view retire_word = "retire";
 
-// The fields of the next two structures are in the log, in this order.
-
-struct StepRequest {
-  StepKind kind = StepKind::record;
-  std::string table;
-  std::string name;
-  std::uint32_t rows_per_second = 0;
-  std::string key_type = {};  ///< of the table, or of the index
-  StoredFormat format = {};
-  std::string previous_layout = {};
-  bool is_unique = false;
-  bool has_one_per_row = false;
-  bool only_continues = false;  ///< the program does not declare the step
-};
-
-/// What one piece passes on to the next. Times are log times in microseconds.
+/// What one piece passes on to the next. Times are log times in microseconds. Its fields are in the log, in this order.
 struct Pace {
   std::string table;
   std::uint64_t begun_by = 0;
@@ -80,19 +67,6 @@ bool only_removes(StepKind kind) {
   return kind == StepKind::drop_index || kind == StepKind::drop_table;
 }
 
-const detail::Declarations& running_program() {
-  return detail::Declarations::of(*detail::running_command.state->program().commands);
-}
-
-const StoredSchema* running_schema() {
-  return detail::running_command.state->catalog().schema.get();
-}
-
-StoredTable stored_table(std::string_view name) {
-  const KnownTable* const known = running_schema() == nullptr ? nullptr : running_schema()->find(name);
-  return known == nullptr ? StoredTable() : known->stored;
-}
-
 void store_and_schedule(WriteTxn& txn, StoredTable table, const Pace& pace) {
   if (table.step) {
     const bool waits = is_busy(pace) && table.step->phase != RunningStep::Phase::complete;
@@ -103,121 +77,24 @@ void store_and_schedule(WriteTxn& txn, StoredTable table, const Pace& pace) {
   store_table(pace.table, std::move(table));
 }
 
-/// Changes a table for a step that begins. Each function returns false if the step is not needed, or not yet possible.
-class Beginning {
- public:
-  Beginning(WriteTxn& txn, const StepRequest& request, StoredTable& table)
-      : txn_(txn), request_(request), table_(table) {}
+/// The leader has checked the voters, but this member may be a learner, or may have been rolled back since.
+void stop_if(const std::optional<std::string>& problem) {
+  if (problem) throw StopMember("the program does not fit the stored schema from there on: " + *problem);
+}
 
-  Result<bool> run() {
-    if (table_.step && table_.step->kind == request_.kind && table_.step->name == request_.name) return true;
-    if (request_.only_continues) return false;
-    if (table_.step) {
-      const RunningStep& step = *table_.step;
-      const bool drops_it =
-          request_.kind == StepKind::drop_index && step.kind == StepKind::index && step.name == request_.name;
-      if (!drops_it && request_.kind != StepKind::drop_table) return false;
-    }
-    table_.failure.reset();
-    const bool is_recorded = table_.phase == StoredTable::Phase::recorded;
-    switch (request_.kind) {
-      case StepKind::record: return is_recorded ? describe_again() : record();
-      case StepKind::layout: return is_recorded && layout();
-      case StepKind::index: return is_recorded ? index() : false;
-      case StepKind::drop_index: return is_recorded && drop_index();
-      case StepKind::drop_table: return drop_table();
-    }
-    return fail(Errc::invalid_argument, "this is no kind of step");
-  }
+bool is_about_sequences(const StepRequest& request) {
+  return request.kind == StepKind::record && request.table == sequences_table && request.key_type.empty();
+}
 
- private:
-  bool start(std::uint64_t rows) {
-    table_.step = RunningStep{.kind = request_.kind, .name = request_.name, .rows_total = rows};
-    return true;
-  }
-  std::uint64_t size_of(std::string_view name) const { return table_for_step(txn_, name).size(); }
-  Result<void> check_owner(const std::string& name) const {
-    const std::string* const owner = running_schema() == nullptr ? nullptr : running_schema()->owner_of(name);
-    if (owner == nullptr || *owner == request_.table) return {};
-    return fail(Errc::command_failed, fmt::format("the name {} belongs to the table {}", name, *owner));
-  }
-  /// Creates the table now, so that no later write finds the limit of tables reached.
-  Result<void> claim(const std::string& name) const {
-    if (auto owned = check_owner(name); !owned) return owned;
-    const WriteTable table = table_for_step(txn_, name);
-    if (table.kind() == TableKind::plain) return detail::TableAccess::create(table);
-    return fail(Errc::command_failed, fmt::format("the table {} has sorted duplicates; choose another name", name));
-  }
-
-  Result<bool> record() {
-    const auto key_type = TypeTree::parse(request_.key_type);
-    if (!key_type || !TypeTree::parse(request_.format.row_type))
-      return fail(Errc::invalid_argument, fmt::format("the types of {} are nested too deeply", request_.table));
-    if (auto claimed = claim(request_.table); !claimed) return fail(claimed.error());
-    if (key_type->is_one_text() && txn_.table(request_.table).contains(detail::empty_text_key)) {
-      return fail(Errc::command_failed,
-                  fmt::format(R"(the row "\x00" of {} needs another key, because a declared table )"
-                              "stores the empty text as that byte",
-                              request_.table));
-    }
-    table_ = {.phase = StoredTable::Phase::recorded, .key_type = request_.key_type, .format = request_.format};
-    if (!table_.format.layout.empty()) table_.layouts = {table_.format.layout};
-    return start(size_of(request_.table));
-  }
-  Result<bool> describe_again() {
-    if (request_.format.layout != table_.format.layout) return false;
-    if (const auto problem = misfit_of_types(request_.table, table_, request_.key_type, request_.format.row_type))
-      return fail(Errc::command_failed, *problem);
-    table_.key_type = request_.key_type;
-    table_.format = request_.format;
-    return true;
-  }
-  bool layout() {
-    if (table_.previous) return request_.name == table_.format.layout && start(size_of(request_.table));
-    if (request_.previous_layout != table_.format.layout) return false;
-    table_.previous = std::exchange(table_.format, request_.format);
-    table_.layouts.push_back(request_.name);
-    return start(size_of(request_.table));
-  }
-  Result<bool> index() {
-    if (table_.index(request_.name) != nullptr) return false;
-    const std::string name = index_table(request_.table, request_.name);
-    if (size_of(name) > 0)
-      return fail(Errc::command_failed, fmt::format("a table is named {}; give the index another name", name));
-    if (auto claimed = claim(name); !claimed) return fail(claimed.error());
-    table_.indexes.push_back({request_.name, request_.key_type, request_.is_unique, request_.has_one_per_row});
-    return start(size_of(request_.table));
-  }
-  bool drop_index() {
-    const auto index = std::ranges::find(table_.indexes, request_.name, &StoredIndex::name);
-    if (index == table_.indexes.end()) return false;
-    index->phase = StoredIndex::Phase::removing;
-    return start(size_of(index_table(request_.table, request_.name)));
-  }
-  Result<bool> drop_table() {
-    if (auto owned = check_owner(request_.table); !owned) return fail(owned.error());
-    table_.phase = StoredTable::Phase::removing;
-    std::uint64_t rows = size_of(request_.table);
-    for (StoredIndex& index : table_.indexes) {
-      index.phase = StoredIndex::Phase::removing;
-      rows += size_of(index_table(request_.table, index.name));
-    }
-    return start(rows);
-  }
-
-  WriteTxn& txn_;
-  const StepRequest& request_;
-  StoredTable& table_;
-};
-
-Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request) {
+Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDetails* details) {
   StoredTable table = stored_table(request.table);
-  const Result<bool> begun = Beginning(txn, request, table).run();
+  const Result<bool> begun = begin_in(txn, request, details, table);
   if (!begun) return fail(begun.error());
-  if (!*begun) return Bytes();
-  // The leader has checked the voters, but this member may be a learner, or may have been rolled back since.
-  if (const auto problem = misfit_of(running_program(), request.table, table))
-    throw StopMember("the program does not fit the stored schema from there on: " + *problem);
+  if (!*begun) return Bytes(details != nullptr && table.step ? table_is_busy : "");
+  stop_if(misfit_of(running_program(), request.table, table));
+  if (table.is_moving()) stop_if(misfit_of(running_program(), request.name, stored_table(request.name)));
+  if (const auto* const declared = details == nullptr ? nullptr : find_table(running_program(), request.table))
+    stop_if(change_of(*declared, table, stored_notes()).conflict);
   const std::uint64_t index = txn.index().value;
   if (table.step) table.step->begun_by = index;
   Pace pace{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
@@ -231,7 +108,7 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request) {
 
 Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
   if (StepRequest request; args.size() == 3 && args[0] == begin_word && decode_value(args[2], request))
-    return begin_step(txn, request);
+    return begin_step(txn, request, nullptr);
   Pace pace;
   if (args.size() != 2 || args[0] != piece_word || !decode_value(args[1], pace))
     return fail(Errc::invalid_argument, "these are not the arguments of a step");
@@ -243,10 +120,26 @@ Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
   return Bytes();
 }
 
+Result<Bytes> run_newer_schema_command(WriteTxn& txn, const Args& args) {
+  if (args.size() == 3 && args[0] == retire_word)
+    return detail::running_command.state->retire_later(args[1], args[2]), Bytes();
+  StepRequest request;
+  StepDetails details;
+  if (args.size() != 4 || args[0] != begin_word || !decode_value(args[2], request) || !decode_value(args[3], details))
+    return fail(Errc::invalid_argument, "these are not the arguments of a step");
+  if (!is_about_sequences(request)) return begin_step(txn, request, &details);
+  SchemaNotes notes = stored_notes();
+  notes.meanings.sequences = details.sequences;
+  stop_if(missing_sequence(running_program(), notes));
+  return store_notes(notes), Bytes();
+}
+
 /// Adds what the program declares. Returns false if it lacks the step.
 bool describe_step(const detail::TableDeclaration& table, const StoredTable* stored, StepRequest& request) {
   if (request.kind == StepKind::drop_table || table.is_dropped)
     return request.kind == StepKind::drop_table && table.is_dropped;
+  if (request.kind == StepKind::rebuild) return find_index(table, request.name) != nullptr;
+  if (request.kind == StepKind::move && request.name != table.moves_to) return false;
   if (request.kind == StepKind::index || request.kind == StepKind::drop_index) {
     const detail::IndexDeclaration* const index = find_index(table, request.name);
     if (index == nullptr || index->is_dropped != (request.kind == StepKind::drop_index)) return false;
@@ -267,6 +160,55 @@ bool describe_step(const detail::TableDeclaration& table, const StoredTable* sto
   return true;
 }
 
+StepDetails details_of(const detail::Declarations& program, StepRequest& request) {
+  StepDetails details;
+  if (is_about_sequences(request)) details.sequences = sequences_of(program);
+  const detail::TableDeclaration* table = request.only_continues ? nullptr : find_table(program, request.table);
+  if (table == nullptr) return details;
+  details.moves_to = table->moves_to;
+  if (request.kind == StepKind::move) {
+    table = find_table(program, table->moves_to);
+    request.key_type = table->key_type;
+  }
+  details.key_meaning = table->key_meaning;
+  if (const auto* const format = find_format(*table, request.format.layout)) details.row_meaning = format->row_meaning;
+  for (const detail::IndexDeclaration& index : table->indexes) {
+    if (!index.is_dropped) details.index_types[index.name] = index.key_type;
+  }
+  return details;
+}
+
+/// A caller names an index to rebuild as "table.index", and either part may have dots.
+Result<void> split_index_name(const Catalog& catalog, StepRequest& request) {
+  const std::string* const owner = catalog.schema ? catalog.schema->owner_of(request.name) : nullptr;
+  if (owner == nullptr || *owner == request.name) {
+    return fail(
+        Errc::invalid_argument,
+        fmt::format("there is no index {} to rebuild. Name it with its table, as in users.by_email", request.name));
+  }
+  request.table = *owner;
+  request.name.erase(0, owner->size() + 1);
+  return {};
+}
+
+/// Without what its newest version needs, a command would fall back to an older one.
+Result<void> check_drop(const Commands& commands, const StepRequest& drop) {
+  for (const auto& [command, needs] : detail::Declarations::of(commands).needs) {
+    const Commands::Versions& versions = commands.all().at(command);
+    const auto newest = needs.find(versions.rbegin()->first);
+    if (versions.size() < 2 || newest == needs.end()) continue;
+    for (const detail::Needs& one : newest->second) {
+      if (one.table != drop.table || (!drop.name.empty() && std::ranges::count(one.steps, drop.name) == 0)) continue;
+      return fail(
+          Errc::command_failed,
+          fmt::format("the step to {} was not begun, because the newest version of the command '{}' needs it. Add a "
+                      "version that does not. To build an index again, use `flotilla migrate --rebuild`",
+                      Status::Step{drop.kind, drop.table, drop.name}.description(), command));
+    }
+  }
+  return {};
+}
+
 }  // namespace
 
 StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second) {
@@ -274,22 +216,43 @@ StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second) {
           {encode_value(std::tuple(step.kind, step.table, step.name, rows_per_second))}};
 }
 
-Result<std::vector<std::string>> complete_step_call(const detail::Declarations& program, const Catalog& catalog,
-                                                    std::span<const std::string_view> args) {
+StepCall retire_call(std::string_view table, std::string_view index) {
+  return {newer_schema_command, {std::string(retire_word), std::string(table), std::string(index)}};
+}
+
+Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
+                                    std::span<const std::string_view> args, bool all_are_newer) {
+  const detail::Declarations& program = detail::Declarations::of(commands);
   std::tuple<StepKind, std::string, std::string, std::uint32_t> call;
   if (args.size() != 1 || !decode_value(args[0], call) || std::get<3>(call) == 0)
     return fail(Errc::invalid_argument, "a step needs at least 1 row per second, and only DB::migrate() begins one");
   StepRequest request{std::get<0>(call), std::get<1>(call), std::get<2>(call), std::get<3>(call)};
+  if (request.kind == StepKind::rebuild && request.table.empty()) {
+    if (auto found = split_index_name(catalog, request); !found) return fail(found.error());
+  }
   const KnownTable* const known = catalog.schema ? catalog.schema->find(request.table) : nullptr;
   const StoredTable* const stored = known == nullptr ? nullptr : &known->stored;
   const detail::TableDeclaration* const table = find_table(program, request.table);
-  if (table == nullptr || !describe_step(*table, stored, request)) {
+  if (table == nullptr ? !is_about_sequences(request) : !describe_step(*table, stored, request)) {
     const bool runs =
         stored != nullptr && stored->step && stored->step->kind == request.kind && stored->step->name == request.name;
     if (!runs) return fail(Errc::unknown_command, "the program of this member does not declare that step");
     request.only_continues = true;
   }
-  return std::vector<std::string>{std::string(begin_word), fingerprint_of(program), encode_value(request)};
+  if (only_removes(request.kind) && !request.only_continues) {
+    if (auto unused = check_drop(commands, request); !unused) return fail(unused.error());
+  }
+  const StepDetails details = details_of(program, request);
+  StepCall entry{only_removes(request.kind) ? schema_removal_command : schema_command,
+                 {std::string(begin_word), fingerprint_of(program), encode_value(request)}};
+  const bool gains = request.kind == StepKind::record || request.kind == StepKind::layout;
+  const bool must =
+      request.kind > StepKind::drop_table || is_about_sequences(request) || (gains && !details.moves_to.empty());
+  if (must || (gains && all_are_newer)) {
+    entry.command = newer_schema_command;
+    entry.args.push_back(encode_value(details));
+  }
+  return entry;
 }
 
 std::optional<std::string> step_entry_text(std::string_view command, std::span<const std::string_view> args) {
@@ -298,18 +261,27 @@ std::optional<std::string> step_entry_text(std::string_view command, std::span<c
     return fmt::format("begin to {}, at {} rows per second",
                        Status::Step{request.kind, request.table, request.name}.description(), request.rows_per_second);
   }
+  if (args.size() == 3 && args[0] == retire_word) return "stop using the index " + index_table(args[1], args[2]);
   Pace pace;
   if (args.size() != 2 || args[0] != piece_word || !decode_value(args[1], pace)) return std::nullopt;
   return fmt::format("continue the step of {} that entry {} has begun", pace.table, pace.begun_by);
 }
 
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args) {
-  return args.size() == 3 && args[0] == begin_word ? std::optional(args[1]) : std::nullopt;
+  return args.size() >= 3 && args[0] == begin_word ? std::optional(args[1]) : std::nullopt;
+}
+
+bool lacks_details(std::span<const std::string_view> args) {
+  StepRequest request;
+  return args.size() == 3 && args[0] == begin_word && decode_value(args[2], request) &&
+         (request.kind == StepKind::record || request.kind == StepKind::layout);
 }
 
 }  // namespace flotilla::state
 
 void flotilla::detail::TableDeclaration::add_to(Commands& commands) && {
+  if (was) add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(origin_of(*this)));
+  commands.add(std::string(newer_schema_command), 1, state::run_newer_schema_command);
   add_table(Declarations::to_change(commands), std::make_shared<const TableDeclaration>(std::move(*this)));
   commands.add(std::string(schema_command), 1, state::run_schema_command);
   commands.add_removing(std::string(schema_removal_command), state::run_schema_command);

@@ -21,11 +21,18 @@ struct StepCall {
   std::vector<std::string> args;
 };
 StepCall step_call(const Status::Step& step, std::uint32_t rows_per_second);
+/// The result of such a call if it has begun nothing, because its table has another step.
+inline constexpr std::string_view table_is_busy = "busy";
+/// What a leader appends to take an index out of use.
+StepCall retire_call(std::string_view table, std::string_view index);
 
-/// Returns the arguments that go into the log for those of a StepCall. They have all that the step stores, because a program
-/// that replays the entry may have other names for its fields. Error: invalid_argument.
-Result<std::vector<std::string>> complete_step_call(const detail::Declarations& program, const Catalog& catalog,
-                                                    std::span<const std::string_view> args);
+/// Returns the call that goes into the log for the arguments of a StepCall. It has all that the step stores, because a program
+/// that replays the entry may have other names for its fields. `all_are_newer`: no member runs release 1.1. Errors:
+/// invalid_argument, unknown_command, command_failed.
+Result<StepCall> complete_step_call(const Commands& commands, const Catalog& catalog,
+                                    std::span<const std::string_view> args, bool all_are_newer);
+/// Whether these arguments of an entry are what that makes only while a member runs release 1.1.
+bool lacks_details(std::span<const std::string_view> args);
 
 /// If these arguments of an entry begin a step, returns the fingerprint of the program that has made them.
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args);

@@ -19,13 +19,36 @@
 namespace flotilla::state {
 namespace {
 
+// A start reads so many rows at each end of a table. Indexes are most often edited together with a drop or a layout.
 constexpr std::size_t sample_rows = 32;
+constexpr std::size_t index_sample_rows = 1000;
+constexpr std::size_t changing_sample_rows = 50'000;
+constexpr std::size_t all_rows = std::numeric_limits<std::size_t>::max();
+/// In a sample, a large row counts as one more for each so many bytes.
+constexpr std::size_t sampled_row_bytes = 4096;
+/// What a lookup counts for in the pace of the background check, because it may read a page.
+constexpr std::uint64_t lookup_bytes = 1024;
 
 using Difference = std::optional<std::string>;
 
+/// Returns the first thing that `check` finds in about so many pairs at each end of a table.
+template <class Check>
+Difference sample(const Table& table, std::size_t count, const Check& check) {
+  for (int pass = 0; pass < 2; ++pass) {
+    std::size_t left = count;
+    for (const auto [key, value] : pass == 0 ? table.all() : table.all_backward()) {
+      if (Difference found = check(key, value)) return found;
+      left -= std::min({left, 1 + value.size() / sampled_row_bytes, count / sample_rows});
+      if (left == 0) break;
+    }
+    if (left > 0) break;
+  }
+  return std::nullopt;
+}
+
 class IndexCheck {
  public:
-  /// With `is_sample`, it reads only the first and the last rows and pairs, and passes over those that cannot be read.
+  /// With `is_sample`, it passes over the rows that cannot be read.
   IndexCheck(const ReadTxn& txn, const std::string& name, const StoredTable& table, const StoredIndex& index,
              const detail::IndexDeclaration& declared, bool is_sample)
       : name_(name),
@@ -36,34 +59,28 @@ class IndexCheck {
         rows_(txn.table(name)),
         pairs_(txn.table(index_table(name, index.name))) {}
 
-  Difference run() {
-    if (Difference found = each(rows_, &IndexCheck::check_row)) return found;
-    return each(pairs_, &IndexCheck::check_pair);
-  }
-
- private:
-  Difference each(const Table& table, Difference (IndexCheck::*check)(std::string_view, std::string_view)) {
-    for (int pass = 0; pass < (is_sample_ ? 2 : 1); ++pass) {
-      std::size_t left = is_sample_ ? sample_rows : std::numeric_limits<std::size_t>::max();
-      for (const auto [key, value] : pass == 0 ? table.all() : table.all_backward()) {
-        if (left-- == 0) break;
-        try {
-          if (Difference found = (this->*check)(key, value)) return found;
-        } catch (const std::exception& thrown) {
-          if (!is_sample_)
-            return fmt::format("the index {}.{} cannot be verified: {}", name_, index_.name, thrown.what());
-        }
-      }
+  Difference run(std::size_t count) {
+    for (const bool is_pair : {false, true}) {
+      const auto one = [&](std::string_view key, std::string_view value) { return check(is_pair, key, value); };
+      if (Difference found = sample(table(is_pair), count, one)) return found;
     }
     return std::nullopt;
   }
+  const Table& table(bool of_pairs) const { return of_pairs ? pairs_ : rows_; }
+  Difference check(bool is_pair, std::string_view key, std::string_view value) try {
+    return is_pair ? check_pair(key, value) : check_row(key, value);
+  } catch (const std::exception& thrown) {
+    if (is_sample_) return std::nullopt;
+    return fmt::format("the index {}.{} cannot be verified: {}", name_, index_.name, thrown.what());
+  } catch (...) {
+    if (is_sample_) return std::nullopt;
+    throw;
+  }
 
+ private:
   std::vector<std::pair<Bytes, Bytes>> entries_of(std::string_view key, std::string_view row) const {
-    std::vector<Bytes> keys;
-    if (table_.covers(index_, key)) declared_.add_keys(key, row, keys);
-    std::vector<std::pair<Bytes, Bytes>> entries;
-    for (Bytes& one : keys) entries.push_back(index_entry(index_.is_unique, std::move(one), key));
-    return entries;
+    if (!table_.covers(index_, key)) return {};
+    return index_pairs(declared_, key, row);
   }
   std::string difference(std::string_view what, std::string_view key) const {
     return fmt::format("the index {}.{} {} the row {}", name_, index_.name, what, key_text(table_.key_type, key));
@@ -93,7 +110,9 @@ class IndexCheck {
   const Table pairs_;
 };
 
-Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declarations& program, bool is_sample) {
+/// Calls `compare` for each index that is in use, until it finds something.
+template <class Compare>
+Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declarations& program, const Compare& compare) {
   // The schema of the catalog may have another position for a running step.
   detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
   if (!state.catalog().schema) return Difference();
@@ -105,8 +124,7 @@ Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declaration
     for (const StoredIndex& index : known->stored.indexes) {
       const auto* const declared = table == nullptr ? nullptr : find_index(*table, index.name);
       if (declared == nullptr || index.phase == StoredIndex::Phase::removing) continue;
-      if (is_sample && (declared->is_dropped || table->is_dropped)) continue;  // so that a spoiled index can be dropped
-      Difference found = IndexCheck(txn, name, known->stored, index, *declared, is_sample).run();
+      Difference found = compare(*table, known->stored, *declared, index);
       if (txn.error()) return fail(*txn.error());
       if (found) return found;
     }
@@ -114,52 +132,137 @@ Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declaration
   return Difference();
 }
 
-/// Converts a row through all later layouts. If a function refuses the row, its step says so.
-Difference loss_in(const detail::TableDeclaration& table, std::string_view key, std::string_view stored) {
-  const std::uint32_t tag = detail::take_tag(stored);
+/// Converts a row through all later layouts, and its key as model::was() says. If a function refuses the row, its step says so.
+Difference loss_in(const detail::Declarations& program, const detail::TableDeclaration& table, KeyValue pair,
+                   TableParts& losing) {
+  const auto lost_in_row = [&](const std::exception& lost) {
+    return fmt::format("for the row {} of {}, {}", key_text(table.key_type, pair.first), table.name, lost.what());
+  };
+  try {
+    const detail::TableDeclaration* const target = find_table(program, table.moves_to);
+    if (target != nullptr && target->was->new_key) target->was->new_key(pair.first);
+  } catch (const std::exception& thrown) {
+    return lost_in_row(thrown);  // no new key would find the row, so it could not even be corrected
+  }
+  const std::uint32_t tag = detail::take_tag(pair.second);
   auto format =
       std::ranges::find_if(table.formats, [&](const auto& one) { return detail::tag_of_layout(one.layout) == tag; });
   if (format == table.formats.end()) return std::nullopt;
   try {
-    for (Bytes row(stored); ++format != table.formats.end();) row = format->convert(row);
+    for (Bytes row(pair.second); ++format != table.formats.end(); row = format->convert(row)) {
+      if (format->is_lossy && format->loses(row)) losing.emplace(table.name, format->layout);
+    }
     return std::nullopt;
   } catch (const detail::LostInLayout& lost) {
-    return fmt::format("for the row {} of {}, {}", key_text(table.key_type, key), table.name, lost.what());
+    return lost_in_row(lost);
   } catch (const std::exception&) {
     return std::nullopt;
   }
 }
 
-Difference sample_layouts(const ReadTxn& txn, const detail::Declarations& program) {
-  for (const auto& [name, table] : program.tables) {
-    for (int pass = 0; pass < 2 && table->formats.size() > 1; ++pass) {
-      std::size_t left = sample_rows;
-      for (const auto [key, row] : pass == 0 ? txn.table(name).all() : txn.table(name).all_backward()) {
-        if (left-- == 0) break;
-        if (Difference loss = loss_in(*table, key, row)) return loss;
-      }
-    }
+/// Whether a layout that `is_meant` has not converted all rows yet.
+template <class Is>
+bool awaits_layout(const detail::TableDeclaration& table, const StoredTable* stored, const Is& is_meant) {
+  return std::ranges::any_of(table.formats, [&](const detail::FormatDeclaration& format) {
+    const bool is_done = stored != nullptr && stored->offers(format.layout) &&
+                         !(stored->previous && stored->format.layout == format.layout);
+    return format.convert && !is_done && std::invoke(is_meant, format);
+  });
+}
+
+Difference sample_layouts(const ReadTxn& txn, const detail::Declarations& program, TableParts& losing) {
+  for (const auto& named : program.tables) {
+    const detail::TableDeclaration& table = *named.second;
+    if (table.formats.size() < 2 && table.moves_to.empty()) continue;
+    const KnownTable* const known = schema_of(txn) == nullptr ? nullptr : schema_of(txn)->find(table.name);
+    const bool is_risky = !table.moves_to.empty() || awaits_layout(table, known == nullptr ? nullptr : &known->stored,
+                                                                   &detail::FormatDeclaration::is_lossy);
+    const auto convert = [&](std::string_view key, std::string_view row) {
+      return loss_in(program, table, {key, row}, losing);
+    };
+    if (Difference loss = sample(txn.table(table.name), is_risky ? changing_sample_rows : sample_rows, convert))
+      return loss;
   }
   return std::nullopt;
 }
 
 }  // namespace
 
+const StoredSchema* schema_of(const ReadTxn& txn) {
+  return detail::ReadTxnState::of(txn).catalog().schema.get();
+}
+
+std::uint64_t schema_revision(const ReadTxn& txn) {
+  return schema_of(txn) == nullptr ? 0 : schema_of(txn)->revision();
+}
+
 Result<void> verify_indexes(const ReadTxn& txn, const detail::Declarations& program) {
-  const auto compared = compare_indexes(txn, program, false);
+  const auto compared =
+      compare_indexes(txn, program, [&](const auto& table, const auto& stored, const auto& own, const auto& index) {
+        return own.add_keys ? IndexCheck(txn, table.name, stored, index, own, false).run(all_rows) : Difference();
+      });
   if (!compared) return fail(compared.error());
   if (const Difference& difference = *compared) return fail(Errc::diverged, *difference);
   return {};
 }
 
-Result<void> check_program(const ReadTxn& txn, const detail::Declarations& program) {
-  const auto compared = compare_indexes(txn, program, true);
+Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& program, bool accepts_changes) {
+  Sampled sampled;
+  const auto compare = [&](const detail::TableDeclaration& table, const StoredTable& stored,
+                           const detail::IndexDeclaration& own, const StoredIndex& index) -> Difference {
+    const bool is_dropped = own.is_dropped || table.is_dropped;
+    const bool is_changing = is_dropped || awaits_layout(table, &stored, [](const auto&) { return true; });
+    const std::size_t count = is_changing ? changing_sample_rows : index_sample_rows;
+    Difference found = own.add_keys ? IndexCheck(txn, table.name, stored, index, own, true).run(count) : "";
+    if (!found) return found;
+    const KnownTable& known = *schema_of(txn)->find(table.name);
+    known.doubt_about(*known.stored.index(index.name)) = true;
+    if (is_dropped) return sampled.unmaintained.emplace(table.name, index.name), std::nullopt;
+    const bool is_mended = accepts_changes || schema_of(txn)->notes().comparisons.contains(table.name) ||
+                           std::ranges::count(sampled.losing, table.name, &TableParts::value_type::first) > 0;
+    if (is_mended) sampled.differences.push_back(*std::exchange(found, std::nullopt));
+    return found;
+  };
+  if (const Difference loss = sample_layouts(txn, program, sampled.losing)) return fail(misfit_error(*loss));
+  const auto compared = compare_indexes(txn, program, compare);
   if (!compared) return fail(compared.error());
   const Difference& difference = *compared;
-  if (const Difference loss = sample_layouts(txn, program)) return fail(misfit_error(*loss));
-  if (!difference) return {};
+  if (!difference) return sampled;
   if (const auto sound = verify_tables(txn, [] { return false; }); !sound) return fail(sound.error());
-  return fail(misfit_error(*difference + ". To change an index, give it a new name, and drop the old one"));
+  return fail(misfit_error(*difference +
+                           ". To change an index, give it a new name, and drop the old one. Or stop all members, start "
+                           "them with the option accept_changed_schema, and migrate, which builds the index again"));
+}
+
+PacedIndexCheck::Step PacedIndexCheck::step(const ReadTxn& txn, const detail::Declarations& program,
+                                            std::uint64_t bytes) {
+  if (left_.empty()) {
+    for (const auto& [name, table] : program.tables) {
+      for (const auto& index : table->indexes) left_.emplace(name, index.name);
+    }
+  }
+  Step done;
+  for (; !left_.empty() && !done.difference; is_at_pairs_ = !is_at_pairs_, from_.clear()) {
+    const auto& [name, index] = *left_.begin();
+    const KnownTable* const known = schema_of(txn) == nullptr ? nullptr : schema_of(txn)->find(name);
+    const StoredIndex* const stored =
+        known != nullptr && known->stored.offers(index) ? known->stored.index(index) : nullptr;
+    const detail::IndexDeclaration& own = *find_index(*find_table(program, name), index);
+    if (stored != nullptr && own.add_keys && !known->doubt_about(*stored)) {
+      IndexCheck check(txn, name, known->stored, *stored, own, true);
+      for (const auto [key, value] : check.table(is_at_pairs_).range(from_)) {
+        if (done.bytes > bytes) return from_ = key, done;
+        done.bytes += key.size() + value.size() + lookup_bytes;
+        done.difference = check.check(is_at_pairs_, key, value);
+        if (done.difference) break;
+      }
+      if (txn.error()) done.difference.reset();
+      if (done.difference) known->doubt_about(*stored) = true;
+    }
+    if (is_at_pairs_) left_.erase(left_.begin());
+  }
+  done.is_last = left_.empty();
+  return done;
 }
 
 }  // namespace flotilla::state

@@ -171,6 +171,10 @@ void detail::Ranges::reverse(Range& range) noexcept {
   range.backward_ = !range.backward_;
 }
 
+bool detail::Ranges::is_backward(const Range& range) noexcept {
+  return range.backward_;
+}
+
 void detail::Ranges::from(Range& range, const KeyStart& start) {
   range.low_ = std::max(range.low_, start.bytes);
 }

@@ -11,6 +11,7 @@
 
 #include "base/assert.hpp"
 #include "base/command_label.hpp"
+#include "base/declarations.hpp"
 #include "flotilla/command.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
@@ -78,6 +79,7 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   FLOTILLA_ASSERT(missing_.empty());
   FLOTILLA_ASSERT(!fault_);
   misuse_.reset();
+  findings_ = {};
   caller_ = {};
   confinement_.reset();
   spares_tokens_ = false;
@@ -159,9 +161,29 @@ void WriteTxnState::notify(std::string_view topic, std::string_view message) {
   if (recorder_ != nullptr) recorder_->add(index_, time_, Operation::notify, topic, {}, message);
 }
 
+void WriteTxnState::refuse_entry(std::string why) {
+  findings_.refusal = std::move(why);
+  throw StopMember(findings_.refusal);
+}
+
+Result<void> WriteTxnState::check_parameters(std::string_view command) {
+  if (program_.voters == nullptr) return {};
+  if (const auto* const dispute = is_strict() ? program_.voters->dispute(command) : nullptr) {
+    came_too_early();
+    return misused(Errc::command_failed,
+                   fmt::format("a timer was not started, because between the voters' programs, {}. "
+                               "Call it again when all voters run the same program",
+                               dispute->why));
+  }
+  if (const auto* const dispute = program_.voters->own_dispute(command))
+    refuse_entry("starts a timer, but in this program, " + dispute->why);
+  return {};
+}
+
 Result<Bytes> WriteTxnState::schedule(std::uint64_t due, std::string_view command,
                                       std::span<const std::string_view> args) {
   if (fault_) return fail(*fault_);
+  if (auto same = check_parameters(command); !same) return fail(same.error());
   const std::string content = state::encode_content(command, args);
   count_write(content.size());
   const auto refuse = [this](std::string_view rule, std::size_t most, std::string_view unit, std::size_t found) {
@@ -282,16 +304,37 @@ Result<void> WriteTxnState::store_schema(const std::string& name, state::StoredT
   wrote_ = true;
   const state::Rows rows(txn_, reserved_);
   const state::StoredSchema* const before = catalog_->schema.get();
-  int code = before == nullptr ? rows.put(state::format_key, state::encode_format(state::schema_format_version)) : 0;
+  const state::KnownTable* const known = before == nullptr ? nullptr : before->find(name);
+  if (known == nullptr || !known->stored.is_like(table)) readers_need_catalog_ = true;
+  if (table.failure && !table.step) failed_step_ = index_;
+  auto schema = std::make_shared<state::StoredSchema>(before == nullptr ? state::StoredSchema() : *before);
+  schema->set(name, std::move(table));
+  const bool is_newer = schema->has_newer_step();
+  int code = 0;
+  if (before == nullptr || before->has_newer_step() != is_newer) {
+    code = rows.put(state::format_key,
+                    state::encode_format(is_newer ? state::newer_step_format_version : state::schema_format_version));
+  }
   if (code == 0) code = rows.put(key, row);
   if (code != 0) return failed(code, "store the schema");
   written_.add(Operation::put, 0, {key, row});
   if (effects_ != nullptr) effects_->add(state::Deed::Kind::schema, name, row);
-  const state::KnownTable* const known = before == nullptr ? nullptr : before->find(name);
-  if (known == nullptr || !known->stored.is_like(table)) readers_need_catalog_ = true;
-  auto schema = std::make_shared<state::StoredSchema>(before == nullptr ? state::StoredSchema() : *before);
-  schema->set(name, std::move(table));
   staged().schema = std::move(schema);
+  return {};
+}
+
+Result<void> WriteTxnState::retire_indexes() {
+  while (!findings_.spoiled.empty() && catalog_->schema) {
+    const auto [name, index] = findings_.spoiled.extract(findings_.spoiled.begin()).value();
+    const state::KnownTable* const known = catalog_->schema->find(name);
+    state::StoredTable table = known == nullptr ? state::StoredTable() : known->stored;
+    if (!table.retire(index)) continue;
+    if (table.is_moving()) retire_later(table.step->name, index);
+    state::SchemaNotes notes = catalog_->schema->notes();
+    notes.retired.insert(index_table(name, index));
+    if (auto stored = store_schema(name, std::move(table)); !stored) return stored;
+    if (auto stored = store_schema(std::string(notes.row_name), notes.as_row()); !stored) return stored;
+  }
   return {};
 }
 

@@ -31,6 +31,7 @@
 #include "state/values/effects.hpp"
 #include "state/values/event_list.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/programs.hpp"
 #include "state/values/rights.hpp"
 #include "state/values/stored_schema.hpp"
 
@@ -50,6 +51,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   struct Program {
     const Commands* commands = nullptr;
     const LogSink* log_sink = nullptr;
+    const state::Programs* voters = nullptr;
   };
   void serve(const Program& program) noexcept { program_ = program; }
   const Program& program() const noexcept { return program_; }
@@ -66,6 +68,33 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     if (!std::exchange(follows_0_1_, true)) random_ = Random(Random(term_.value).next() ^ index_.value);
   }
   bool follows_0_1() const noexcept { return follows_0_1_; }
+  /// The same for the rules of FORMAT.md#strict-calls.
+  void be_strict() noexcept { findings_.is_strict = true; }
+  bool is_strict() const noexcept { return findings_.is_strict; }
+
+  /// What the running command has found out about the schema and the programs.
+  struct Findings {
+    bool is_strict = false;
+    bool is_early = false;
+    std::string refusal;
+    std::string caveat;
+    state::TableParts spoiled;
+  };
+  const Findings& findings() const noexcept { return findings_; }
+  /// Notes that the command has met something which a migration or the end of an upgrade will change.
+  void came_too_early() noexcept { findings_.is_early = true; }
+  /// This program cannot give the entry the effect that it has on the voters, so the member treats it like an unknown command.
+  /// `why` continues a sentence about the entry.
+  [[noreturn]] void refuse_entry(std::string why);
+  /// If the command succeeds, a caller on this member gets already_applied with this text instead of its result.
+  void set_caveat(std::string text) { findings_.caveat = std::move(text); }
+  /// Takes an index out of use if the command succeeds. Until its end, its open tables refer to the present schema.
+  void retire_later(std::string_view table, std::string_view index) { findings_.spoiled.emplace(table, index); }
+  /// To be called after a command that has succeeded.
+  Result<void> retire_indexes();
+  /// The last entry of this transaction in which a step has failed; 0 if there is none.
+  Index failed_step() const noexcept { return failed_step_; }
+
   /// Ends the command. Cursors, tables and views that it kept can no longer be used.
   void end_command() noexcept;
   /// The memory for copies of what the running command has read.
@@ -137,6 +166,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   /// Whether the caller lets the running command use this table.
   Result<void> permit(Permission::Kind use, std::string_view table) const;
   state::Catalog& staged();
+  /// Fails if the members would not all encode the arguments of a timer in the same way.
+  Result<void> check_parameters(std::string_view command);
   /// Returns the handle of a table that cannot be used: each write to it fails.
   unsigned refuse(const Error& why);
   /// For error messages. Takes time in proportion to the number of tables.
@@ -168,6 +199,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   state::ChecksumChanges checksums_;
   std::shared_ptr<state::Catalog> staged_;  ///< the same as catalog_ once this transaction has changed it
   bool readers_need_catalog_ = false;
+  Index failed_step_;
   Program program_;
   bool timers_changed_ = false;
   std::uint64_t large_value_bytes_ = 0;
@@ -178,6 +210,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   std::vector<Missing> missing_;
   std::map<std::string, unsigned, std::less<>> missing_positions_;
   std::optional<Error> misuse_;
+  Findings findings_;
   std::string_view caller_;
   std::optional<model::Rights> confinement_;  ///< see CallerName::is_confined
   bool spares_tokens_ = false;  ///< it must not write to their table, or a token could give itself more rights

@@ -16,6 +16,18 @@ constexpr std::size_t command_header_bytes = call_header_bytes + length_bytes + 
 
 constexpr std::size_t caller_head_bytes = 1 + 8;
 
+/// No program can register such a name.
+constexpr std::string_view strict_name = "strict call@2";
+
+/// Returns what follows the header of a call, or its only argument if it is a strict one. It is empty if the call is malformed.
+std::string_view body_of(std::string_view payload) {
+  const std::string_view rest = payload.substr(std::min(payload.size(), call_header_bytes));
+  Decoder in(rest);
+  if (in.bytes() != strict_name) return rest;
+  const std::string_view body = in.u32() == 1 ? in.bytes() : std::string_view();
+  return in.done() ? body : std::string_view();
+}
+
 /// Writes the name and the arguments.
 template <class Out>
 void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
@@ -82,11 +94,20 @@ SharedBytes encode_timer(std::string_view id, std::string_view content) {
   return SharedBytes(std::move(out));
 }
 
+SharedBytes as_strict(std::string_view payload) {
+  std::string out(payload.substr(0, call_header_bytes));
+  Encoder(out).bytes(strict_name).u32(1).bytes(body_of(payload));
+  return SharedBytes(std::move(out));
+}
+
 bool decode_command(std::string_view payload, CommandPayload& command) {
-  Decoder in(payload);
-  command.call.session = in.u64();
-  command.call.sequence = in.u64();
-  command.acknowledged_below = in.u64();
+  Decoder header(payload);
+  command.call.session = header.u64();
+  command.call.sequence = header.u64();
+  command.acknowledged_below = header.u64();
+  const std::string_view body = body_of(payload);
+  command.is_strict = body.size() != header.remaining();
+  Decoder in(body);
   command.name = in.bytes();
   std::size_t count = in.u32();
   // Checked before memory is reserved, because a malformed payload may claim any count.
@@ -103,7 +124,7 @@ bool decode_command(std::string_view payload, CommandPayload& command) {
   for (std::size_t i = 0; i < count; ++i) command.args.push_back(in.bytes());
   command.request = {};
   if (in.done()) return true;
-  command.content = payload.substr(call_header_bytes, payload.size() - call_header_bytes - in.remaining());
+  command.content = body.substr(0, body.size() - in.remaining());
   command.request.id = in.bytes();
   command.request.memory = in.u64();
   if (in.ok() && !in.done()) {
@@ -120,8 +141,7 @@ std::optional<CommandPayload> decode_command(std::string_view payload) {
 }
 
 std::string_view command_name(std::string_view payload) {
-  Decoder in(payload);
-  static_cast<void>(in.raw(call_header_bytes));
+  Decoder in(body_of(payload));
   const std::string_view name = in.bytes();
   if (name != envelope_name) return name;
   static_cast<void>(in.u32());
@@ -130,8 +150,7 @@ std::string_view command_name(std::string_view payload) {
 }
 
 bool has_caller(std::string_view payload) {
-  Decoder in(payload);
-  static_cast<void>(in.raw(call_header_bytes));
+  Decoder in(body_of(payload));
   return in.bytes() == envelope_name;
 }
 

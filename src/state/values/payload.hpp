@@ -59,6 +59,7 @@ struct CommandPayload {
   RequestName request;
   std::string_view content;  ///< name and arguments as they are encoded; only set if the request has a name
   CallerName caller = {};
+  bool is_strict = false;  ///< see as_strict()
 };
 
 /// Largest number of arguments of one command.
@@ -72,6 +73,9 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
 std::string encode_content(std::string_view name, std::span<const std::string_view> args);
 /// Returns the payload of the entry that runs the command of a timer.
 SharedBytes encode_timer(std::string_view id, std::string_view content);
+/// Returns the same call for an entry that follows stricter rules, and that earlier releases therefore take for an unknown command
+/// (FORMAT.md#strict-calls).
+SharedBytes as_strict(std::string_view payload);
 /// Size of what encode_command() returns.
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
                                   const RequestName& request = {}, const CallerName& caller = {});

@@ -22,7 +22,7 @@ struct KeySpan {
 
 struct ReadSet {
   std::vector<KeySpan> spans;  ///< sorted, and without overlaps
-  /// It has also read something whose changes the feed does not report, such as the timers, or an index that is not ready.
+  /// It has also read something whose changes the feed does not report, such as the timers.
   bool is_incomplete = false;
 };
 

@@ -25,6 +25,14 @@ bool StoredTable::offers(std::string_view name) const {
   return found != nullptr ? found->phase == StoredIndex::Phase::ready : std::ranges::count(layouts, name) > 0;
 }
 
+bool StoredTable::retire(std::string_view name) {
+  const auto at = std::ranges::find(indexes, name, &StoredIndex::name);
+  if (at == indexes.end() || at->phase == StoredIndex::Phase::removing) return false;
+  at->phase = StoredIndex::Phase::removing;
+  if (step && step->kind == StepKind::index && step->name == name) step->phase = RunningStep::Phase::undoing;
+  return true;
+}
+
 bool StoredTable::is_like(const StoredTable& other) const {
   StoredTable same = other;
   same.step = step;
@@ -41,8 +49,17 @@ std::optional<StoredTable> decode_stored_table(std::string_view bytes) {
   return table;
 }
 
-KnownTable::KnownTable(std::string_view name, StoredTable table) : stored(std::move(table)) {
-  for (const StoredIndex& index : stored.indexes) index_tables.push_back(index_table(name, index.name));
+StoredTable SchemaNotes::as_row() const {
+  return {.phase = StoredTable::Phase::dropped, .key_type = encode_value(*this)};
+}
+
+KnownTable::KnownTable(std::string_view name, StoredTable table) : stored(table) {
+  for (const StoredIndex& index : stored.indexes) {
+    index_tables.push_back(index_table(name, index.name));
+    doubts.push_back(std::make_shared<std::atomic<bool>>(false));
+  }
+  table.step.reset();
+  hash = detail::hash_of_name(encode(table), detail::hash_of_name(name));
 }
 
 const KnownTable* StoredSchema::find(std::string_view name) const {
@@ -56,13 +73,41 @@ const std::string* StoredSchema::owner_of(std::string_view name) const {
 }
 
 void StoredSchema::set(const std::string& name, StoredTable table) {
-  auto known = std::make_shared<const KnownTable>(name, std::move(table));
+  auto known = std::make_shared<KnownTable>(name, std::move(table));
   const KnownTable* const before = find(name);
   if (before != nullptr && before->stored.is_like(known->stored)) known->accepted = before->accepted.load();
+  for (std::size_t at = 0; before != nullptr && at < known->doubts.size(); ++at) {
+    const StoredIndex* const same = before->stored.index(known->stored.indexes[at].name);
+    if (same != nullptr) known->doubts[at] = before->doubts[same - before->stored.indexes.data()];
+  }
+  if (SchemaNotes notes; name == SchemaNotes::row_name && decode_value(known->stored.key_type, notes))
+    notes_ = std::make_shared<const SchemaNotes>(std::move(notes));
   std::erase_if(owners_, [&](const auto& owned) { return owned.second == name; });
   if (known->stored.is_guarded()) owners_.emplace(name, name);
   for (const std::string& index : known->index_tables) owners_.emplace(index, name);
   tables_.insert_or_assign(name, std::move(known));
+}
+
+bool StoredSchema::has_newer_step() const {
+  return !notes_->comparisons.empty() || std::ranges::any_of(tables_, [](const auto& table) {
+    return table.second->stored.step && table.second->stored.step->kind > StepKind::drop_table;
+  });
+}
+
+std::uint64_t StoredSchema::revision() const {
+  std::uint64_t sum = 0;
+  for (const auto& [name, known] : tables_) {
+    sum += known->hash;
+    for (const auto& doubt : known->doubts) sum += doubt->load() ? 1 : 0;
+  }
+  return sum;
+}
+
+bool has_moved(const StoredSchema* schema, std::string_view from, std::string_view to) {
+  const KnownTable* const target = schema == nullptr ? nullptr : schema->find(to);
+  if (target == nullptr || !target->stored.is_guarded()) return false;
+  const KnownTable* const origin = schema->find(from);
+  return origin == nullptr || !origin->stored.is_moving();
 }
 
 std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string_view row_key) {

@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -92,6 +93,9 @@ struct StoredTable {
   bool covers(const StoredIndex& index, std::string_view key) const;
   /// Whether a command that needs this index or layout may run.
   bool offers(std::string_view name) const;
+  bool is_moving() const { return phase == Phase::recorded && step && step->kind == StepKind::move; }
+  /// Takes an index out of use. Its pairs stay until a step removes them. Returns whether it was in use.
+  bool retire(std::string_view name);
   /// Whether the two differ only in how far their step is.
   bool is_like(const StoredTable& other) const;
 
@@ -100,12 +104,54 @@ struct StoredTable {
 std::string encode(const StoredTable& table);
 std::optional<StoredTable> decode_stored_table(std::string_view bytes);
 
+/// Texts of types with their notes.
+struct TableMeaning {
+  std::string key;
+  std::map<std::string, std::string, std::less<>> rows = {};  ///< by layout
+
+  friend bool operator==(const TableMeaning&, const TableMeaning&) = default;
+};
+
+struct Meanings {
+  std::map<std::string, TableMeaning, std::less<>> tables;
+  std::set<std::string> sequences;
+
+  friend bool operator==(const Meanings&, const Meanings&) = default;
+};
+
+/// The part of a running step that compares indexes with their rows.
+struct IndexComparisons {
+  std::vector<std::string> indexes;
+  std::uint32_t pass = 0;  ///< 0 visits the rows, and each further one the pairs of an index
+
+  friend bool operator==(const IndexComparisons&, const IndexComparisons&) = default;
+};
+
+/// What a StoredTable has no room for, because release 1.1 must be able to decode that.
+struct SchemaNotes {
+  /// It is stored as a dropped table of this name, which that release passes over.
+  static constexpr std::string_view row_name = "flotilla:schema notes";
+
+  Meanings meanings;
+  std::map<std::string, IndexComparisons, std::less<>> comparisons;  ///< by table
+  std::set<std::string, std::less<>> retired;  ///< indexes that were ever taken out of use without the step of a drop
+
+  StoredTable as_row() const;
+  friend bool operator==(const SchemaNotes&, const SchemaNotes&) = default;
+};
+
 /// A StoredTable with what is derived from it.
 struct KnownTable {
   KnownTable(std::string_view name, StoredTable table);
 
+  /// `index` is one of `stored`.
+  std::atomic<bool>& doubt_about(const StoredIndex& index) const { return *doubts[&index - stored.indexes.data()]; }
+
   const StoredTable stored;
   std::vector<std::string> index_tables;  ///< in the order of the indexes
+  /// In the same order: whether this member has seen the index differ from its rows. Thread: any.
+  std::vector<std::shared_ptr<std::atomic<bool>>> doubts;
+  std::uint64_t hash = 0;  ///< of all but the step
   /// The fingerprint of the last declaration that was found to fit. Thread: any.
   mutable std::atomic<std::uint64_t> accepted = 0;
 };
@@ -120,11 +166,20 @@ class StoredSchema {
   /// Returns the table whose declaration alone may write to `name`, which may be one of its indexes; nullptr if there is none.
   const std::string* owner_of(std::string_view name) const;
   void set(const std::string& name, StoredTable table);
+  const SchemaNotes& notes() const noexcept { return *notes_; }
+  /// Whether a step runs that release 1.1 would get wrong.
+  bool has_newer_step() const;
+  /// Differs after each change that can give a query another result.
+  std::uint64_t revision() const;
 
  private:
   Tables tables_;
+  std::shared_ptr<const SchemaNotes> notes_ = std::make_shared<const SchemaNotes>();
   std::map<std::string, std::string, std::less<>> owners_;
 };
+
+/// Whether the rows of a table with model::was() are in the new table. `schema` may be nullptr.
+bool has_moved(const StoredSchema* schema, std::string_view from, std::string_view to);
 
 /// The pair that a row has in an index, given its key there.
 std::pair<Bytes, Bytes> index_entry(bool is_unique, Bytes index_key, std::string_view row_key);

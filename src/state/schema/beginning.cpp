@@ -1,0 +1,196 @@
+#include "state/schema/beginning.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/declarations.hpp"
+#include "encoding/type_tree.hpp"
+#include "flotilla/keys.hpp"
+#include "state/schema/fit.hpp"
+#include "state/schema/move.hpp"
+#include "state/schema/pieces.hpp"
+#include "state/txn/table_access.hpp"
+
+namespace flotilla::state {
+namespace {
+
+bool is_being_filled(std::string_view name) {
+  return running_schema() != nullptr && std::ranges::any_of(running_schema()->tables(), [name](const auto& table) {
+           return table.second->stored.is_moving() && table.second->stored.step->name == name;
+         });
+}
+
+/// Each function returns false if the step is not needed, or not yet possible.
+class Beginning {
+ public:
+  Beginning(WriteTxn& txn, const StepRequest& request, const StepDetails* details, StoredTable& table,
+            SchemaNotes& notes)
+      : txn_(txn), request_(request), details_(details), table_(table), notes_(notes) {}
+
+  Result<bool> run() {
+    if (table_.step && table_.step->kind == request_.kind && table_.step->name == request_.name) return true;
+    if (request_.only_continues || table_.is_moving() || is_being_filled(request_.table)) return false;
+    // Another caller may have finished the move since this one made its plan.
+    if (details_ != nullptr && has_moved(running_schema(), request_.table, details_->moves_to)) return false;
+    if (table_.step) {
+      const RunningStep& step = *table_.step;
+      const bool drops_it =
+          request_.kind == StepKind::drop_index && step.kind == StepKind::index && step.name == request_.name;
+      if (!drops_it && request_.kind != StepKind::drop_table) return false;
+    }
+    table_.failure.reset();
+    const bool is_recorded = table_.phase == StoredTable::Phase::recorded;
+    switch (request_.kind) {
+      case StepKind::record: return is_recorded ? describe_again() : record();
+      case StepKind::layout: return is_recorded && layout();
+      case StepKind::index: return is_recorded ? index() : false;
+      case StepKind::drop_index: return is_recorded && drop_index();
+      case StepKind::drop_table: return drop_table();
+      case StepKind::rebuild:
+      case StepKind::move:
+        if (details_ == nullptr) break;
+        if (!is_recorded) return false;
+        return request_.kind == StepKind::move ? move() : rebuild();
+    }
+    return fail(Errc::invalid_argument, "this is no kind of step");
+  }
+
+ private:
+  bool start(std::uint64_t rows) {
+    table_.step = RunningStep{.kind = request_.kind, .name = request_.name, .rows_total = rows};
+    return true;
+  }
+  std::uint64_t size_of(std::string_view name) const { return table_for_step(txn_, name).size(); }
+  Result<void> check_owner(const std::string& name) const {
+    const std::string* const owner = running_schema() == nullptr ? nullptr : running_schema()->owner_of(name);
+    if (owner == nullptr || *owner == request_.table) return {};
+    return fail(Errc::command_failed, fmt::format("the name {} belongs to the table {}", name, *owner));
+  }
+  /// Creates the table now, so that no later write finds the limit of tables reached.
+  Result<void> claim(const std::string& name) const {
+    if (auto owned = check_owner(name); !owned) return owned;
+    const WriteTable table = table_for_step(txn_, name);
+    if (table.kind() == TableKind::plain) return detail::TableAccess::create(table);
+    return fail(Errc::command_failed, fmt::format("the table {} has sorted duplicates; choose another name", name));
+  }
+
+  /// Only types with notes take room, so most tables have none.
+  void note_meanings(const std::string& name, const StoredTable& table) {
+    if (details_ == nullptr) return;
+    TableMeaning& meaning = notes_.meanings.tables[name];
+    std::erase_if(meaning.rows,
+                  [&](const auto& rows) { return !table.previous || rows.first != table.previous->layout; });
+    meaning.key = details_->key_meaning == table.key_type ? "" : details_->key_meaning;
+    if (details_->row_meaning != table.format.row_type) meaning.rows[table.format.layout] = details_->row_meaning;
+    if (meaning == TableMeaning()) notes_.meanings.tables.erase(name);
+  }
+
+  Result<bool> record() {
+    const auto key_type = TypeTree::parse(request_.key_type);
+    if (!key_type || !TypeTree::parse(request_.format.row_type))
+      return fail(Errc::invalid_argument, fmt::format("the types of {} are nested too deeply", request_.table));
+    if (auto claimed = claim(request_.table); !claimed) return fail(claimed.error());
+    if (key_type->is_one_text() && txn_.table(request_.table).contains(detail::empty_text_key)) {
+      return fail(Errc::command_failed,
+                  fmt::format(R"(the row "\x00" of {} needs another key, because a declared table )"
+                              "stores the empty text as that byte",
+                              request_.table));
+    }
+    table_ = {.phase = StoredTable::Phase::recorded, .key_type = request_.key_type, .format = request_.format};
+    if (!table_.format.layout.empty()) table_.layouts = {table_.format.layout};
+    note_meanings(request_.table, table_);
+    return start(size_of(request_.table));
+  }
+  Result<bool> describe_again() {
+    if (request_.format.layout != table_.format.layout) return false;
+    if (const auto problem = misfit_of_types(request_.table, table_, request_.key_type, request_.format.row_type))
+      return fail(Errc::command_failed, *problem);
+    table_.key_type = request_.key_type;
+    table_.format = request_.format;
+    note_meanings(request_.table, table_);
+    for (StoredIndex& index : table_.indexes) {
+      if (details_ != nullptr && details_->index_types.contains(index.name))
+        index.key_type = details_->index_types.at(index.name);
+    }
+    return true;
+  }
+  bool layout() {
+    if ((table_.previous ? request_.name : request_.previous_layout) != table_.format.layout) return false;
+    if (!table_.previous) {
+      table_.previous = std::exchange(table_.format, request_.format);
+      table_.layouts.push_back(request_.name);
+      note_meanings(request_.table, table_);
+    }
+    for (const StoredIndex& index : table_.indexes) {
+      if (details_ != nullptr) notes_.comparisons[request_.table].indexes.push_back(index.name);
+    }
+    return start(size_of(request_.table));
+  }
+  bool rebuild() {
+    if (table_.index(request_.name) == nullptr) return false;
+    notes_.comparisons[request_.table] = {{request_.name}};
+    return start(size_of(request_.table));
+  }
+  Result<bool> move() {
+    if (table_.previous) return false;
+    if (auto followed = check_consumers(txn_, request_.table, request_.name); !followed) return fail(followed.error());
+    StoredTable copy = table_;
+    copy.key_type = request_.key_type;
+    std::erase_if(copy.indexes, [](const StoredIndex& index) { return index.phase != StoredIndex::Phase::ready; });
+    std::vector<std::string> names{request_.name};
+    for (const StoredIndex& index : copy.indexes) names.push_back(index_table(request_.name, index.name));
+    for (const std::string& name : names) {
+      if (size_of(name) > 0)
+        return fail(Errc::command_failed, fmt::format("the table {} already has rows; choose another name", name));
+      if (auto claimed = claim(name); !claimed) return fail(claimed.error());
+    }
+    note_meanings(request_.name, copy);
+    store_table(request_.name, std::move(copy));
+    return start(size_of(request_.table));
+  }
+  Result<bool> index() {
+    if (table_.index(request_.name) != nullptr) return false;
+    const std::string name = index_table(request_.table, request_.name);
+    if (size_of(name) > 0)
+      return fail(Errc::command_failed, fmt::format("a table is named {}; give the index another name", name));
+    if (auto claimed = claim(name); !claimed) return fail(claimed.error());
+    table_.indexes.push_back({request_.name, request_.key_type, request_.is_unique, request_.has_one_per_row});
+    return start(size_of(request_.table));
+  }
+  bool drop_index() {
+    const auto index = std::ranges::find(table_.indexes, request_.name, &StoredIndex::name);
+    if (index == table_.indexes.end()) return false;
+    index->phase = StoredIndex::Phase::removing;
+    return start(size_of(index_table(request_.table, request_.name)));
+  }
+  Result<bool> drop_table() {
+    if (auto owned = check_owner(request_.table); !owned) return fail(owned.error());
+    table_.phase = StoredTable::Phase::removing;
+    notes_.comparisons.erase(request_.table);
+    std::uint64_t rows = size_of(request_.table);
+    for (StoredIndex& index : table_.indexes) {
+      index.phase = StoredIndex::Phase::removing;
+      rows += size_of(index_table(request_.table, index.name));
+    }
+    return start(rows);
+  }
+
+  WriteTxn& txn_;
+  const StepRequest& request_;
+  const StepDetails* const details_;
+  StoredTable& table_;
+  SchemaNotes& notes_;
+};
+
+}  // namespace
+
+Result<bool> begin_in(WriteTxn& txn, const StepRequest& request, const StepDetails* details, StoredTable& table) {
+  SchemaNotes notes = stored_notes();
+  const Result<bool> begun = Beginning(txn, request, details, table, notes).run();
+  if (begun.value_or(false)) store_notes(notes);
+  return begun;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,219 @@
+#include "state/schema/meanings.hpp"
+
+#include <algorithm>
+#include <map>
+
+#include <fmt/format.h>
+
+#include "encoding/meaning.hpp"
+#include "encoding/type_tree.hpp"
+#include "state/schema/fit.hpp"
+#include "state/txn/txn_state.hpp"
+#include "state/values/row_errors.hpp"
+#include "state/values/shape.hpp"
+
+namespace flotilla::state {
+namespace {
+
+using Misreading = std::optional<std::string>;
+
+constexpr std::string_view keep_numbers =
+    "Leave existing enumerators and alternatives as they are, and add new ones at the end. Any other change needs a "
+    "model::layout() with functions, or model::was() for a key";
+
+/// The keys of a table, or its rows in one layout, as they were written and as this program reads them.
+struct Reading {
+  const detail::TableDeclaration& table;
+  const StoredFormat* format;  ///< nullptr: the keys
+  std::string_view written;
+  std::string_view own;
+};
+
+/// Returns what these meanings have for the same part of the table; empty if they have nothing.
+std::string_view meaning_in(const Meanings& meanings, const Reading& reading) {
+  const auto table = meanings.tables.find(reading.table.name);
+  if (table == meanings.tables.end()) return {};
+  if (reading.format == nullptr) return table->second.key;
+  const auto rows = table->second.rows.find(reading.format->layout);
+  return rows == table->second.rows.end() ? std::string_view() : rows->second;
+}
+
+std::vector<Reading> readings_of(const detail::TableDeclaration& table, const StoredTable& stored,
+                                 const SchemaNotes& notes) {
+  std::vector<Reading> readings;
+  if (stored.phase != StoredTable::Phase::recorded || table.formats.empty()) return readings;
+  readings.push_back({table, nullptr, stored.key_type, table.key_meaning});
+  for (const StoredFormat* format : {&stored.format, stored.previous ? &*stored.previous : nullptr}) {
+    const auto* const own = format == nullptr ? nullptr : find_format(table, format->layout);
+    if (own != nullptr) readings.push_back({table, format, format->row_type, own->row_meaning});
+  }
+  for (Reading& reading : readings) {
+    // Release 1.1 may have recorded another type since.
+    const std::string_view noted = meaning_in(notes.meanings, reading);
+    if (encoding::without_notes(noted) == reading.written) reading.written = noted;
+  }
+  return readings;
+}
+
+struct ComparedReading {
+  explicit ComparedReading(const Reading& reading)
+      : written(TypeTree::parse(reading.written).value_or(TypeTree())),
+        own(TypeTree::parse(reading.own).value_or(TypeTree())),
+        change(encoding::compare_meanings(
+            written, own,
+            fmt::format("the {} of {}", reading.format == nullptr ? "keys" : "rows", reading.table.name))) {}
+  ComparedReading(const ComparedReading&) = delete;
+  ComparedReading& operator=(const ComparedReading&) = delete;
+
+  const TypeTree written;
+  const TypeTree own;
+  encoding::MeaningChange change;
+};
+
+/// Returns the first thing that `examine` says about an encoded key or row.
+template <class Examine>
+Misreading search(const ReadTxn& txn, const Reading& reading, const TypeTree& type, const Examine& examine) {
+  for (auto [key, row] : txn.table(reading.table.name).all()) {
+    if (reading.format != nullptr && detail::take_tag(row) != detail::tag_of_layout(reading.format->layout)) continue;
+    const Misreading found = reading.format == nullptr ? examine(type.value_of_key(key).value_or("")) : examine(row);
+    if (found) return fmt::format("{}, and the row {} has it", *found, key_text(reading.table.key_type, key));
+  }
+  return std::nullopt;
+}
+
+/// Finds a stored number whose name has moved or, with `needs_names`, is gone.
+Misreading misread_number(const ReadTxn& txn, const Reading& reading, bool needs_names) {
+  ComparedReading compared(reading);
+  encoding::MeaningChange::Numbers& numbers = compared.change.moved;
+  if (needs_names) numbers.merge(compared.change.removed);
+  if (numbers.empty()) return std::nullopt;
+  const Misreading found = search(txn, reading, compared.written, [&](std::string_view value) {
+    Misreading problem;
+    encoding::each_number(compared.written, value, [&](const TypeTree& place, std::int64_t number) {
+      if (const auto at = numbers.find({&place, number}); at != numbers.end()) problem = at->second;
+    });
+    return problem;
+  });
+  return found ? Misreading(fmt::format("{}. {}", *found, keep_numbers)) : std::nullopt;
+}
+
+/// A program can store new enumerators, alternatives and optional fields without a migration.
+Misreading misread_unrecorded(const ReadTxn& txn, const Reading& recorded, const ProgramNotes& writer) {
+  const Reading reading{recorded.table, recorded.format, meaning_in(writer.meanings, recorded), recorded.own};
+  if (reading.written.empty() || reading.written == reading.own || reading.written == recorded.written) return {};
+  if (Misreading found = misread_number(txn, reading, false)) return found;
+  if (reading.format == nullptr || !misfit_of_rows(reading.table.name, reading.written, reading.own)) return {};
+  const ComparedReading compared(reading);
+  const auto known = TypeTree::parse(compared.change.conflict ? recorded.written : reading.own);
+  const auto readable = known ? Shape::parse(known->shape()) : std::nullopt;
+  const auto written = Shape::parse(compared.written.shape());
+  if (!readable || !written) return {};
+  const Misreading found = search(txn, reading, compared.written, [&](std::string_view row) -> Misreading {
+    if (!readable->problem_of(row) || written->problem_of(row)) return std::nullopt;
+    return fmt::format(
+        "the previous program has a field or an alternative in the rows of {} that this one lacks or has changed",
+        reading.table.name);
+  });
+  return found ? Misreading(*found + ". Start a program that has it") : std::nullopt;
+}
+
+Misreading misread_by_all(const ReadTxn& txn, const Reading& reading, const Programs& writers) {
+  Misreading found;
+  for (const ProgramNotes& writer : writers.known()) {
+    found = misread_unrecorded(txn, reading, writer);
+    if (!found) break;
+  }
+  return found;
+}
+
+std::string rename_warning(const std::string& rename) {
+  return rename + ", which takes over its stored values. If it means something else, go back to the previous program";
+}
+
+}  // namespace
+
+TableChange change_of(const detail::TableDeclaration& table, const StoredTable& stored, const SchemaNotes& notes) {
+  TableChange all;
+  for (const Reading& reading : readings_of(table, stored, notes)) {
+    if (reading.written == reading.own) continue;
+    const ComparedReading compared(reading);
+    const encoding::MeaningChange& change = compared.change;
+    all.is_any = all.is_any || reading.format == nullptr || reading.format == &stored.format;
+    if (change.conflict) all.conflict = fmt::format("{}. {}", *change.conflict, keep_numbers);
+    all.renames.insert(all.renames.end(), change.renames.begin(), change.renames.end());
+  }
+  for (const StoredIndex& index : stored.indexes) {
+    const detail::IndexDeclaration* const own = find_index(table, index.name);
+    const bool is_used = own != nullptr && !own->is_dropped && index.phase != StoredIndex::Phase::removing;
+    all.is_any = all.is_any || (is_used && own->key_type != index.key_type);
+  }
+  return all;
+}
+
+Misreading missing_sequence(const detail::Declarations& program, const SchemaNotes& notes) {
+  for (const std::string& name : notes.meanings.sequences) {
+    if (program.sequences.contains(name)) continue;
+    return fmt::format(
+        "it has the sequence {}, which this program does not register. Under another name, a sequence would begin "
+        "again "
+        "at 1. Keep the name, or register the sequence as model::dropped() and migrate",
+        name);
+  }
+  return std::nullopt;
+}
+
+Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program, const Programs& writers,
+                        std::vector<std::string>& warnings) {
+  const auto& schema = detail::ReadTxnState::of(txn).catalog().schema;
+  if (!schema) return std::nullopt;
+  for (const auto& [name, table] : program.tables) {
+    const KnownTable* const known = schema->find(name);
+    if (known == nullptr) continue;
+    const TableChange change = change_of(*table, known->stored, schema->notes());
+    if (change.conflict) return change.conflict;
+    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
+    for (const Reading& reading : readings_of(*table, known->stored, schema->notes())) {
+      if (Misreading found = misread_number(txn, reading, true)) return found;
+      if (Misreading found = misread_by_all(txn, reading, writers)) return found;
+      for (const ProgramNotes& writer : writers.known()) {
+        const ComparedReading since({*table, reading.format, meaning_in(writer.meanings, reading), reading.own});
+        for (const std::string& rename : since.change.renames) warnings.push_back(rename_warning(rename));
+        for (const auto& [number, text] : since.change.removed)
+          warnings.push_back(text + ". Do not give its number to another one while a row may have it");
+      }
+    }
+  }
+  return missing_sequence(program, schema->notes());
+}
+
+Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Programs& writers,
+                          std::vector<std::string>& warnings) {
+  std::map<std::string, std::optional<Shape>, std::less<>> disputed;
+  for (const auto& [name, text] : writers.own().parameters) {
+    const auto& types = commands.all().at(name).rbegin()->second.types;
+    if (types && writers.own_dispute(name) != nullptr) disputed.emplace(name, Shape::parse(types->shape));
+    for (const ProgramNotes& writer : writers.known()) {
+      const encoding::MeaningChange change = compare_parameters(writer, writers.own(), name);
+      for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
+    }
+  }
+  if (disputed.empty()) return std::nullopt;
+  constexpr std::size_t page = 64;
+  for (auto timers = txn.timers(page); !timers.empty(); timers = txn.timers(page, timers.back().id)) {
+    for (const detail::Timer& timer : timers) {
+      const auto at = disputed.find(timer.command);
+      if (at == disputed.end()) continue;
+      const Programs::Dispute& dispute = *writers.own_dispute(timer.command);
+      const std::vector<std::string_view> args(timer.args.begin(), timer.args.end());
+      const std::optional<Shape>& shape = at->second;
+      if (!dispute.misreads && shape && shape->check(args)) continue;
+      return fmt::format(
+          "{}, but a timer waits with the old ones. Keep the command as it was, and give the new one another name. Or "
+          "start the previous program, and run `flotilla timers cancel --command {}`",
+          dispute.why, timer.command);
+    }
+  }
+  return std::nullopt;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,106 @@
+#include "state/schema/move.hpp"
+
+#include <algorithm>
+#include <tuple>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/declarations.hpp"
+#include "flotilla/model/origin.hpp"
+#include "state/schema/fit.hpp"
+#include "state/schema/pieces.hpp"
+#include "state/schema/sequence.hpp"
+#include "state/txn/table_access.hpp"
+#include "state/values/consumer_rows.hpp"
+#include "state/values/row_errors.hpp"
+
+namespace flotilla::state {
+namespace {
+
+WriteTable writable_beside(const Table& table, std::string_view name) {
+  return detail::TableAccess::unguarded(detail::TableAccess::beside(table, name));
+}
+
+/// Removes all rows at once, so that no reader sees a part of them.
+void discard(WriteTxn& txn, const std::string& name, const StoredTable& table) {
+  txn.notify(detail::moves_topic, name);
+  table_for_step(txn, name).clear();
+  for (const StoredIndex& index : table.indexes) {
+    table_for_step(txn, index_table(name, index.name)).clear();
+    store_table(index_table(name, index.name), {.phase = StoredTable::Phase::dropped});
+  }
+}
+
+}  // namespace
+
+TableCopy::TableCopy(const Table& rows, std::string_view to)
+    : rows_(rows), declared_(*find_table(running_program(), to)), known_(*running_schema()->find(to)) {}
+
+void TableCopy::write(std::string_view old_key, std::optional<std::string_view> row) const {
+  const auto& new_key = declared_.was.value().new_key;
+  const Bytes key = new_key ? new_key(old_key) : Bytes(old_key);
+  if (!detail::key_fits(key))
+    throw detail::Rejected(Errc::invalid_argument, fmt::format("a key of {} has {} bytes", declared_.name, key.size()));
+  WriteTable copy = writable_beside(rows_, declared_.name);
+  const auto pairs_of = [&](std::optional<std::string_view> one) {
+    std::vector<std::pair<std::size_t, std::pair<Bytes, Bytes>>> pairs;
+    for (std::size_t at = 0; one && at < known_.stored.indexes.size(); ++at) {
+      const StoredIndex& index = known_.stored.indexes[at];
+      if (index.phase != StoredIndex::Phase::ready) continue;
+      for (auto& pair : index_pairs(*find_index(declared_, index.name), key, *one))
+        pairs.emplace_back(at, std::move(pair));
+    }
+    return pairs;
+  };
+  const auto before = pairs_of(copy.get(key)), after = pairs_of(row);
+  const auto index_at = [this](std::size_t at) { return writable_beside(rows_, known_.index_tables[at]); };
+  const auto text_of = [this](std::string_view one) { return key_text(known_.stored.key_type, one); };
+  for (const auto& [at, pair] : after) {
+    const StoredIndex& index = known_.stored.indexes[at];
+    if (pair.first.size() > key_bytes_max)
+      throw long_entry_error(declared_.name, index.name, text_of(key), pair.first.size());
+    const auto other = index.is_unique ? index_at(at).get(pair.first) : std::nullopt;
+    if (other && *other != key) throw duplicate_error(declared_.name, index.name, text_of(key), text_of(*other));
+  }
+  row ? void(copy.put(key, *row)) : void(copy.remove(key));
+  if (before == after) return;
+  for (const auto& [at, pair] : before) index_at(at).remove(pair.first);
+  for (const auto& [at, pair] : after) index_at(at).put(pair.first, pair.second);
+}
+
+void TableCopy::clear() const {
+  writable_beside(rows_, declared_.name).clear();
+  for (const std::string& index : known_.index_tables) writable_beside(rows_, index).clear();
+}
+
+Result<void> check_consumers(WriteTxn& txn, const std::string& from, const std::string& to) {
+  for (const auto [name, row] : txn.table(consumers_table).all()) {
+    const std::vector<std::string> tables = decode_consumer(row).value_or(StoredConsumer()).interest.tables;
+    if (std::ranges::count(tables, from) == 0 || std::ranges::count(tables, to) > 0) continue;
+    return fail(Errc::command_failed,
+                fmt::format("the consumer {} follows {}, and would miss the changes of {}. Replace it by one that "
+                            "follows both tables, and migrate again",
+                            name, from, to));
+  }
+  return {};
+}
+
+void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
+  RunningStep step = table.step.value();
+  if (table.failure) {
+    discard(txn, step.name, stored_table(step.name));
+    store_table(step.name, {.phase = StoredTable::Phase::dropped});
+    return table.step.reset();
+  }
+  WriteTable sequences = txn.table(sequences_table);
+  if (const auto last = sequences.get(own_sequence(name))) {
+    sequences.put(own_sequence(step.name), Bytes(*last));
+    sequences.remove(own_sequence(name));
+  }
+  discard(txn, name, table);
+  step.phase = RunningStep::Phase::complete;
+  table = {.phase = StoredTable::Phase::dropped, .step = step};
+}
+
+}  // namespace flotilla::state

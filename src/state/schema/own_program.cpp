@@ -1,0 +1,108 @@
+#include "state/schema/own_program.hpp"
+
+#include <utility>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/log_sink.hpp"
+#include "state/schema/fit.hpp"
+#include "state/schema/meanings.hpp"
+#include "state/schema/verify.hpp"
+
+namespace flotilla::state {
+
+OwnProgram::OwnProgram(const Commands& commands, LogSink log_sink)
+    : commands_(commands),
+      log_sink_(std::move(log_sink)),
+      notes_(std::make_shared<ProgramNotes>(ProgramNotes::of(commands))) {}
+
+void OwnProgram::resume(NodeId self, bool accepts_changes) {
+  self_ = self;
+  accepts_changes_ = accepts_changes;
+}
+
+OwnProgram::Others OwnProgram::others_in(const Nodes& nodes) const {
+  Others others;
+  for (const auto& [id, shapes] : nodes.shapes) {
+    // The row of this member may still be that of its last run. A row without commands belongs to no program with tables.
+    if (id == self_ || nodes.commands.at(id).empty()) continue;
+    const auto notes = ProgramNotes::in(shapes);
+    others.have_notes = others.have_notes && notes;
+    others.mean_the_same = others.mean_the_same && notes && notes->meanings == notes_->meanings;
+  }
+  return others;
+}
+
+OwnProgram::Others OwnProgram::others(const std::shared_ptr<const Nodes>& nodes) const {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(nodes_, nodes) != nodes) others_ = others_in(*nodes);
+  return others_;
+}
+
+void OwnProgram::warn(const std::string& line) {
+  if (warned_.insert(line).second) log_line(log_sink_, LogLevel::warning, "{}", line);
+}
+
+Result<void> OwnProgram::check_checkpoint(const Data& data) {
+  if (auto same = check_meanings(data, true); !same) return same;
+  const auto found = check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_);
+  if (!found) return fail(found.error());
+  for (const auto& [table, index] : found->unmaintained) {
+    if (!others_in(data.nodes).have_notes) {
+      return fail(misfit_error(fmt::format(
+          "it cannot maintain the dropped index {}.{}, but a member of release 1.1 or earlier still does. Declare that "
+          "index with functions that give its stored keys, or first upgrade all members with the previous program",
+          table, index)));
+    }
+    warn(fmt::format("this program cannot maintain the dropped index {}.{}, so all members stop using it now", table,
+                     index));
+    notes_->retired.emplace(table, index);
+  }
+  for (const std::string& difference : found->differences) warn(difference + ". DB::migrate() builds it again");
+  notes_->losing = found->losing;
+  return {};
+}
+
+Result<void> OwnProgram::check_snapshot(const Data& data) {
+  if (auto same = check_meanings(data, false); !same) return same;
+  const auto found = check_program(data.txn, detail::Declarations::of(commands_), accepts_changes_);
+  if (!found) return fail(found.error());
+  // The other members learn of these two only from what a start has found.
+  for (const auto& layout : found->losing) {
+    if (notes_->losing.contains(layout) || others_in(data.nodes).mean_the_same) continue;
+    return fail(
+        misfit_error(fmt::format("its lossy layout {} discards data that other members still write to {}. Start the "
+                                 "previous program, close all members, and start them with this one",
+                                 layout.second, layout.first)));
+  }
+  for (const auto& index : found->unmaintained) {
+    if (notes_->retired.contains(index)) continue;
+    return fail(misfit_error(fmt::format(
+        R"(it computes other keys for the dropped index {0}.{1} than are stored. Declare it as model::dropped("{1}"))",
+        index.first, index.second)));
+  }
+  return {};
+}
+
+/// The member's own data was last checked against its previous program. A snapshot may already name this one, so the other voters
+/// speak for that.
+Result<void> OwnProgram::check_meanings(const Data& data, bool is_own) {
+  const detail::Declarations& program = detail::Declarations::of(commands_);
+  if (auto fits = check_fit(program, schema_of(data.txn)); !fits) return fits;
+  const bool has_run = is_own && data.nodes.shapes.contains(self_);
+  std::vector<const Shapes*> rows;
+  for (const auto& [id, shapes] : data.nodes.shapes) {
+    if (has_run ? id == self_ : id != self_ && data.members.is_voter(id)) rows.push_back(&shapes);
+  }
+  const Programs writers(rows, notes_);
+  std::vector<std::string> warnings;
+  auto problem = misread_rows(data.txn, program, writers, warnings);
+  if (!problem) problem = misread_timers(data.txn, commands_, writers, warnings);
+  if (problem && !accepts_changes_) return fail(misfit_error(*problem));
+  if (problem) warn("the option accept_changed_schema overrides this: " + *problem);
+  for (const std::string& line : warnings) warn(line);
+  return {};
+}
+
+}  // namespace flotilla::state

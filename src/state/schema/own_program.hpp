@@ -1,0 +1,64 @@
+// The program of this member, measured against a database and against the programs of the other members.
+#pragma once
+
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+
+#include "flotilla/command.hpp"
+#include "flotilla/options.hpp"
+#include "flotilla/txn.hpp"
+#include "state/rows/sessions.hpp"
+#include "state/values/programs.hpp"
+
+namespace flotilla::state {
+
+/// Thread: the checks run during the start, and then on the apply thread; all others on any thread after the start.
+class OwnProgram {
+ public:
+  /// What a check looks at.
+  struct Data {
+    const ReadTxn& txn;
+    const Nodes& nodes;
+    const raft::Configuration& members;
+  };
+  /// What the other members have recorded.
+  struct Others {
+    bool have_notes = true;  ///< none of them runs release 1.1 or an earlier one
+    bool mean_the_same = true;
+  };
+
+  /// `commands` must live as long as this.
+  OwnProgram(const Commands& commands, LogSink log_sink);
+
+  /// For a member that has run before. `accepts_changes`: see Options::accept_changed_schema.
+  void resume(NodeId self, bool accepts_changes);
+  std::shared_ptr<const ProgramNotes> notes() const { return notes_; }
+  Others others(const std::shared_ptr<const Nodes>& nodes) const;
+
+  // Each check fails with version_unsupported if the program must not run on this data.
+
+  /// This one also completes notes().
+  [[nodiscard]] Result<void> check_checkpoint(const Data& data);
+  [[nodiscard]] Result<void> check_replayed(const Data& data) { return check_meanings(data, true); }
+  [[nodiscard]] Result<void> check_snapshot(const Data& data);
+
+ private:
+  Others others_in(const Nodes& nodes) const;
+  Result<void> check_meanings(const Data& data, bool is_own);
+  void warn(const std::string& line);
+
+  const Commands& commands_;
+  const LogSink log_sink_;
+  const std::shared_ptr<ProgramNotes> notes_;
+  NodeId self_;
+  bool accepts_changes_ = false;
+  std::set<std::string> warned_;
+  mutable std::mutex mutex_;
+  // Guarded by mutex_:
+  mutable std::shared_ptr<const Nodes> nodes_;
+  mutable Others others_;
+};
+
+}  // namespace flotilla::state

@@ -1,0 +1,87 @@
+#include "state/schema/rollout.hpp"
+
+#include <algorithm>
+#include <set>
+
+#include <fmt/format.h>
+
+#include "base/log_sink.hpp"
+#include "encoding/meaning.hpp"
+#include "encoding/type_tree.hpp"
+#include "state/schema/fit.hpp"
+#include "state/values/row_errors.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// Returns the integers of the `stored` type that a layout of all voters widens.
+std::set<const TypeTree*> widened_by_all(const Programs& voters, const detail::TableDeclaration& table,
+                                         const detail::FormatDeclaration* format, const TypeTree& stored) {
+  while (format != &table.formats.back() && voters.all_have_layout(table.name, format[1].layout)) ++format;
+  std::set<const TypeTree*> integers;
+  const TypeTree common = TypeTree::parse(format->row_type).value_or(TypeTree());
+  const encoding::MeaningChange change = encoding::compare_meanings(common, stored, {});
+  for (const auto& [wide, narrow] : change.narrowed) integers.insert(narrow);
+  return integers;
+}
+
+}  // namespace
+
+void require_same_writes(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored) {
+  const Programs& voters = *command.program().voters;
+  const auto is_pending = [stored](std::string_view layout) { return stored == nullptr || !stored->offers(layout); };
+  const std::string* const disputed = command.is_strict() ? voters.disputed_layout(table) : nullptr;
+  if (disputed != nullptr && is_pending(*disputed)) {
+    const Error early =
+        not_ready_error(table, {},
+                        fmt::format("only some voters have the lossy layout {} of {}, so they would store "
+                                    "different rows. Start all of them with the same program",
+                                    *disputed, table))
+            .error();
+    command.came_too_early();
+    command.set_misuse(early);  // a command that went on without the table would have another effect than was meant
+    throw detail::Rejected(early.errc(), early.message());
+  }
+  for (const auto& [name, layout] : voters.own().losing) {
+    if (name == table && is_pending(layout) && voters.is_stranger() && !voters.all_have_layout(table, layout))
+      command.refuse_entry(fmt::format("uses the table {} without its lossy layout {}", table, layout));
+  }
+  for (const auto& [name, index] : voters.own().retired) {
+    const StoredIndex* const built = name == table && stored != nullptr ? stored->index(index) : nullptr;
+    if (built == nullptr || built->phase == StoredIndex::Phase::removing) continue;
+    const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
+    if (!find_index(declared, index)->add_keys || voters.is_stranger())
+      command.refuse_entry(fmt::format("needs the index {}.{}, which this program cannot maintain", table, index));
+  }
+}
+
+bool guard_numbers(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
+                   std::string_view key, std::string_view row) {
+  const Programs& voters = *command.program().voters;
+  if (std::ranges::count(voters.own().widening, table, &TableParts::value_type::first) == 0) return false;
+  const auto& declared = *find_table(detail::Declarations::of(*command.program().commands), table);
+  const auto* const format =
+      stored == nullptr ? &declared.formats.front() : find_format(declared, stored->format.layout);
+  const auto own = TypeTree::parse(declared.formats.back().row_type), old = TypeTree::parse(format->row_type);
+  if (!own || !old) return false;
+  const encoding::MeaningChange change = encoding::compare_meanings(*own, *old, {});
+  std::string cut;
+  encoding::each_number(*own, row, [&](const TypeTree& place, std::int64_t number) {
+    const auto at = change.narrowed.find(&place);
+    if (at == change.narrowed.end()) return;
+    const TypeTree& narrow = *at->second;
+    if (number >= narrow.least() && std::cmp_less_equal(number, narrow.largest())) return;
+    cut = fmt::format("the number {} in the row {} of {} does not fit the stored type {}{}", number,
+                      key_text(declared.key_type, key), table, narrow.kind, narrow.number);
+    if (!command.is_strict() || !widened_by_all(voters, declared, format, *old).contains(&narrow)) return;
+    command.came_too_early();
+    throw not_ready_error(table, {}, cut + ". Call DB::migrate(), which widens it");
+  });
+  if (cut.empty()) return false;
+  cut += ", and was cut off as an older voter cuts it. Finish the upgrade, migrate, and correct the row";
+  log_line(*command.program().log_sink, LogLevel::warning, "{}", cut);
+  command.set_caveat(std::move(cut));
+  return true;
+}
+
+}  // namespace flotilla::state

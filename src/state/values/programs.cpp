@@ -1,0 +1,153 @@
+#include "state/values/programs.hpp"
+
+#include <algorithm>
+#include <type_traits>
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include "base/command_label.hpp"
+#include "base/declarations.hpp"
+#include "flotilla/encoding.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// No command has an empty name, so earlier releases store this shape and never look at it.
+constexpr std::string_view notes_label;
+
+/// Names what makes the same source code mean different types or orders.
+std::string this_platform() {
+#ifdef _LIBCPP_VERSION
+  constexpr std::string_view library = "libc++";
+#else
+  constexpr std::string_view library = "libstdc++";
+#endif
+  return fmt::format("{} and {} char", library, std::is_signed_v<char> ? "a signed" : "an unsigned");
+}
+
+bool widens(const detail::FormatDeclaration& old, const detail::FormatDeclaration& format) {
+  const auto narrow = detail::TypeTree::parse(old.row_type), wide = detail::TypeTree::parse(format.row_type);
+  return narrow && wide && !encoding::compare_meanings(*wide, *narrow, {}).narrowed.empty();
+}
+
+void note_table(const detail::TableDeclaration& table, ProgramNotes& notes) {
+  TableMeaning& meaning = notes.meanings.tables[table.name];
+  meaning.key = table.key_meaning;
+  for (const detail::FormatDeclaration& format : table.formats) {
+    meaning.rows[format.layout] = format.row_meaning;
+    if (format.convert && widens((&format)[-1], format)) notes.widening.emplace(table.name, format.layout);
+  }
+  for (const detail::IndexDeclaration& index : table.indexes) {
+    if (index.is_dropped || table.is_dropped) notes.dropped.emplace(table.name, index.name);
+    if (!index.add_keys) notes.retired.emplace(table.name, index.name);
+  }
+}
+
+std::optional<Programs::Dispute> dispute_between(const ProgramNotes& before, const ProgramNotes& now,
+                                                 std::string_view command) {
+  const encoding::MeaningChange change = compare_parameters(before, now, command);
+  if (change.conflict) return Programs::Dispute{*change.conflict, true};
+  return change.reshaped ? std::optional(Programs::Dispute{*change.reshaped}) : std::nullopt;
+}
+
+}  // namespace
+
+ProgramNotes ProgramNotes::of(const Commands& commands) {
+  const detail::Declarations& program = detail::Declarations::of(commands);
+  ProgramNotes notes{this_platform(), fingerprint_of(program)};
+  for (const auto& [name, table] : program.tables) note_table(*table, notes);
+  notes.meanings.sequences = sequences_of(program);
+  for (const auto& [name, versions] : commands.all()) {
+    // An application may have filled in CommandTypes itself, without meanings.
+    const std::optional<CommandTypes>& types = versions.rbegin()->second.types;
+    if (types && types->parameter_meanings.size() == types->parameters.size())
+      notes.parameters[name] = fmt::format("tuple({})", fmt::join(types->parameter_meanings, ","));
+  }
+  return notes;
+}
+
+std::optional<ProgramNotes> ProgramNotes::in(const Shapes& shapes) {
+  const auto at = shapes.find(notes_label);
+  ProgramNotes notes;
+  if (at == shapes.end() || !decode_value(at->second, notes)) return std::nullopt;
+  return notes;
+}
+
+void ProgramNotes::add_to(Shapes& shapes) const {
+  const bool has_types = !parameters.empty() || !meanings.tables.empty();
+  if (has_types && shapes.size() < Commands::commands_max) shapes.emplace(notes_label, encode_value(*this));
+}
+
+bool ProgramNotes::has_layout(std::string_view table, std::string_view layout) const {
+  const auto at = meanings.tables.find(table);
+  return at != meanings.tables.end() && at->second.rows.contains(layout);
+}
+
+encoding::MeaningChange compare_parameters(const ProgramNotes& before, const ProgramNotes& now,
+                                           std::string_view command) {
+  const auto one = before.parameters.find(command), other = now.parameters.find(command);
+  if (one == before.parameters.end() || other == now.parameters.end() || one->second == other->second) return {};
+  const auto old_type = detail::TypeTree::parse(one->second), type = detail::TypeTree::parse(other->second);
+  if (!old_type || !type) return {};
+  return encoding::compare_meanings(*old_type, *type, fmt::format("the arguments of the command '{}'", command));
+}
+
+Programs::Programs(const std::vector<const Shapes*>& members, std::shared_ptr<const ProgramNotes> own)
+    : are_all_known_(!members.empty()) {
+  if (own) own_ = std::move(own);
+  for (const Shapes* shapes : members) {
+    std::optional<ProgramNotes> notes = ProgramNotes::in(*shapes);
+    if (!notes) {
+      const auto tables = shapes->find(schema_command);
+      are_all_known_ = false;
+      has_other_old_one_ = has_other_old_one_ || tables == shapes->end() || tables->second != own_->fingerprint;
+    } else if (std::ranges::count(known_, *notes) == 0) {
+      known_.push_back(std::move(*notes));
+    }
+  }
+  compare_members();
+  compare_own();
+}
+
+void Programs::compare_members() {
+  for (const ProgramNotes& one : known_) {
+    for (const auto& [table, layout] : one.losing) {
+      if (!all_have_layout(table, layout)) disputed_layouts_.emplace(table, layout);
+    }
+    for (const ProgramNotes& other : known_) {
+      for (const auto& [command, text] : one.parameters) {
+        const auto found = dispute_between(one, other, command);
+        if (found && !disputes_[command].misreads) disputes_[command] = *found;
+      }
+    }
+  }
+}
+
+void Programs::compare_own() {
+  alike_ = std::ranges::count(known_, own_->fingerprint, &ProgramNotes::fingerprint);
+  for (const auto& [command, text] : own_->parameters) {
+    std::optional<Dispute> found;
+    for (const ProgramNotes& member : known_) {
+      found = dispute_between(member, *own_, command);
+      if (!found) break;
+    }
+    if (found) own_disputes_.emplace(command, *found);
+  }
+}
+
+bool Programs::all_have_layout(std::string_view table, std::string_view layout) const {
+  return std::ranges::all_of(known_, [&](const ProgramNotes& one) { return one.has_layout(table, layout); });
+}
+
+bool Programs::all_drop(std::string_view table, std::string_view index) const {
+  const TableParts::value_type part(table, index);
+  return std::ranges::all_of(known_, [&](const ProgramNotes& one) { return one.dropped.contains(part); });
+}
+
+const std::string* Programs::disputed_layout(std::string_view table) const {
+  const auto at = disputed_layouts_.find(table);
+  return at == disputed_layouts_.end() ? nullptr : &at->second;
+}
+
+}  // namespace flotilla::state
