@@ -16,15 +16,12 @@ struct User {
 constexpr auto by_email = model::unique("by_email", &User::email);
 constexpr auto by_city = model::index("by_city", &User::city, &User::age);  // by city, then by age
 constexpr auto users = model::table<UserId, User>("users", by_email, by_city);
-constexpr model::Sequence user_ids{"user_ids"};
 
 constexpr Command<UserId(User)> sign_up{"sign_up"};
 constexpr Command<void(UserId, std::string)> relocate{"relocate"};
 
 UserId run_sign_up(WriteTxn& txn, const User& user) {
-  const UserId id = user_ids.next(txn);
-  users(txn).put(id, user);  // fails the command if the email address is taken
-  return id;
+  return users(txn).append(user);  // takes the next id, and fails the command if the email address is taken
 }
 
 void run_relocate(WriteTxn& txn, UserId id, const std::string& city) {

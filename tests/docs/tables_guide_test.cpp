@@ -41,7 +41,7 @@ constexpr auto by_city = model::index("by_city", &User::city, &User::age);
 constexpr auto users = model::table<UserId, User>("users", by_city);
 
 std::size_t count_adults(model::Reader txn, const std::string& city) {
-  return users(txn).by(by_city, city).from(city, 18).count();
+  return users(txn).within(by_city, city).from(18).count();
 }
 
 constexpr model::Sequence user_ids{"user_ids"};
@@ -195,6 +195,24 @@ TEST_CASE("a schema changes as the guide says") {
   cluster.set_program(0, later::program());
   REQUIRE((cluster.start(0) && cluster.migrate(0)));
   CHECK(cluster.read(0)->tables() == std::vector<std::string>{"customers"});
+}
+
+constexpr auto members = model::table<UserId, User>("members", model::was("users"), by_city);
+constexpr auto sales = model::table<std::int64_t, Money>("sales", model::was<int>("payments"));
+
+TEST_CASE("a table is renamed, and another one gets wider keys, as the guide says") {
+  static constexpr auto payments = model::table<int, Money>("payments");
+  const auto fill = [](WriteTxn& txn, const Args&) {
+    return users(txn).put(1, {}), payments(txn).put(2, Money(3)), Bytes();
+  };
+  testing::Cluster cluster(Commands().add(users, payments).add("fill", fill), {.members = 1});
+  REQUIRE((cluster.migrate(0) && cluster.command(0, "fill", {})));
+  cluster.close(0);
+  cluster.set_program(0, Commands().add(members, sales));
+  REQUIRE((cluster.start(0) && cluster.migrate(0)));
+  const ReadTxn txn = cluster.read(0).value();
+  CHECK(txn.tables() == std::vector<std::string>{"members", "members.by_city", "sales"});
+  CHECK((members(txn).by(by_city).count() == 1 && sales(txn).at(2).cents() == 3));
 }
 
 }  // namespace

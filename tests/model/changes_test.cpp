@@ -197,12 +197,12 @@ TEST_CASE("get(), subscriptions and live queries follow a migration") {
     return [&shown](const auto& answer) { shown = answer ? static_cast<long>(answer->value) : -1; };
   };
   const auto one = db.live_query(sevens(), show(seven)), other = db.live_query(all(), show(count));
-  test::eventually([&] { return copied == 3 && seven == 0 && count == -1; });
+  CHECK(test::eventually([&] { return copied == 3 && seven == 0 && count == -1; }));
   CHECK(db.get(members, 2).value().value().phone == -2);
   REQUIRE_OK(db.migrate());
   CHECK(db.get(members, 2).value().value().phone == -2);
   REQUIRE_OK(db.call(save, 9, 7));
-  test::eventually([&] { return copied == 4 && seven == -1 && count == 4; });
+  CHECK(test::eventually([&] { return copied == 4 && seven == -1 && count == 4; }));
 }
 
 struct EntryV1 {

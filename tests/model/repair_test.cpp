@@ -94,6 +94,12 @@ TEST_CASE("an index that differs is built again, whoever notices it") {
   SUBCASE("an administrator") {
     options.rebuild = {"items.by_price"};
   }
+  SUBCASE("an administrator, if pairs are only missing") {
+    unseen = positive;
+    options.rebuild = {"items.by_price"};
+    REQUIRE_OK(db.migrate(0, options).and_then([&] { return db.settle(); }));
+    unseen = exact;
+  }
   SUBCASE("a write") {
     CHECK_SAYS(db.call(0, set, 100, 1000), "lacks the key");
   }
@@ -167,7 +173,10 @@ TEST_CASE("a dropped index gives way to the write that finds it wrong") {
 TEST_CASE("a table waits while only some voters have a layout that loses its data") {
   Life db(shop(items()), 3);
   REQUIRE_OK(db.call(0, fill, 20));
+  db.close(0);
+  REQUIRE_OK(db.call(1, set, 2, -2));
   REQUIRE_OK(db.open(shop(items(unsigned_prices))));
+  CHECK(db.has_logged("uses the table items without its lossy layout changed"));
   CHECK_SAYS(db.call(1, set, 1, 1), "only some voters have the lossy layout changed");
   db.upgrade(shop(items(unsigned_prices)));
   REQUIRE_OK(db.call(1, set, 1, 1));
