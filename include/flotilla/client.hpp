@@ -65,6 +65,9 @@ struct ClientOptions {
   /// `authority_file` alone, it uses TLS, and accepts any member whose certificate that authority has signed. Without any of the
   /// files above, the token travels unencrypted. A token cannot be used with `through`.
   std::string token = {};
+  /// If this is not empty, a member's certificate must also be valid for one of these host names or IP addresses, at whichever
+  /// address the client reaches it. Set it if the authority also signs for others. It needs `authority_file`.
+  std::vector<std::string> server_names = {};
 };
 
 /// Which pairs of a table to read: those with low <= key < high, in order.

@@ -280,6 +280,9 @@ struct Status {
   /// The release of Flotilla that this member runs, as in FLOTILLA_VERSION_STRING. Members of 1.0 and 1.1 do not report
   /// it, but a Client recognizes them and returns "1.0" or "1.1".
   std::string release;
+
+  /// * Damage that the background check has found in the log. The member cannot start again until it has dropped that part.
+  std::optional<Error> damaged_log;
 };
 
 /// The name of the enumerator, such as "leader".

@@ -35,6 +35,8 @@ inline constexpr std::array built_ins{
     BuiltIn{.label = schema_command, .release = "1.1", .is_required = true},
     BuiltIn{.label = schema_removal_command, .release = "1.1", .is_required = true},
     BuiltIn{.label = newer_schema_command, .release = "1.2"},
+    BuiltIn{.label = newer_tokens_command, .release = "1.2"},
+    BuiltIn{.label = newer_consumers_command, .release = "1.2"},
 };
 
 /// Requires: the label has a row.

@@ -19,8 +19,15 @@ inline bool is_schema_command(std::string_view name) {
 
 /// Creates and revokes named tokens. A program has it if it adds model::tokens. The query of the same name lists them.
 inline constexpr std::string_view tokens_command = "__tokens";
+/// Changes the tokens that release 1.1 cannot read.
+inline constexpr std::string_view newer_tokens_command = "__tokens_1.2";
+inline bool is_tokens_command(std::string_view name) {
+  return name == tokens_command || name == newer_tokens_command;
+}
 /// Changes the rows of durable consumers. A program has it if it adds model::consumers.
 inline constexpr std::string_view consumers_command = "__consumers";
+/// Also records where a consumer began.
+inline constexpr std::string_view newer_consumers_command = "__consumers_1.2";
 
 struct CommandLabel {
   std::string_view name;

@@ -173,6 +173,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("checks_done", status.checks_done);
   visit("checked_bytes", status.checked_bytes);
   visit("release", status.release);
+  visit("damaged_log", status.damaged_log);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -7,13 +7,16 @@
 // The database stores only a hash of each token, in the table `flotilla:tokens`.
 #pragma once
 
+#include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "flotilla/caller.hpp"
 #include "flotilla/completion.hpp"
+#include "flotilla/encoding.hpp"
 #include "flotilla/feed.hpp"
 #include "flotilla/txn.hpp"
 
@@ -51,6 +54,10 @@ struct Rights {
   std::vector<std::string> write = {};
   /// Status, metrics, members, backups, migrations and tokens. Its holder can therefore obtain all other rights.
   bool administer = false;
+  /// Durable consumers whose events it may read and acknowledge. It needs no right to their tables.
+  std::vector<std::string> consume = {};
+  /// Status, metrics, and the lists of members and consumers.
+  bool monitor = false;
 
   friend bool operator==(const Rights&, const Rights&) = default;
 };
@@ -59,6 +66,15 @@ struct TokenInfo {
   std::string name;
   Rights rights;
   LogTime created;
+  std::optional<LogTime> expires = {};
+  std::optional<LogTime> overlap_ends = {};  ///< until then, a text from before the last rotation works too
+};
+
+struct Rotation {
+  /// For how long the earlier texts of the token still work, unless they expire sooner.
+  std::chrono::milliseconds overlap = std::chrono::hours(1);
+  /// Of the new text. Default: as long as that of the previous one was.
+  std::optional<std::chrono::milliseconds> lifetime = {};
 };
 
 /// Returns the new token, which cannot be shown again. A name has 1 to 64 letters, digits or characters of `-_.@`.
@@ -66,6 +82,15 @@ struct TokenInfo {
 /// command_until_known().
 [[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights);
 [[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights);
+/// The same for a token that expires after `lifetime` of log time, which is like a revocation. This, a rotation, and the rights
+/// `consume` and `monitor` need release 1.2 on all voters. Members of release 1.1 refuse such tokens.
+[[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights,
+                                               std::chrono::milliseconds lifetime);
+[[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights,
+                                               std::chrono::milliseconds lifetime);
+/// Returns a new text for the token, which keeps its name, rights and request ids. Errors: not_found; and as above.
+[[nodiscard]] Result<std::string> rotate_token(DB& db, std::string_view name, const Rotation& rotation = {});
+[[nodiscard]] Result<std::string> rotate_token(Client& client, std::string_view name, const Rotation& rotation = {});
 /// After this, no command of the token runs, and its watches end. A member that is cut off accepts it for local reads until it
 /// catches up. Errors: not_found; and as above.
 [[nodiscard]] Result<void> revoke_token(DB& db, std::string_view name);
@@ -74,7 +99,7 @@ struct TokenInfo {
 [[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(DB& db);
 [[nodiscard]] Result<std::vector<TokenInfo>> list_tokens(Client& client);
 
-/// Whether a call was refused because its token lacks a right, or is unknown or revoked. The second function is true only for
+/// Whether a call was refused because its token lacks a right, or is unknown, revoked or expired. The second function is true only for
 /// the latter.
 bool is_denied(const Error& error);
 bool is_unknown_token(const Error& error);
@@ -88,7 +113,20 @@ using Permission = detail::Permission;
 /// Finds the holder of a token, for CallOptions::caller and QueryOptions::caller. If this member does not know the token, it
 /// first catches up with the leader. `done` runs as a Completion does. Errors: see is_unknown_token(); those of DB::barrier().
 void sign_in(DB& db, std::string_view token, CompletionOf<Caller> done);
-/// Calls `revoked` when this member learns that the token is revoked, possibly more than once. It runs as a FeedHandler does.
+/// Calls `revoked` when this member learns that the token is revoked or expired, possibly more than once. It runs as a FeedHandler does.
 [[nodiscard]] Result<Subscription> on_revocation(DB& db, const Caller& caller, std::function<void()> revoked);
 
 }  // namespace flotilla::model
+
+/// Rights that release 1.1 could express keep their bytes.
+template <>
+struct flotilla::detail::Conversion<flotilla::model::Rights> {
+  struct Stored {
+    std::vector<std::string> commands, queries, read, write;
+    bool administer = false;
+    std::optional<std::vector<std::string>> consume = {};
+    std::optional<bool> monitor = {};
+  };
+  static Stored to(const model::Rights& rights);
+  static model::Rights from(const Stored& stored);
+};

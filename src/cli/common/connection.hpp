@@ -23,6 +23,7 @@ struct ConnectionWords {
   ClusterId cluster_id = {};
   std::string token_file = {};
   std::string token = {};
+  std::vector<std::string> server_names = {};
 
   /// Sets `token` from its file, or else from the variable FLOTILLA_TOKEN. If it returns false, it has printed why.
   [[nodiscard]] bool load_token();
@@ -30,7 +31,7 @@ struct ConnectionWords {
   [[nodiscard]] bool may_administer() const;
   /// The same credentials and cluster for another member.
   ConnectionWords at(const std::string& address) const {
-    return {{address}, secret, certificate, key, authority, cluster_id, token_file, token};
+    return {{address}, secret, certificate, key, authority, cluster_id, token_file, token, server_names};
   }
 };
 

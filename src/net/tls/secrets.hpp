@@ -36,9 +36,10 @@ std::string new_secret();
 std::string sha256(std::string_view bytes);
 
 struct Credentials {
-  Secrets secrets;                      ///< nullptr: none
-  std::shared_ptr<ssl_ctx_st> context;  ///< with the certificate, if there is one
-  bool authority = false;               ///< a certificate that the authority has signed is as good as the secret
+  Secrets secrets;                             ///< nullptr: none
+  std::shared_ptr<ssl_ctx_st> context;         ///< with the certificate, if there is one
+  bool authority = false;                      ///< a certificate that the authority has signed is as good as the secret
+  std::vector<std::string> server_names = {};  ///< see ClientOptions
 
   /// Whether members must prove who they are.
   bool required() const { return secrets != nullptr || authority; }
@@ -58,6 +59,7 @@ struct CredentialFiles {
   std::filesystem::path key;
   std::filesystem::path authority;
   bool only_dials = false;  ///< the certificate need not be valid for a server, and may be missing beside an authority
+  std::vector<std::string> server_names = {};
 };
 
 /// Refuses files with secrets and keys that other users can read. Thread: any, because the two loops of a Client share one.

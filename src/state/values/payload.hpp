@@ -41,9 +41,11 @@ inline constexpr std::size_t request_id_bytes_max = 255;
 /// The named token with which a command was called.
 struct CallerName {
   std::string_view name = {};  ///< empty: there is none
-  std::uint64_t id = 0;        ///< see StoredToken::id()
+  std::uint64_t id = 0;        ///< see StoredToken::id
   /// It is a standard command, which needs no right of its own, but may use only the token's tables.
   bool is_confined = false;
+  /// The id of the text that the caller has shown. Only a strict call has it, and only that can use a token of release 1.2.
+  std::optional<std::uint64_t> secret = {};
 };
 /// A command with a caller travels as the arguments of this one. No program can register such a name, so a member of version 1.0
 /// treats the entry like any other whose command it lacks.

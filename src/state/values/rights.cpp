@@ -118,6 +118,8 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
       if (wanted.name == consumers_table)
         return unless(false, "write directly to", "administer`, and the verb `flotilla consumer");
       return unless(is_granted(rights.write, wanted.name), "write to", "write");
+    case Kind::monitor:
+    case Kind::consume:
     case Kind::administer: break;
   }
   return unless(rights.administer, wanted.name.empty() ? "administer" : wanted.name, "administer");
@@ -154,3 +156,21 @@ bool flotilla::model::is_unknown_token(const Error& error) {
 bool flotilla::model::is_denied(const Error& error) {
   return is_unknown_token(error) || detail::cause_of(error).has(detail::Cause::missing_right);
 }
+
+namespace flotilla::detail {
+
+auto Conversion<model::Rights>::to(const model::Rights& rights) -> Stored {
+  Stored stored{rights.commands, rights.queries, rights.read, rights.write, rights.administer};
+  if (!rights.consume.empty()) stored.consume = rights.consume;
+  if (rights.monitor) stored.monitor = true;
+  return stored;
+}
+
+model::Rights Conversion<model::Rights>::from(const Stored& stored) {
+  model::Rights rights{stored.commands, stored.queries, stored.read, stored.write, stored.administer};
+  if (stored.consume) rights.consume = *stored.consume;
+  rights.monitor = stored.monitor.value_or(false);
+  return rights;
+}
+
+}  // namespace flotilla::detail
