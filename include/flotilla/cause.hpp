@@ -35,6 +35,7 @@ enum class Cause : std::uint8_t {
   unusable_directory,  ///< no member may start from the data directory
   unknown_token,       ///< a named token does not exist, or no longer
   missing_right,       ///< of a named token
+  another_branch,      ///< a consumer's position belongs to a history that the database has left
 };
 
 inline CauseSet operator|(CauseSet some, CauseSet others) {

@@ -263,13 +263,19 @@ struct Status {
     std::uint64_t gaps = 0;               ///< that the member has noticed since its start
     std::string last_gap = {};            ///< which entries the newest of them lacks, and why
     std::optional<Error> failure = {};    ///< why the archive is late, or lacks a backup or wanted events
+    std::uint64_t spool_bytes = 0;        ///< of the files in the data directory that wait for the archive
+    std::uint64_t missing_entries = 0;    ///< in gaps that no other member has filled yet
+    Index events_after = {};              ///< this member is known to have the events of all later entries
   };
   /// * nullopt if this member writes no journal.
   std::optional<Journal> journal;
   /// A durable consumer; see model/consumers.hpp.
   struct Consumer {
     std::string name;
-    Index position;  ///< it has acknowledged all events up to this entry
+    Index position;                       ///< it has acknowledged all events up to this entry
+    std::chrono::milliseconds behind{0};  ///< log time from its last acknowledgement to the newest entry
+    bool holds_expired_files = false;     ///< only this position keeps them in the member's archive
+    std::optional<Error> failure = {};    ///< why it cannot go on
   };
   /// As of about a second ago.
   std::vector<Consumer> consumers;

@@ -95,12 +95,18 @@ void visit_fields(T& journal, Visit&& visit) {
   visit("gaps", journal.gaps);
   visit("last_gap", journal.last_gap);
   visit("failure", journal.failure);
+  visit("spool_bytes", journal.spool_bytes);
+  visit("missing_entries", journal.missing_entries);
+  visit("events_after", journal.events_after);
 }
 
 template <Is<Status::Consumer> T, class Visit>
 void visit_fields(T& consumer, Visit&& visit) {
   visit("name", consumer.name);
   visit("position", consumer.position);
+  visit("behind", consumer.behind);
+  visit("holds_expired_files", consumer.holds_expired_files);
+  visit("failure", consumer.failure);
 }
 
 template <Is<Status> T, class Visit>

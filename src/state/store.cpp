@@ -96,23 +96,23 @@ Result<void> copy_open_file(const Environment& env, const std::filesystem::path&
 }
 
 /// Copies the newest transaction, without unused pages, to a new file.
-Result<Copied> copy_newest(const Databases& databases, const std::filesystem::path& path, std::uint64_t reserve_bytes,
-                           bool stays_cached, const files::Cancelled& cancelled) {
+Result<Copied> copy_newest(const Databases& databases, files::FileSystem& target, const std::filesystem::path& path,
+                           std::uint64_t reserve_bytes, bool stays_cached, const files::Cancelled& cancelled) {
   const auto database = databases.get();
   const Environment& env = database->environment();
   if (env.forked()) return fail(Error(Errc::forked));
   if (auto flushed = database->flush(); !flushed) return fail(flushed.error());
-  if (auto room = files::check_room(env.files(), path.parent_path(), env.live_bytes(), reserve_bytes); !room)
+  if (auto room = files::check_room(target, path.parent_path(), env.live_bytes(), reserve_bytes); !room)
     return fail(room.error());
   const auto data = env.files().open(env.readable_path(), files::FileSystem::Mode::read_once);
   // A received snapshot may just have replaced the database.
   const auto pinned = env.pin_with_meta();
   if ((!data || !pinned) && databases.get() != database) {
-    return copy_newest(databases, path, reserve_bytes, stays_cached, cancelled);
+    return copy_newest(databases, target, path, reserve_bytes, stays_cached, cancelled);
   }
   if (!data) return fail(data.error());
   if (!pinned) return fail(pinned.error());
-  const auto file = env.files().open(path, files::FileSystem::Mode::create);
+  const auto file = target.open(path, files::FileSystem::Mode::create);
   if (!file) return fail(file.error());
   const auto has_new_commits = [&env, seen = std::size_t{0}]() mutable {
     const std::size_t newest = env.newest_txn_id();
@@ -131,7 +131,7 @@ Result<void> make_compacted(const Databases& databases, files::FileSystem& files
                             const files::Cancelled& cancelled) {
   const std::filesystem::path path = directory / "data.mdb";
   if (auto made = files.make_directory(directory); !made) return made;
-  const auto copied = copy_newest(databases, path, reserve_bytes, true, cancelled);
+  const auto copied = copy_newest(databases, files, path, reserve_bytes, true, cancelled);
   if (!copied) return fail(copied.error());
   const auto applied = read_applied(path);
   if (!applied) return fail(applied.error());
@@ -382,7 +382,7 @@ Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_
   if (fenced() == Errc::diverged) return fail(Error(Errc::diverged));
   if (auto known = damage())
     return fail(Errc::diverged, known->message(), *known);  // the checksums may no longer show it
-  const auto copied = copy_newest(parts_->databases, path, reserve_bytes, false, cancelled);
+  const auto copied = copy_newest(parts_->databases, *parts_->options.files, path, reserve_bytes, false, cancelled);
   if (!copied) {
     static_cast<void>(parts_->options.files->remove(path));
     return fail(copied.error());
@@ -391,14 +391,15 @@ Result<SnapshotCopy> Store::copy(const std::filesystem::path& path, std::uint64_
 }
 
 Result<void> Store::backup(const std::filesystem::path& path, const ClusterId& cluster_id, std::uint64_t reserve_bytes,
-                           const files::Cancelled& cancelled) {
+                           const files::Cancelled& cancelled, files::FileSystem* target) {
+  files::FileSystem& files = target != nullptr ? *target : *parts_->options.files;
   if (const auto why = fenced()) return fail(*why, "the data of this member is wrong or old. Back up another member");
   const std::uint64_t snapshots = parts_->snapshots;
   const auto copy_to = [&](const std::filesystem::path& copy) {
-    return copy_newest(parts_->databases, copy, reserve_bytes, false, cancelled);
+    return copy_newest(parts_->databases, files, copy, reserve_bytes, false, cancelled);
   };
   const auto known = damage();
-  auto written = known ? fail(*known) : write_backup(*parts_->options.files, path, cluster_id, copy_to, cancelled);
+  auto written = known ? fail(*known) : write_backup(files, path, cluster_id, copy_to, cancelled);
   if (!written && written.error() == Errc::disk_full)
     return fail(Errc::disk_full, written.error().message() + ". Fix that, or back up another member", written.error());
   if (written || written.error() != Errc::damaged) return written;

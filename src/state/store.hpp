@@ -176,9 +176,11 @@ class Store {
   /// lacks room for the copy and `reserve_bytes` more; stopped, if it was cancelled. An error leaves no file.
   [[nodiscard]] Result<SnapshotCopy> copy(const std::filesystem::path& path, std::uint64_t reserve_bytes = 0,
                                           const files::Cancelled& cancelled = {});
-  /// Writes a backup (backup.hpp) of the newest committed transaction to the new file `path`. Otherwise like copy().
+  /// Writes a backup (backup.hpp) of the newest committed transaction to the new file `path`, in the file system `target` or
+  /// else in that of the store. Otherwise like copy().
   [[nodiscard]] Result<void> backup(const std::filesystem::path& path, const ClusterId& cluster_id,
-                                    std::uint64_t reserve_bytes, const files::Cancelled& cancelled = {});
+                                    std::uint64_t reserve_bytes, const files::Cancelled& cancelled = {},
+                                    files::FileSystem* target = nullptr);
   /// Like copy(), but creates `directory` with a complete database in it. Nothing of that is durable before its first
   /// finish_checkpoint().
   [[nodiscard]] Result<void> compact_to(const std::filesystem::path& directory, std::uint64_t reserve_bytes,

@@ -65,7 +65,7 @@ struct DurableEvent : Event {
 struct EventPage {
   std::vector<DurableEvent> events;
   Index index;           ///< the last of these entries. It also advances over entries without events
-  std::string position;  ///< the same with the id of the cluster, for Consumer::acknowledge()
+  std::string position;  ///< identifies that entry and its history, for Consumer::acknowledge()
   bool is_last = false;  ///< no command that had completed before the read began has later events
   std::shared_ptr<const Bytes> memory;
 };
@@ -114,7 +114,7 @@ class Consumer {
   [[nodiscard]] Result<void> remove() const;
 
   /// Returns the next events. It does not change the position, so a second call returns them again. Errors: damaged, if no member has
-  /// them any more; wrong_cluster, if ReadEvents::after is from before a restore.
+  /// them any more; wrong_cluster, if the position belongs to a history that the database has left, as by a restore.
   [[nodiscard]] Result<EventPage> read(const ReadEvents& options = {}) const;
   /// Call it once the receiver has made the events durable. The position never goes back.
   [[nodiscard]] Result<void> acknowledge(std::string_view position) const;

@@ -63,6 +63,7 @@ constexpr SizeLimit sizes[] = {
     {"client_memory_bytes_max", &Options::client_memory_bytes_max, 1u << 20},
     {"log_cache_bytes", &Options::log_cache_bytes},
     {"journal_bytes_max", &Options::journal_bytes_max},
+    {"journal_spool_bytes_max", &Options::journal_spool_bytes_max, 64u << 10},
     {"journal_memory_bytes_max", &Options::journal_memory_bytes_max, 4u << 10},
     {"check_bytes_per_second", &Options::check_bytes_per_second, 64u << 10},
     // Limited, because each segment is filled with zeros before it is used.

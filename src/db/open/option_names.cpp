@@ -133,6 +133,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"journal_backup_interval_ms", set_field<&Options::journal_backup_interval>},
     {"journal_age_max_ms", set_field<&Options::journal_age_max>},
     {"journal_bytes_max", set_field<&Options::journal_bytes_max>},
+    {"journal_spool_bytes_max", set_field<&Options::journal_spool_bytes_max>},
     {"journal_memory_bytes_max", set_field<&Options::journal_memory_bytes_max>},
     {"check_interval_ms", set_field<&Options::check_interval>},
     {"check_bytes_per_second", set_field<&Options::check_bytes_per_second>},
