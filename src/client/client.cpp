@@ -575,7 +575,7 @@ Result<std::vector<std::string>> detail::SchemaRows::of(Client& client, std::str
                                                         Consistency consistency) {
   std::string body;
   Encoder(body).u8(static_cast<std::uint8_t>(consistency)).bytes(only);
-  return decode<std::vector<std::string>>(ask(client.impl_, client::Ask::schema, body, CallOptions()));
+  return flotilla::decode<std::vector<std::string>>(ask(client.impl_, client::Ask::schema, body, CallOptions()));
 }
 
 struct detail::ClientAccess {
