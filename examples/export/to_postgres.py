@@ -2,6 +2,7 @@
 """Keeps a copy of declared tables in PostgreSQL. FLOTILLA_TOKEN may hold a token. docs/integrations.md describes it."""
 import argparse
 import base64
+import hashlib
 import http.client
 import json
 import logging
@@ -13,7 +14,7 @@ import time
 import urllib.error
 import urllib.parse
 import urllib.request
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 import psycopg
 
@@ -22,6 +23,7 @@ KEY_TYPES = {'bool': 'boolean', 'i8': 'smallint', 'u8': 'smallint', 'i16': 'smal
              'i32': 'integer', 'u32': 'bigint', 'i64': 'bigint', 'u64': 'numeric(20)', 'text': 'text', 'bytes': 'text'}
 ROW_TYPES = {**KEY_TYPES, 'f32': 'real', 'f64': 'double precision'}
 SYSTEM_COLUMNS = {'tableoid', 'xmin', 'cmin', 'xmax', 'cmax', 'ctid'}
+NAME_BYTES = 63
 ADVICE = {400: 'To replace the consumer, run once with --anew.',
           409: 'The cluster was restored or replaced, so the copy may have rows that it lacks. Run once with --anew.',
           410: 'The journals lack events that the copy needs. Put their files back, or run once with --anew.'}
@@ -53,7 +55,7 @@ class Cluster:
             time.sleep(0.2)
 
     def schema(self, names: list[str]) -> dict[str, Any]:
-        tables = {table['name']: table for table in self.ask('GET', '/schema')['tables']}
+        tables = {str(table['name']): table for table in self.ask('GET', '/schema')['tables']}
         if missing := [name for name in names if name not in tables]:
             sys.exit(f'/schema lacks the table {missing[0]}. Check its name and the token, and run `flotilla migrate`.')
         return {name: {part: tables[name][part] for part in ('key', 'row', 'layout', 'previous_row')} for name in names}
@@ -62,6 +64,20 @@ class Cluster:
 def quoted(name: str) -> str:
     """Returns an identifier for a statement with parameters, in which psycopg also interprets %."""
     return '"' + name.replace('"', '""').replace('%', '%%') + '"'
+
+
+def cut(name: str, size: int = NAME_BYTES) -> str:
+    """Leaves out what PostgreSQL cannot have in a name."""
+    return name.encode().replace(b'\0', b'')[:size].decode(errors='ignore')
+
+
+def hashed(name: str) -> str:
+    suffix = '_' + hashlib.sha256(name.encode()).hexdigest()[:12]
+    return cut(name, NAME_BYTES - len(suffix)) + suffix
+
+
+def fitted(name: str) -> str:
+    return name if cut(name) == name else hashed(name)
 
 
 def fields_of(kind: str) -> list[tuple[str, str]]:
@@ -92,7 +108,7 @@ class Column(NamedTuple):
         return json.dumps(value) if self.type == 'text' else struct.unpack('>d', base64.b64decode(value['base64']))[0]
 
 
-def columns_of(kind: str, is_key: bool, taken: set[str]) -> list[Column]:
+def columns_of(kind: str, is_key: bool, taken: set[str], fit: Callable[[str], str]) -> list[Column]:
     columns = []
     for field, inner in fields_of(kind):
         inner = re.sub(r'(?:date|time|duration)[\d/]*\((\w+)\)', r'\1', inner)
@@ -100,23 +116,30 @@ def columns_of(kind: str, is_key: bool, taken: set[str]) -> list[Column]:
             name, plain, other = f'key_{field}' if field else 'key', KEY_TYPES.get(inner), 'text'
         else:  # Unlike jsonb, json keeps NUL.
             name, plain, other = field or 'value', ROW_TYPES.get(re.sub(r'^optional\((\w+)\)$', r'\1', inner)), 'json'
-        while name in taken:
+        while fit(name) in taken:
             name += '_'
+        name = fit(name)
         taken.add(name)
         columns.append(Column(field, quoted(name), plain or other, not plain))
     return columns
 
 
 class Table:
-    def __init__(self, db: Connection, name: str, types: Any) -> None:
-        self.db, self.name = db, quoted(name)
+    def __init__(self, db: Connection, name: str, types: Any, is_hashed: bool = True) -> None:
+        """A copy that release 1.1 has begun keeps its names, which PostgreSQL has cut off."""
+        fit = fitted if is_hashed else str
+        # PostgreSQL looks among its own tables first, and the index of a primary key takes a name too.
+        is_reserved = is_hashed and re.search(r'^pg_|^flotilla_export$|_pkey\d*$', name)
+        self.db, self.name = db, quoted(hashed(name) if is_reserved else fit(name))
         taken = set(SYSTEM_COLUMNS)
-        self.keys, self.values = columns_of(types['key'], True, taken), columns_of(types['row'], False, taken)
+        self.keys = columns_of(types['key'], True, taken, fit)
+        self.values = columns_of(types['row'], False, taken, fit)
         self.columns = self.keys + self.values
         self.key = ','.join(column.name for column in self.keys)
         names, places = ','.join(column.name for column in self.columns), ','.join(['%s'] * len(self.columns))
         updates = ','.join(f'{column.name} = excluded.{column.name}' for column in self.values)
-        self.put = f'INSERT INTO {self.name}({names}) VALUES({places}) ON CONFLICT({self.key}) DO UPDATE SET {updates}'
+        self.put = (f'INSERT INTO {self.name} AS target({names}) VALUES({places}) '
+                    f'ON CONFLICT({self.key}) DO UPDATE SET {updates}')
         self.remove = f'DELETE FROM {self.name} WHERE ({self.key}) = ({",".join(["%s"] * len(self.keys))})'
 
     def make_empty(self, old: 'Table | None') -> None:
@@ -168,9 +191,10 @@ def apply_page(cluster: Cluster, db: Connection, name: str, types: Any, events: 
     if types['previous_row']:  # A step is converting the rows. They are copied once it has ended.
         copy['index'] = None
         return
-    table = Table(db, name, types)
+    is_hashed = copy.setdefault('hashed', 'types' not in copy)
+    table = Table(db, name, types, is_hashed)
     if copy.get('types') != types or copy['index'] is None:
-        table.make_empty(Table(db, name, copy['types']) if 'types' in copy else None)
+        table.make_empty(Table(db, name, copy['types'], is_hashed) if 'types' in copy else None)
         copy.update(types=types, index=copy_rows(cluster, name, types, table))
     for event in events:
         if event.get('table') == name and event['index'] > copy['index']:

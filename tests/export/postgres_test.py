@@ -13,6 +13,7 @@ import subprocess
 import sys
 import tempfile
 import unittest
+import urllib.parse
 
 from nats_test import ExportCase, application, wait_until
 
@@ -197,6 +198,28 @@ class Postgres(ExportCase):
         table.make_empty(None)
         table.apply('put', {'key': 1, 'value': {'key': 2, 'key_': 3, 'xmin': 4}})
         self.assertEqual(self.select('SELECT * FROM boxes'), [{'key': 1, 'key_': 2, 'key__': 3, 'xmin_': 4}])
+
+    def test_tables_and_fields_may_have_any_name(self):
+        names = ['x' * 63, 'x' * 63 + 'a', 'x' * 63 + 'b', 'ö' * 40, 'ö' * 41, 'pg_user', 'flotilla_export', 'excluded',
+                 'a', 'A', 'a_pkey', '_a', 'select', '"%s, (:.)']
+        fields = {name: number for number, name in enumerate([*names, 'a\0'])}
+        types = {'key': 'i32', 'row': f'named({",".join(urllib.parse.quote(name) + ":i32" for name in fields)})'}
+        self.db.execute('CREATE TABLE flotilla_export ()')
+        make = runpy.run_path(sys.argv[3])['Table']
+        for key, name in enumerate(names):
+            table = make(self.db, name, types)
+            table.make_empty(None)
+            table.apply('put', {'key': key, 'value': fields})
+            row, = self.select(f'SELECT * FROM {table.name % ()}')
+            self.assertEqual(list(row.values()), [key, *fields.values()])
+
+    def test_a_copy_of_an_earlier_release_keeps_its_cut_names(self):
+        name = 'x' * 70
+        types = {'key': 'i32', 'row': f'struct({name}:i32)', 'previous_row': None}
+        self.db.execute(f'CREATE TABLE {name} (key integer PRIMARY KEY, {name} integer)')
+        event = {'table': name, 'index': 2, 'operation': 'put', 'key': 1, 'value': {name: 7}}
+        runpy.run_path(sys.argv[3])['apply_page'](None, self.db, name, types, [event], {'types': types, 'index': 1})
+        self.assertEqual(self.select(f'SELECT * FROM {name}'), [{'key': 1, name[:63]: 7}])
 
     def test_it_stops_with_advice_and_can_begin_anew(self):
         self.form(1)
