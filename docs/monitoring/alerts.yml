@@ -71,6 +71,13 @@ groups:
         annotations:
           summary: Checkpoints fail on {{ $labels.instance }}.
           description: It lacks disk space, inodes, memory or file descriptors. `flotilla status` says which.
+      - alert: FlotillaLogDamaged
+        expr: flotilla_log_damaged == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The log of {{ $labels.instance }} is damaged, so do not restart it.
+          description: The member drops that part after a checkpoint. `flotilla status` says what is in the way.
       - alert: FlotillaCredentialsAtRisk
         expr: flotilla_credentials_at_risk == 1
         for: 5m

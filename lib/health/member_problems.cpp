@@ -383,6 +383,12 @@ Finding cannot_checkpoint(const Assessment&, const MemberHealth& member, const S
   return std::nullopt;
 }
 
+Finding has_damaged_log(const Assessment&, const MemberHealth& member, const Status& status) {
+  if (!status.damaged_log) return std::nullopt;
+  return Problem{fmt::format("{} has a damaged log: {}", member.info.address, sentence(*status.damaged_log)),
+                 "It drops that part after its next checkpoint. Do not restart it until then, and check its disk."};
+}
+
 Finding disk_fills(const Assessment&, const MemberHealth& member, const Status& status) {
   // Right after its start, a member reports 0 because it has not looked yet. On a disk that is really full, it refuses
   // commands, which is reported elsewhere. A copy of the database has at most its size.
@@ -425,7 +431,7 @@ constexpr Rule<MemberHealth> member_warning_rules[] = {
     sees_second_cluster, cannot_forward,      finds_no_leader,     refuses_commands,  is_called_by_another_cluster,
     has_broken_links,    has_bad_credentials, certificate_expires, timer_is_overdue,  has_diverged,
     catches_up,          is_not_ready,        is_unfit_to_lead,    cannot_checkpoint, disk_fills,
-    clock_differs,       time_is_ahead,
+    clock_differs,       time_is_ahead,       has_damaged_log,
 };
 
 // --- An address that the configuration lacks

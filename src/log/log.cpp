@@ -15,6 +15,7 @@
 #include "files/inode.hpp"
 #include "log/block_image.hpp"
 #include "log/format.hpp"
+#include "log/log_check.hpp"
 #include "log/log_map.hpp"
 #include "log/log_reader.hpp"
 #include "log/recovery.hpp"
@@ -90,6 +91,8 @@ struct Log::Impl {
   Result<void> sync();
   Result<void> note_durable();
   Result<void> check_files();
+  Result<Checked> check(std::size_t bytes);
+  Result<void> leave_damaged_segment();
   bool trails(Index entry, Index first, Trailing trailing) const;
   Result<void> trim(Index first, Trailing trailing);
 
@@ -122,6 +125,9 @@ struct Log::Impl {
   std::uint64_t noted = 0;                        ///< the block that synced_position names, if this run wrote it
   Histogram write_time, sync_time;
   std::optional<Error> failure;
+  std::optional<LogCheck> checking;
+  std::optional<Error> damage;  ///< that a check has found
+  std::uint64_t damaged_segment = 0;
 };
 
 // --- Opening
@@ -343,6 +349,33 @@ Result<void> Log::Impl::check_files() {
   return note_durable();
 }
 
+Result<Log::Checked> Log::Impl::check(std::size_t bytes) {
+  if (damaged_segment < segments.oldest_id()) {
+    if (!checking) checking.emplace(segments, options, end.stream, end.number);
+    const auto read = checking->step(bytes);
+    if (read && checking->is_complete()) checking.reset();
+    if (read) return Checked{*read, !checking};
+    if (read.error() == Errc::disk_full) return fail(read.error());
+    // The member saves its database if a file is lost, so that must not be taken for other damage.
+    if (auto present = check_files(); !present) return fail(present.error());
+    damage = read.error();
+    damaged_segment = checking->last_opened();
+  }
+  if (auto left = leave_damaged_segment(); !left && left.error() != Errc::disk_full) return fail(left.error());
+  const std::optional<Index> newest = map.newest_in_front(damaged_segment);
+  return Checked{.damage = damage, .sound_from = newest ? newest->next() : map.first_index()};
+}
+
+/// A trim can remove a segment only if a later one has a block.
+Result<void> Log::Impl::leave_damaged_segment() {
+  if (segments.active_id() == damaged_segment) {
+    if (Result<void> begun = sync().and_then([this] { return segments.begin_next(); }); !begun) return begun;
+  }
+  if (segments.offset() > 0) return {};
+  begin_group();
+  return append_gathered();
+}
+
 /// Whether `entry`, the last one of the oldest segment, is close enough before `first` to be kept.
 bool Log::Impl::trails(Index entry, Index first, Trailing trailing) const {
   if (first - entry > trailing.entries) return false;
@@ -446,6 +479,10 @@ Result<void> Log::note_durable() {
 
 Result<void> Log::check_files() {
   return impl_->run([&] { return impl_->check_files(); });
+}
+
+Result<Log::Checked> Log::check(std::size_t bytes) {
+  return impl_->run([&] { return impl_->check(bytes); });
 }
 
 Result<void> Log::reset(Index last, Term last_term) {

@@ -93,6 +93,16 @@ class Log {
   /// note_applied() has no effect from then on. not_found: a segment is lost, and the log refuses all later calls.
   [[nodiscard]] Result<void> check_files();
 
+  struct Checked {
+    std::uint64_t bytes = 0;
+    bool is_last = false;  ///< the next call begins with the oldest block again
+    /// Each call reports it, until a trim has removed the entries before `sound_from`. New blocks go to another segment.
+    std::optional<Error> damage = {};
+    Index sound_from = {};
+  };
+  /// Reads about `bytes` more of the blocks, and checks them. Damage does not stop the log. Requires: no group waits for space.
+  [[nodiscard]] Result<Checked> check(std::size_t bytes);
+
   /// Returns the entries from `first` on: as many as fit into `bytes_max` of records, but at least one. Returns none if
   /// `first` is above last_index(). not_found: `first` is below first_index(), or see check_files().
   [[nodiscard]] Result<std::vector<raft::Entry>> read(Index first, std::size_t bytes_max);

@@ -596,4 +596,41 @@ TEST_CASE("a group that waits for space is not replaced by a later one") {
   CHECK(read_all(*log) == waiting);
 }
 
+TEST_CASE("a check finds a flipped bit in any block, and a trim then leaves a log that opens") {
+  const auto check = [](Log& log) {
+    Log::Checked checked;
+    while (!checked.is_last && !checked.damage) checked = log.check(700).value();
+    return checked;
+  };
+  for (std::uint64_t segment = 1; segment <= 3; ++segment) {
+    // The header, a record and the padding of the second block, and the header of the first one.
+    for (const std::size_t place : {512 + 40, 512 + 150, 512 + 500, 40}) {
+      INFO(segment, " ", place);
+      MemoryFileSystem files;
+      const auto flip = [&](std::uint64_t id, std::size_t at) {
+        const auto file = files.open(segment_path(id), MemoryFileSystem::Mode::open).value();
+        const std::string byte(1, static_cast<char>(file->read_at(at, 1).value().at(0) ^ 1));
+        REQUIRE(file->write_at(at, byte));
+      };
+      REQUIRE(append(*must_open(files, small_options()), entries(1, 1, 1), vote(1, 7)));
+      flip(1, 1024);  // a torn tail is no damage
+      auto log = must_open(files, small_options());
+      for (std::uint64_t index = 2; index <= 11; ++index) REQUIRE(append(*log, entries(index, index, 1)));
+      REQUIRE(segment_paths(files).size() == 3);
+      REQUIRE_FALSE(check(*log).damage);
+      flip(segment, place);
+      const Log::Checked found = check(*log);
+      REQUIRE(found.damage);
+      REQUIRE(log->trim(found.sound_from));
+      CHECK(segment_paths(files).front() == segment_path(segment + 1));
+      CHECK_FALSE(check(*log).damage);
+      log.reset();
+      log = must_open(files, small_options());
+      CHECK(log->recovered().hard_state == vote(1, 7));
+      CHECK(read_all(*log) == entries(found.sound_from.value, 11, 1));
+      CHECK(log->last_index() == Index{11});
+    }
+  }
+}
+
 TEST_SUITE_END();

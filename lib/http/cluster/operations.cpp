@@ -97,7 +97,9 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_journal_bytes", "Size of this member's files in the archive.", journal.bytes);
   out.counter("flotilla_journal_gaps_total", "Gaps in the journal of this member.", journal.gaps);
   out.consumers(status);
-  out.counter("flotilla_checks_total", "Complete background checks of the database.", status.checks_done);
+  out.gauge("flotilla_log_damaged", "Whether the log has a damaged part that is not dropped yet.",
+            status.damaged_log.has_value());
+  out.counter("flotilla_checks_total", "Complete background checks of the database and the log.", status.checks_done);
   out.counter("flotilla_checked_bytes_total", "Bytes that background checks have read.", status.checked_bytes);
   out.gauge("flotilla_members", "Members of the cluster.", status.members.size());
   out.gauge("flotilla_term", "The term of this member.", status.term.value);

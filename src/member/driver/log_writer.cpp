@@ -204,6 +204,16 @@ void LogWriter::check_files() {
   });
 }
 
+void LogWriter::check(std::size_t bytes, std::function<void(const Result<log::Log::Checked>&)> done) {
+  FLOTILLA_ASSERT_ON(loop_);
+  executor_.post([this, bytes, done = std::move(done)]() mutable {
+    auto checked =
+        group_.empty() ? guarded([&] { return log_.check(bytes); }) : fail(Errc::disk_full, "the log waits for space");
+    if (!checked && checked.error() != Errc::disk_full) return end(checked.error());
+    loop_.post([done = std::move(done), checked = std::move(checked)] { done(checked); });
+  });
+}
+
 void LogWriter::read(Index first, std::optional<Term> prev_term, std::size_t bytes_max,
                      std::function<void(Slice)> done) {
   FLOTILLA_ASSERT_ON(loop_);

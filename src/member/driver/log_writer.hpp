@@ -51,6 +51,8 @@ class LogWriter {
   void protect(Index commit_index);
   /// Runs log::Log::check_files(). If a segment is lost, Events::failed gets not_found.
   void check_files();
+  /// Runs log::Log::check(), and then `done` on the loop, unless the log has failed. Error: disk_full.
+  void check(std::size_t bytes, std::function<void(const Result<log::Log::Checked>&)> done);
   /// Reads entries from `first` on, and the term of the entry before them unless `prev_term` gives it. `done` runs on
   /// the loop. Its slice is empty if the log no longer has the entries. A failed read stops the log like a failed
   /// write.

@@ -18,11 +18,15 @@ constexpr std::uint64_t check_steps_per_second = 10;
 constexpr std::uint64_t check_step_bytes_max = 4U << 20;
 /// A shorter step could be used up by the pages that lead to its first key, and would then check only that.
 constexpr std::uint64_t check_step_bytes_min = 128U << 10;
+/// Writes to the log wait while a step reads it.
+constexpr std::size_t log_step_bytes = 256U << 10;
+constexpr Duration log_repair_poll = std::chrono::milliseconds(200);
 
 }  // namespace
 
-Patrol::Patrol(const Context& context)
+Patrol::Patrol(const Context& context, LogWriter& log)
     : context_(context),
+      log_(log),
       check_(context.options.check_interval == Duration() ? nullptr : std::make_shared<state::PacedCheck>()),
       next_at_(context.platform.loop.now() + std::min<Duration>(context.options.check_interval, first_check_after)) {}
 
@@ -41,6 +45,7 @@ void Patrol::tick() {
   next_at_ = Duration::max();
   const std::uint64_t bytes = std::clamp(context_.options.check_bytes_per_second / check_steps_per_second,
                                          check_step_bytes_min, check_step_bytes_max);
+  if (reads_log_) return log_.check(log_step_bytes, [this, begun](const auto& checked) { read_log(checked, begun); });
   if (indexes_) return compare_indexes(bytes, begun);
   const auto sum = [this, &platform, begun, weak = std::weak_ptr(check_)] {
     if (const auto check = weak.lock())
@@ -77,6 +82,22 @@ void Patrol::compare_indexes(std::uint64_t bytes, Duration begun) {
   });
 }
 
+void Patrol::read_log(const Result<log::Log::Checked>& checked, Duration begun) {
+  if (!check_) return;
+  if (!checked) return stepped(fail(checked.error()), false, begun);
+  const LogSink& sink = context_.options.log_sink;
+  if (checked->damage && !log_damage_) {
+    log_line(sink, LogLevel::error,
+             "the log is damaged: {}. This member takes a checkpoint, and drops that part. Check its disk",
+             checked->damage->message());
+  }
+  if (!checked->damage && log_damage_) log_line(sink, LogLevel::warning, "the damaged part of the log is dropped");
+  log_damage_ = checked->damage;
+  if (!log_damage_) return stepped(checked->bytes, checked->is_last, begun);
+  wanted_trim_ = checked->sound_from;
+  next_at_ = context_.platform.loop.now() + log_repair_poll;
+}
+
 void Patrol::stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration begun) {
   if (!check_) return;
   const Duration now = context_.platform.loop.now();
@@ -89,9 +110,10 @@ void Patrol::stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration 
   bytes_ += *bytes;
   next_at_ = begun + std::chrono::microseconds(*bytes * 1'000'000 / context_.options.check_bytes_per_second);
   if (!is_last) return tick();
-  const bool has_indexes_next = !indexes_ && context_.data_dir.store().schema();
+  const bool has_indexes_next = !reads_log_ && !indexes_ && context_.data_dir.store().schema();
   indexes_ = has_indexes_next ? std::make_shared<state::PacedIndexCheck>() : nullptr;
-  if (indexes_) return tick();
+  reads_log_ = !reads_log_ && !indexes_;
+  if (indexes_ || reads_log_) return tick();
   ++checks_;
   is_checking_ = false;
   next_at_ = std::max<Duration>(next_at_, now + context_.options.check_interval);
@@ -100,6 +122,7 @@ void Patrol::stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration 
 void Patrol::report(Status& status) const {
   status.checks_done = checks_;
   status.checked_bytes = bytes_;
+  status.damaged_log = log_damage_;
 }
 
 }  // namespace flotilla::member

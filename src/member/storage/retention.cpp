@@ -24,15 +24,28 @@ void Retention::tick(bool is_disk_full) {
   }
   // A new copy costs less than keeping a log that is larger than it.
   parts_.snapshots.drop_refused_copy(is_disk_full ? UINT64_MAX : log_bytes);
-  // After a snapshot is installed, its checkpoint may be valid before the core knows of it.
-  const Index checkpoint = std::min(parts_.checkpoints.index(), parts_.driver.core().facts().applied_index);
-  Index first = checkpoint;  // keeps the checkpoint's own entry, whose term is needed
-  for (const auto& needed : {parts_.snapshots.first_needed(), parts_.compaction.first_needed()}) {
-    if (needed) first = std::min(first, *needed);
-  }
+  const Index checkpoint = checkpointed();
+  const Index first = first_needed(checkpoint);  // keeps the checkpoint's own entry, whose term is needed
   if (const std::pair now(first, checkpoint); std::exchange(trimmed_, now) == now) return;
   const std::uint64_t entries = options_.trailing_entries - std::min(options_.trailing_entries, checkpoint - first);
   parts_.driver.trim_log(first, {.entries = entries, .bytes = bytes_of(entries)});
+}
+
+/// The log may then begin right after the checkpoint, as it does after a snapshot. An idle cluster would never get further.
+void Retention::drop_before(Index first) {
+  parts_.driver.trim_log(first_needed(std::min(first, checkpointed().next())), {});
+}
+
+/// After a snapshot is installed, its checkpoint may be valid before the core knows of it.
+Index Retention::checkpointed() const {
+  return std::min(parts_.checkpoints.index(), parts_.driver.core().facts().applied_index);
+}
+
+Index Retention::first_needed(Index first) const {
+  for (const auto& needed : {parts_.snapshots.first_needed(), parts_.compaction.first_needed()}) {
+    if (needed) first = std::min(first, *needed);
+  }
+  return first;
 }
 
 }  // namespace flotilla::member

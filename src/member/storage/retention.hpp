@@ -28,8 +28,14 @@ class Retention {
   /// Trims the log. If it is longer than Options::log_bytes_max, aborts the snapshot transfers and the compaction for
   /// which it is kept.
   void tick(bool is_disk_full);
+  /// Trims the entries before `first` as far as only slow followers could need them.
+  void drop_before(Index first);
 
  private:
+  Index checkpointed() const;
+  /// Returns `first`, or an earlier entry that a snapshot or the compaction needs.
+  Index first_needed(Index first) const;
+
   const Parts parts_;
   const Options& options_;
   std::pair<Index, Index> trimmed_;  ///< the first entry that was needed at the last trim, and the checkpoint

@@ -88,7 +88,14 @@ void Storage::tick(const Trouble& trouble) {
   checkpoints_.tick();
   if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact(trouble, [](const Result<void>&) {});
   snapshots_.tick();
-  if (!trouble.needs_log) retention_.tick(trouble.is_disk_full);
+  if (trouble.needs_log) return;
+  retention_.tick(trouble.is_disk_full);
+  if (const auto first = patrol_.take_wanted_trim(); first && !trouble.data) drop_damaged_log(*first);
+}
+
+void Storage::drop_damaged_log(Index first) {
+  if (checkpoints_.index().next() < first && !checkpoints_.is_busy()) checkpoints_.take([](const Result<void>&) {});
+  retention_.drop_before(first);
 }
 
 void Storage::stop(const Error& why) {

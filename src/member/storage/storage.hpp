@@ -45,6 +45,8 @@ class Storage {
   void report(Status& status) const;
 
  private:
+  void drop_damaged_log(Index first);
+
   const Context& context_;
   Driver& driver_;
   Journaling journaling_;
@@ -54,7 +56,7 @@ class Storage {
   Space space_;
   Snapshots snapshots_;
   Retention retention_;
-  Patrol patrol_{context_};
+  Patrol patrol_{context_, driver_.log_writer()};
 };
 
 }  // namespace flotilla::member
