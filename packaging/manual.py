@@ -15,6 +15,7 @@ ENVIRONMENT = {
     "FLOTILLA_CERTIFICATE": "The file with a certificate to use instead of a secret, if --certificate is not given.",
     "FLOTILLA_KEY": "The file with the private key of that certificate, if --key is not given.",
     "FLOTILLA_AUTHORITY": "The file with the authority of the cluster, if --authority is not given.",
+    "FLOTILLA_SERVER_NAME": "The names in the members' certificates, if --server-name is not given.",
     "FLOTILLA_TOKEN_FILE": "The file with a named token, if --token is not given.",
     "FLOTILLA_TOKEN": "The named token itself, if no file is given.",
     "TMPDIR": "Where explain keeps its temporary copy of the data. Default: /tmp.",

@@ -469,12 +469,19 @@ Result<Client> Client::open(ClientOptions options) {
     return fail(Errc::invalid_argument,
                 "a client needs a certificate, its key and the authority together. Nothing was sent");
   }
+  if (!options.server_names.empty() &&
+      (options.authority_file.empty() || std::ranges::count(options.server_names, "") > 0)) {
+    return fail(
+        Errc::invalid_argument,
+        "a client can check a server name only if it is not empty, and only with the authority. Nothing was sent");
+  }
   options.log_sink = log_sink_or_default(std::move(options.log_sink));
   std::shared_ptr<net::SecretFile> secrets;
   if (!options.secret_file.empty() || !options.certificate_file.empty() || only_verifies) {
-    auto opened = net::SecretFile::open(net::CredentialFiles{options.secret_file, options.certificate_file,
-                                                             options.key_file, options.authority_file, true},
-                                        options.log_sink);
+    auto opened =
+        net::SecretFile::open(net::CredentialFiles{options.secret_file, options.certificate_file, options.key_file,
+                                                   options.authority_file, true, options.server_names},
+                              options.log_sink);
     if (!opened) return fail(opened.error());
     secrets = std::move(*opened);
   }

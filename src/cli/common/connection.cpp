@@ -63,6 +63,12 @@ void add_connection(CLI::App& verb, ConnectionWords& words) {
   file("--certificate", words.certificate, "instead of a secret", "FLOTILLA_CERTIFICATE");
   file("--key", words.key, "the private key of the certificate", "FLOTILLA_KEY");
   file("--authority", words.authority, "the authority of the cluster", "FLOTILLA_AUTHORITY");
+  // With a check, an empty list is refused.
+  add_list(
+      verb, "--server-name", words.server_names,
+      "with --authority: a member's certificate must be valid for one of these names. Default: FLOTILLA_SERVER_NAME",
+      [](const std::string&) { return Result<void>(); })
+      ->envname("FLOTILLA_SERVER_NAME");
   verb.add_option("--token", words.token_file,
                   "file with a named token, to act with its rights. It needs no secret, and --authority alone for TLS. "
                   "Default: the file that FLOTILLA_TOKEN_FILE names, or the token itself in FLOTILLA_TOKEN")
@@ -79,6 +85,7 @@ ClientOptions client_options(const ConnectionWords& words) {
   options.authority_file = words.authority;
   options.cluster_id = words.cluster_id;
   options.token = words.token;
+  options.server_names = words.server_names;
   return options;
 }
 

@@ -1,5 +1,6 @@
 #include "net/tls/tls_connection.hpp"
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <limits>
@@ -7,6 +8,7 @@
 #include <utility>
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
@@ -118,6 +120,27 @@ void make_server(SSL* ssl) {
   SSL_set_max_cert_list(ssl, chain_bytes_max);
   constexpr unsigned char context = 1;  // a server of OpenSSL accepts no session without a context
   SSL_set_session_id_context(ssl, &context, sizeof context);
+}
+
+/// A server that has proved the secret shows no certificate.
+bool has_server_name(SSL* ssl, const std::vector<std::string>& names) {
+  if (names.empty() || SSL_session_reused(ssl) == 1) return true;
+  X509* const certificate = SSL_get0_peer_certificate(ssl);
+  if (certificate == nullptr) return false;
+  return std::ranges::any_of(names, [certificate](const std::string& name) {
+    constexpr int no_address = -2;
+    const int as_address = X509_check_ip_asc(certificate, name.c_str(), 0);
+    if (as_address != no_address) return as_address == 1;
+    return X509_check_host(certificate, name.data(), name.size(), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS, nullptr) == 1;
+  });
+}
+
+/// A proxy may choose its certificate by this name (SNI), which must not be an IP address.
+void announce_server_name(SSL* ssl, const std::vector<std::string>& names) {
+  if (names.size() != 1) return;
+  std::string name = names.front();
+  if (name.find(':') == std::string::npos && name.find_first_not_of("0123456789.") != std::string::npos)
+    SSL_ctrl(ssl, SSL_CTRL_SET_TLSEXT_HOSTNAME, TLSEXT_NAMETYPE_host_name, name.data());
 }
 
 /// Prepares a verification of the context's own certificate.
@@ -330,6 +353,7 @@ void TlsConnection::begin(bool dial) {
                    const_cast<std::vector<Secret>*>(credentials_.secrets.get()));  // OpenSSL has no const here
   // Clients of the application need no certificate.
   SSL_set_verify(ssl_.get(), dial || credentials_.authority ? SSL_VERIFY_PEER : SSL_VERIFY_NONE, nullptr);
+  if (dial) announce_server_name(ssl_.get(), credentials_.server_names);
   if (dial) return SSL_set_connect_state(ssl_.get());
   make_server(ssl_.get());
   SSL_set_msg_callback(ssl_.get(), on_message);
@@ -454,6 +478,11 @@ bool TlsConnection::advance_handshake() {
                fmt::format("the TLS handshake failed ({}). Members need the same secret, or valid certificates of the "
                            "same authority",
                            detail)));
+    return false;
+  }
+  if (!has_server_name(ssl_.get(), credentials_.server_names)) {
+    fail(Error(Errc::wrong_cluster,
+               fmt::format("its certificate is not valid for {}", fmt::join(credentials_.server_names, " or "))));
     return false;
   }
   state_ = State::open;
