@@ -171,8 +171,9 @@ bool changes_schema(const Commands& commands, std::string_view name) {
 }
 
 bool is_hidden(const Commands& commands, std::string_view name) {
-  return changes_schema(commands, name) || (name == tokens_command && detail::Declarations::of(commands).has_tokens) ||
-         (name == consumers_command && detail::Declarations::of(commands).has_consumers);
+  const detail::Declarations& declared = detail::Declarations::of(commands);
+  return changes_schema(commands, name) || (is_tokens_command(name) && declared.has_tokens) ||
+         ((name == consumers_command || name == newer_consumers_command) && declared.has_consumers);
 }
 
 detail::LostInLayout::LostInLayout(std::string_view layout)

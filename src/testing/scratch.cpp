@@ -19,7 +19,7 @@
 #include "state/store.hpp"
 #include "state/txn/read_value.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/rights.hpp"
+#include "state/values/token_rows.hpp"
 #include "testing/referee.hpp"
 #include "testing/temp_dir.hpp"
 

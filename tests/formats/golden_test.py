@@ -244,7 +244,7 @@ class Newest(Golden):
                 writing = set(workload.as_text(client.ask('COMMAND', 'LIST', 'FILTERBY', 'ACLCAT', 'write')))
         registered = set(re.findall(r'/commands/(\w+)', ' '.join(paths)))
         logged = set(re.findall(r'UTC  (\w+)', self.program.run('log', '--last', 100_000, self.files / 'closed')))
-        self.assertEqual(registered | {'__consumers'}, logged)
+        self.assertEqual(registered | {'__consumers'}, {name.removesuffix('_1') for name in logged})  # of _1.2
         called = {'|'.join(step['words'][:count]).lower() for step in self.expected['steps'] for count in (1, 2)}
         self.assertEqual(writing - called, {'migrate'})  # it is always refused
 

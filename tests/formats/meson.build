@@ -2,6 +2,8 @@
 if lua_dep.found()
   test('formats', find_program('golden_test.py'), args: [flotilla_program, chaos_clock], suite: 'release', timeout: 300)
 endif
+test('formats_tokens', find_program('tokens.py'), args: flotilla_program, env: {'PYTHONDONTWRITEBYTECODE': '1'},
+     suite: 'release', timeout: 120)
 # This build plays both parts here, so that `./dev upgrade` still works when a release needs it.
 test('formats_upgrade', find_program('upgrade.py'), args: [flotilla_program, flotilla_program], suite: 'release', timeout: 300)
 configure_file(input: 'sets/0.1.0.tar.xz', output: '0.1.0.tar.xz', copy: true)  # for the next test

@@ -13,6 +13,7 @@ import threading
 
 sys.dont_write_bytecode = True
 import contents
+import tokens
 import workload
 from program import PATIENCE, Member, Program, free_ports, require, wait_until
 
@@ -317,6 +318,8 @@ def follow_chain(cluster, programs, back, directory):
         check_forming((new, old, old), cluster.steps, directory / f'forming{number}/new')
         if leaves_1_0(old, new):
             check_restore_for_1_0(old, programs[-1], directory)
+        elif ['--overlap' in program.attempt('token', '--help').stdout for program in (old, new)] == [False, True]:
+            tokens.check_beside_1_1(old, new, directory / 'tokens')
     return count
 
 

@@ -5,6 +5,7 @@
 #include <future>
 #include <map>
 #include <set>
+#include <thread>
 
 #include "client/frame_stream.hpp"
 #include "client/protocol.hpp"
@@ -17,7 +18,7 @@
 #include "net/links/mux.hpp"
 #include "services/change.hpp"
 #include "state/values/payload.hpp"
-#include "state/values/rights.hpp"
+#include "state/values/token_rows.hpp"
 #include "support/copy_killed.hpp"
 
 namespace flotilla::model_test::remote::tokens {
@@ -100,9 +101,11 @@ std::vector<Request> all_requests(const Address& address) {
     return bytes;
   };
   const std::string local(1, '\0');
-  const std::set<std::string> all{"nobody", "caller", "asker", "reader", "writer", "admin", "wild"};
+  const std::set<std::string> all{"nobody", "caller", "asker",   "reader",  "writer",
+                                  "admin",  "wild",   "monitor", "consumer"};
   const std::set<std::string> readers{"reader", "writer", "wild"};
   const std::set<std::string> admin{"admin"};
+  const std::set<std::string> monitors{"admin", "monitor"};
   return {
       {Ask::hello, "", all},
       {Ask::command, command("sign", sign("k").args), {"caller", "wild"}},
@@ -110,6 +113,8 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::command, command("put", {"u", "k", "v"}), {"wild"}},
       {Ask::command, command("put", {"flotilla:tokens", "k", "v"}), {}},
       {Ask::command, command("__tokens", state::revocation_args("missing")), admin},
+      {Ask::command, command("__tokens_1.2", state::revocation_args("missing")), admin},
+      {Ask::command, command("put", {"consumer:c", "k", "v"}), {"wild"}},
       {Ask::command, command("__schema", {"x"}), admin},
       {Ask::get, local + body("t", "k"), readers},
       {Ask::get, local + body("u", "k"), {"wild"}},
@@ -123,10 +128,12 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::schema, local + body("users"), {"reader", "wild"}},
       {Ask::functions, "", all},
       {Ask::duplicates, "", all},
-      {Ask::events, encode_value(detail::ConsumerRequest()), admin},
+      {Ask::events, encode_value(detail::ConsumerRequest()), monitors},
       {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::remove, "c"}), admin},
-      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::read, "c"}), {"wild"}},
-      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::acknowledge, "c"}), {"wild"}},
+      {Ask::events, encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::read, "c"}), {"consumer"}},
+      {Ask::events,
+       encode_value(detail::ConsumerRequest{detail::ConsumerRequest::Action::acknowledge, "c"}),
+       {"consumer"}},
       {Ask::command, command("put", {"flotilla:consumers", "k", "v"}), {}},
       {Ask::query, client::encode("who_asks", {}, {}), {"asker", "wild"}},
       {Ask::query, client::encode("__tokens", {""}, {}), admin},
@@ -134,8 +141,8 @@ std::vector<Request> all_requests(const Address& address) {
       {Ask::subscribe, client::encode(Subscribe{.table = "t"}), readers},
       {Ask::subscribe, client::encode(Subscribe{.table = "t", .topic = "u"}), {"wild"}},
       {Ask::subscribe, client::encode(Subscribe{}), {}},
-      {Ask::status, "", admin},
-      {Ask::metrics, "", admin},
+      {Ask::status, "", monitors},
+      {Ask::metrics, "", monitors},
       {Ask::change, body(services::encode(services::Change::remove(NodeId{7}))), admin},
       {Ask::compact, "", admin},
       {Ask::checkpoint, "", admin},
@@ -158,6 +165,8 @@ TEST_CASE("each request of a client is refused for each token that lacks its rig
                                                                          {"reader", {.read = {"t", "users"}}},
                                                                          {"writer", {.write = {"t"}}},
                                                                          {"admin", {.administer = true}},
+                                                                         {"monitor", {.monitor = true}},
+                                                                         {"consumer", {.consume = {"*"}}},
                                                                          {"wild", {{"*"}, {"*"}, {"*"}, {"*"}}}}) {
     tokens[name] = model::create_token(db, name, rights).value();
   }
@@ -409,6 +418,17 @@ TEST_CASE("a token replaces the secret, with TLS if the client has the authority
   CHECK(Client::open(options).value().query(who_asks).value() == "alice");
   options.authority_file = files.authority;
   CHECK(Client::open(options).value().query(who_asks).value() == "alice");
+  options.server_names = {"db.example", "127.0.0.1"};
+  Client suspicious = Client::open(options).value();
+  test::eventually([&] {
+    const auto answer = suspicious.query(who_asks(), {.timeout = 200ms});
+    REQUIRE_FALSE(answer);
+    return answer.error().message().find("not valid for db.example or 127.0.0.1") != std::string::npos;
+  });
+  options.server_names = {"member"};
+  CHECK(Client::open(options).value().query(who_asks).value() == "alice");
+  options.authority_file.clear();
+  CHECK(fails_with(Client::open(options), Errc::invalid_argument, "only with the authority"));
   options.authority_file = test::Authority(directory.path(), "other").sign("member", true).authority;
   CHECK_FALSE(Client::open(options).value().query(who_asks(), {.timeout = 200ms}));
 }
@@ -431,6 +451,144 @@ TEST_CASE("tokens are refused while a voter's program lacks them") {
   cluster.start(2);
   put(cluster[2], "t", "k", "v");
   CHECK(cluster[0].call_until_known(sign("k"), {.caller = alice}).value() == "alice");
+}
+
+/// Its command `hold` keeps a member from applying later entries until `go`.
+Commands holding(const std::shared_future<void>& go) {
+  return with_tokens().add("hold", [go](WriteTxn&, const Args&) -> Result<Bytes> {
+    if (go.valid()) go.wait();
+    return Bytes();
+  });
+}
+
+std::future<Result<Bytes>> begin_rotation(DB& db, std::chrono::milliseconds overlap) {
+  return db.command("__tokens_1.2", state::rotation_args("alice", std::string(32, 'x'), {overlap}));
+}
+
+model::Caller new_alice(DB& db) {
+  return caller_of(db, model::create_token(db, "alice", {.commands = {"sign"}}).value());
+}
+
+TEST_CASE("a rotated token is the same caller, and its old text works until the overlap ends") {
+  test::Cluster cluster(1, patient, with_tokens());
+  DB& db = cluster[0];
+  Client old = client_of(cluster, "alice", {.commands = {"sign"}});
+  REQUIRE_OK(old.call(sign("k"), {.request_id = "once"}));
+  put(db, "signed", "k", "changed");
+  Client next = client_with(cluster.addresses(), model::rotate_token(db, "alice", {1h, 48h}).value());
+  for (Client* const client : {&old, &next}) {
+    CHECK(client->call(sign("k"), {.request_id = "once"}).value() == "alice");
+    CHECK(client->call(sign, "other").value() == "alice");
+  }
+  CHECK(db.get("signed", "k").value() == "changed");
+  const model::TokenInfo listed = model::list_tokens(db).value().at(0);
+  CHECK(listed.expires.value() - listed.overlap_ends.value() == 47h);
+  for (int texts = 2; texts < 8; ++texts) REQUIRE_OK(model::rotate_token(db, "alice", {2h}));
+  CHECK(state::decode_token(db.get("flotilla:tokens", "alice").value())->secrets.at(0).end == listed.overlap_ends);
+  CHECK(fails_with(model::rotate_token(db, "alice"), Errc::invalid_argument, "without an overlap"));
+  Client last = client_with(cluster.addresses(), model::rotate_token(db, "alice", {0s}).value());
+  for (Client* const client : {&old, &next})
+    CHECK(fails_with(client->call(sign, "k"), Errc::invalid_argument, "revoked"));
+  REQUIRE_OK(last.call(sign, "k"));
+  CHECK(model::list_tokens(db).value().at(0).expires >= listed.expires);
+  REQUIRE_OK(model::revoke_token(db, "alice"));
+  test::eventually([&] { return db.read().value().timers().empty(); });
+  CHECK(fails_with(model::rotate_token(db, "alice"), Errc::not_found));
+  for (const auto lifetime : {0ms, std::chrono::milliseconds::max()})
+    CHECK(fails_with(model::create_token(db, "bob", {}, lifetime), Errc::invalid_argument, "lifetime"));
+}
+
+TEST_CASE("log time decides whether a command's token has expired") {
+  for (const std::chrono::milliseconds overlap : {1ms, 3'600'000ms}) {
+    std::promise<void> sent;
+    test::Cluster cluster(1, patient, holding(sent.get_future().share()));
+    DB& db = cluster[0];
+    const model::Caller alice = new_alice(db);
+    const Index before = db.read()->index();
+    auto held = db.command("hold", {});
+    auto rotated = begin_rotation(db, overlap);
+    test::eventually([&] { return db.status().last_index >= before + 2; });
+    std::this_thread::sleep_for(5ms);
+    auto call = db.command(sign("k"), {.caller = alice});
+    test::eventually([&] { return db.status().last_index >= before + 3; });  // so it precedes the timer
+    sent.set_value();
+    CHECK(call.get().has_value() == (overlap > 1ms));
+  }
+}
+
+TEST_CASE("a rotation refuses no call through a member that has not yet applied it") {
+  std::promise<void> sent;
+  test::Cluster cluster(3, patient, holding({}));
+  cluster.stop(2);
+  cluster.start(2, holding(sent.get_future().share()));
+  const model::Caller alice = new_alice(cluster[2]);
+  REQUIRE_OK(cluster[0].transfer_leadership(cluster.id(0), {.timeout = patience}).get());
+  REQUIRE_OK(cluster[2].call_until_known(sign("k"), {.caller = alice}));
+  CHECK(cluster[0].command_until_known("hold", {}));
+  CHECK(model::rotate_token(cluster[0], "alice"));
+  auto call = cluster[2].command(sign("k"), {.caller = alice});
+  sent.set_value();
+  CHECK(call.get());
+}
+
+TEST_CASE("an expired token reads nothing, even while log time stands still") {
+  Commands commands = with_tokens();
+  commands.add("rotate_without_timer", [](WriteTxn& txn, const Args& args) {
+    auto rotated = state::change_newer_tokens(txn, args);
+    txn.cancel(txn.timers().at(0).id);
+    return rotated;
+  });
+  test::Cluster cluster(1, patient, commands);
+  DB& db = cluster[0];
+  const model::Caller alice = new_alice(db);
+  REQUIRE_OK(db.command("rotate_without_timer", state::rotation_args("alice", std::string(32, 'x'), {20ms})).get());
+  std::this_thread::sleep_until(model::list_tokens(db).value().at(0).overlap_ends.value());
+  CHECK(fails_with(alice.check(db.read().value(), {model::Permission::Kind::nothing}), Errc::invalid_argument,
+                   "revoked"));
+}
+
+TEST_CASE("expiry ends an idle subscription, and frees the name") {
+  test::Cluster cluster(1, patient, with_tokens());
+  Client client = client_of(cluster, "alice", {.read = {"t"}});
+  const ClientSubscription idle = client.subscribe({.table = "t"}, [](const ClientNews&) {}).value();
+  test::eventually([&] { return idle.connected().has_value(); });
+  REQUIRE_OK(model::rotate_token(cluster[0], "alice", {1h, 50ms}));
+  test::eventually([&] { return !idle.connected() && model::list_tokens(cluster[0]).value().empty(); });
+  REQUIRE_OK(model::create_token(cluster[0], "alice", {}));
+}
+
+TEST_CASE("an entry that release 1.1 applies knows nothing of newer tokens") {
+  testing::Scratch scratch(with_tokens());
+  const auto run = [&](std::string_view command, const std::vector<std::string>& args) {
+    return scratch.command(command, std::vector<std::string_view>(args.begin(), args.end()));
+  };
+  const std::string hash(32, '\0');
+  CHECK(fails_with(run("__tokens", state::creation_args("a", hash, {.monitor = true})), Errc::invalid_argument,
+                   "understand"));
+  REQUIRE_OK(run("__tokens_1.2", state::creation_args("a", hash, {.commands = {"sign"}}, 1h)));
+  scratch.set_caller("a");
+  CHECK(fails_with(scratch.call(sign, "k"), Errc::invalid_argument, "revoked"));
+
+  scratch.set_caller("");
+  REQUIRE_OK(run("__tokens", state::revocation_args("a")));  // this leaves the timer
+  REQUIRE_OK(run("__tokens", state::creation_args("a", std::string(32, 'x'), {})));
+  REQUIRE_OK(scratch.pass_time(2h));
+  CHECK(scratch.get("flotilla:tokens", "a"));
+  scratch.set_caller("a");  // with the id of the first token
+  CHECK(fails_with(scratch.call(sign, "k"), Errc::invalid_argument, "revoked"));
+}
+
+TEST_CASE("a newer token calls no command while a voter lacks such tokens") {
+  test::Cluster cluster(3, patient, with_tokens());
+  const auto alice =
+      caller_of(cluster[2], model::create_token(cluster[0], "alice", {.commands = {"sign"}}, 1h).value());
+  cluster.stop(2);
+  cluster.start(2, program().add_removing("__tokens", state::change_tokens));
+  put(cluster[2], "t", "k", "v");
+  REQUIRE_OK(cluster[0].transfer_leadership(cluster.id(0), {.timeout = patience}).get());
+  CHECK(fails_with(cluster[0].call(sign("k"), {.caller = alice}), Errc::unknown_command, "release 1.2"));
+  CHECK(fails_with(model::rotate_token(cluster[0], "alice"), Errc::unknown_command, "release 1.2"));
+  REQUIRE_OK(model::revoke_token(cluster[0], "alice"));
 }
 
 }  // namespace

@@ -21,6 +21,7 @@ class Rule {
   static constexpr Rule any_token() { return {Kind::nothing, {}, false}; }
   /// `action` completes the message of a refusal.
   static constexpr Rule administer(std::string_view action) { return {Kind::administer, action, false}; }
+  static constexpr Rule monitor(std::string_view action) { return {Kind::monitor, action, false}; }
   // These are about the name in the second part of the path.
   static constexpr Rule read() { return {Kind::read, {}, false}; }
   static constexpr Rule write() { return {Kind::write, {}, false}; }
@@ -28,7 +29,7 @@ class Rule {
 
   bool is_open() const { return is_open_; }
   model::Permission permission(const Target& target) const {
-    return {kind_, kind_ == Kind::administer ? action_ : std::string_view(target.second)};
+    return {kind_, action_.empty() ? std::string_view(target.second) : action_};
   }
 
  private:
@@ -83,7 +84,8 @@ class Route {
 
 namespace {
 
-constexpr Rule sees_status = Rule::administer("see the status");
+constexpr Rule sees_status = Rule::monitor("see the status");
+constexpr Rule sees_tables = Rule::administer("see all tables");
 constexpr Rule changes_members = Rule::administer("change the members");
 
 constexpr std::array all_routes{
@@ -97,7 +99,7 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/commands", Rule::any_token(), answer_commands),
     Route("GET, HEAD", "/openapi.json", Rule::any_token(), answer_commands),
     Route("GET, HEAD", "/schema", Rule::any_token(), answer_schema),
-    Route("GET, HEAD", "/consumers", Rule::administer("list the consumers"), answer_consumers),
+    Route("GET, HEAD", "/consumers", Rule::monitor("list the consumers"), answer_consumers),
     Route("PUT, DELETE", "/consumers/{name}", Rule::administer("create or remove a consumer"), answer_consumers),
     Route("GET", "/consumers/{name}/events", Rule::any_token(), answer_consumers),
     Route("POST", "/consumers/{name}/acknowledge", Rule::any_token(), answer_consumers),
@@ -105,9 +107,9 @@ constexpr std::array all_routes{
     Route("GET, HEAD", "/healthz", Rule::anybody(), answer_probe),
     Route("GET, HEAD", "/readyz", Rule::anybody(), answer_probe),
     Route("GET, HEAD", "/status", sees_status, answer_status),
-    Route("GET, HEAD", "/metrics", Rule::administer("see the metrics"), answer_metrics),
+    Route("GET, HEAD", "/metrics", Rule::monitor("see the metrics"), answer_metrics),
     Route("GET", "/backup", Rule::administer("make a backup"), answer_backup),
-    Route("GET, HEAD", "/members", Rule::administer("list the members"), answer_members),
+    Route("GET, HEAD", "/members", Rule::monitor("list the members"), answer_members),
     Route("POST, PUT", "/members", changes_members, answer_members),
     Route("DELETE", "/members/{id}", changes_members, answer_members),
     Route("POST", "/members/{id}/promote", changes_members, answer_members),
@@ -116,8 +118,8 @@ constexpr std::array all_routes{
 
     Route("GET, HEAD", "/", Rule::any_token(), answer_page),
     Route("GET, HEAD", "/status/events", sees_status, answer_page_events),
-    Route("GET, HEAD", "/status/tables", sees_status, answer_page_tables),
-    Route("GET, HEAD", "/status/tables/{table?}", sees_status, answer_page_tables),
+    Route("GET, HEAD", "/status/tables", sees_tables, answer_page_tables),
+    Route("GET, HEAD", "/status/tables/{table?}", sees_tables, answer_page_tables),
 };
 
 asio::awaitable<void> answer_without_route(Exchange& exchange) {

@@ -26,6 +26,7 @@ Result<Offer> offer_in(const Exchange& exchange, const ReadTxn& txn) {
   if (!offer) return offer;
   offer->tables = std::move(*tables);
   offer->may_administer = exchange.caller.check(txn, {Kind::administer}).has_value();
+  offer->may_monitor = exchange.caller.check(txn, {Kind::monitor}).has_value();
   return offer;
 }
 

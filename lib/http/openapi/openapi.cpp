@@ -50,16 +50,24 @@ void leave_out_streams(Json& operation, std::string_view description) {
   answer["content"].erase("application/x-ndjson");
 }
 
+/// Removes the paths, or the operations of one, whose right the caller lacks.
+void leave_out_refused(Json& parts, const Offer& offer) {
+  for (auto part = parts.begin(); part != parts.end();) {
+    const std::string right = part->is_object() ? part->value("x-right", "") : "";
+    const bool lacks = (right == "administer" && !offer.may_administer) || (right == "monitor" && !offer.may_monitor);
+    part = lacks ? parts.erase(part) : std::next(part);
+  }
+}
+
 class OpenApi {
  public:
   explicit OpenApi(const Offer& offer) : document_(Json::parse(openapi_text)), paths_(document_["paths"]) {
-    for (auto path = paths_.begin(); path != paths_.end();) {
-      path = !offer.may_administer && path->value("x-right", "") == "administer" ? paths_.erase(path) : std::next(path);
-    }
+    leave_out_refused(paths_, offer);
     for (Json& path : paths_) {
+      leave_out_refused(path, offer);
       for (Json& operation : path) {
         if (!operation.contains("responses") || operation.contains("security")) continue;
-        operation["responses"]["401"] = refusal_response("The token is missing, unknown or revoked.");
+        operation["responses"]["401"] = refusal_response("The token is missing, unknown, revoked or expired.");
         operation["responses"]["403"] = refusal_response("The token lacks a right, or the origin is not accepted.");
       }
     }

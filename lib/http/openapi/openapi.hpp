@@ -15,6 +15,7 @@ struct Offer {
   model::Functions functions;
   std::vector<model::RecordedTable> tables = {};
   bool may_administer = true;
+  bool may_monitor = true;
 };
 
 /// Has commands without the parameter `typed`, as `all` describes them, and no tables.

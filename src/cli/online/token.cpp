@@ -10,6 +10,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "cli/common/values.hpp"
 #include "flotilla/model/functions.hpp"
 #include "flotilla/model/tokens.hpp"
 #include "flotilla/standard.hpp"
@@ -22,23 +23,39 @@ constexpr auto token_details =
 granted is refused. docs/tokens.md explains the rights.
 
   flotilla token create alice --command bid --query '*' --read lots >alice.token
+  flotilla token create prometheus --monitor --lifetime 90d >prometheus.token
+  flotilla token rotate alice --overlap 10min >new.token
   flotilla token list
   flotilla token revoke alice
 
 `create` prints the token, and nothing else, on standard output. It cannot be shown again, because the database has only its
 hash. Repeat an option to grant several names. A name that ends in * stands for all names that begin like it.
 
-After `revoke`, no command of the token runs, and its watches end. To change rights, revoke the token and create a new one.
+`rotate` prints a new token with the same name and rights. The old one works until the overlap ends.
+
+After `revoke` or the end of its lifetime, no command of the token runs, and its watches end. To change rights, revoke the token and create a new one.
 
 Exit status: 0 done; 1 refused, the output says why; 64 wrong usage.)";
+
+constexpr Seconds no_span{-1};
 
 struct TokenWords {
   ConnectionWords connection;
   std::string action;
   std::string name;
   model::Rights rights;
+  Seconds lifetime = no_span;
+  Seconds overlap = no_span;
   bool json = false;
 };
+
+std::optional<std::chrono::milliseconds> given_span(Seconds span) {
+  return span == no_span ? std::nullopt : std::optional(std::chrono::round<std::chrono::milliseconds>(span));
+}
+
+std::string token_time(std::optional<LogTime> time) {
+  return time ? time_text(static_cast<std::uint64_t>(time->time_since_epoch().count())) : "never";
+}
 
 /// Such a name is granted nevertheless, because the next program may have it.
 void warn_of_unknown(const std::vector<std::string>& granted, const std::vector<model::Function>& known,
@@ -53,7 +70,9 @@ void warn_of_unknown(const std::vector<std::string>& granted, const std::vector<
 }
 
 int create_named_token(Client& client, const TokenWords& words) {
-  const auto token = model::create_token(client, words.name, words.rights);
+  const auto lifetime = given_span(words.lifetime);
+  const auto token = lifetime ? model::create_token(client, words.name, words.rights, *lifetime)
+                              : model::create_token(client, words.name, words.rights);
   if (!token) return refuse(token.error());
   print(stdout, *token + "\n");
   if (words.rights == model::Rights()) print(stderr, "warning: the token has no rights. See `flotilla token --help`\n");
@@ -61,6 +80,11 @@ int create_named_token(Client& client, const TokenWords& words) {
   for (const std::string& name : words.rights.commands) {
     if (standard.all().contains(name))
       print(stderr, fmt::format("warning: the standard command {} needs --write TABLE instead\n", in_quotes(name)));
+  }
+  for (const std::string& name : words.rights.write) {
+    if (name.starts_with("consumer:") && words.rights.consume.empty())
+      print(stderr, fmt::format("warning: {} grants tables as well as consumers. --consume grants only consumers\n",
+                                in_quotes(name)));
   }
   if (const auto known = model::functions_of(client)) {
     const std::string which = words.connection.token.empty() ? " of this program" : " that your own token may call";
@@ -70,8 +94,20 @@ int create_named_token(Client& client, const TokenWords& words) {
   return Exit::done;
 }
 
+int rotate_named_token(Client& client, const TokenWords& words) {
+  const model::Rotation rotation{given_span(words.overlap).value_or(model::Rotation().overlap),
+                                 given_span(words.lifetime)};
+  const auto token = model::rotate_token(client, words.name, rotation);
+  if (!token) return refuse(token.error());
+  print(stdout, *token + "\n");
+  if (words.overlap == no_span)
+    print(stderr, "The old token works for up to one more hour. After a leak, use --overlap 0.\n");
+  return Exit::done;
+}
+
 std::string rights_text(const model::Rights& rights) {
   std::string text = rights.administer ? "administer" : "";
+  if (rights.monitor) text += text.empty() ? "monitor" : ", monitor";
   const auto add = [&text](std::string_view kind, const std::vector<std::string>& names) {
     for (const std::string& name : names)
       text += fmt::format("{}{} {}", text.empty() ? "" : ", ", kind, printable(name));
@@ -80,39 +116,49 @@ std::string rights_text(const model::Rights& rights) {
   add("query", rights.queries);
   add("read", rights.read);
   add("write", rights.write);
+  add("consume", rights.consume);
   return text.empty() ? "none" : text;
 }
 
 std::string token_json(const model::TokenInfo& token) {
   const auto names = [](const std::vector<std::string>& all) { return list(all, json_bytes); };
+  const auto micros = [](LogTime time) { return fmt::to_string(time.time_since_epoch().count()); };
   return object({{"name", json_text(token.name)},
-                 {"created_us", fmt::to_string(token.created.time_since_epoch().count())},
+                 {"created_us", micros(token.created)},
                  {"commands", names(token.rights.commands)},
                  {"queries", names(token.rights.queries)},
                  {"read", names(token.rights.read)},
                  {"write", names(token.rights.write)},
-                 {"administer", json(token.rights.administer)}});
+                 {"administer", json(token.rights.administer)},
+                 {"consume", names(token.rights.consume)},
+                 {"monitor", json(token.rights.monitor)},
+                 {"expires_us", or_null(token.expires, micros)},
+                 {"overlap_ends_us", or_null(token.overlap_ends, micros)}});
 }
 
 int list_named_tokens(Client& client, const TokenWords& words) {
   const auto tokens = model::list_tokens(client);
   if (!tokens) return refuse(tokens.error());
   if (words.json) return print(stdout, list(*tokens, token_json) + "\n"), Exit::done;
-  Table table({{"name"}, {"created"}, {"rights"}});
+  Table table({{"name"}, {"created"}, {"expires"}, {"rights"}});
   for (const model::TokenInfo& token : *tokens) {
-    table.add({token.name, time_text(static_cast<std::uint64_t>(token.created.time_since_epoch().count())),
-               rights_text(token.rights)});
+    const std::string overlap =
+        token.overlap_ends ? fmt::format(" (the old one: {})", token_time(token.overlap_ends)) : "";
+    table.add({token.name, token_time(token.created), token_time(token.expires) + overlap, rights_text(token.rights)});
   }
   table.empty() ? print(stderr, "There are no named tokens.\n") : print(stdout, table.text());
   return Exit::done;
 }
 
 std::string_view wrong_usage_of(const TokenWords& words) {
-  if (words.action != "create" && words.action != "list" && words.action != "revoke")
-    return "ACTION must be create, list or revoke";
+  if (words.action != "create" && words.action != "list" && words.action != "rotate" && words.action != "revoke")
+    return "ACTION must be create, list, rotate or revoke";
   if (words.action != "list" && words.name.empty()) return "NAME is required";
   if (words.action == "list" && !words.name.empty()) return "`list` takes no NAME";
   if (words.action != "create" && words.rights != model::Rights()) return "only `create` takes rights";
+  if (words.action != "rotate" && words.overlap != no_span) return "only `rotate` takes --overlap";
+  if (words.action != "rotate" && words.action != "create" && words.lifetime != no_span)
+    return "only `create` and `rotate` take --lifetime";
   return words.action != "list" && words.json ? "only `list` takes --json" : "";
 }
 
@@ -125,6 +171,7 @@ int run_token(const TokenWords& words) {
   if (!client) return refuse(client.error());
   if (words.action == "create") return create_named_token(*client, words);
   if (words.action == "list") return list_named_tokens(*client, words);
+  if (words.action == "rotate") return rotate_named_token(*client, words);
   const auto revoked = model::revoke_token(*client, words.name);
   return revoked ? int{Exit::done} : refuse(revoked.error());
 }
@@ -133,8 +180,8 @@ int run_token(const TokenWords& words) {
 
 void add_token(Program& program) {
   auto [verb, words] =
-      program.add<TokenWords>("token", "create, list or revoke named tokens", token_details, run_token);
-  verb.add_option("ACTION", words.action, "create, list or revoke")->required();
+      program.add<TokenWords>("token", "create, list, rotate or revoke named tokens", token_details, run_token);
+  verb.add_option("ACTION", words.action, "create, list, rotate or revoke")->required();
   verb.add_option("NAME", words.name, "1 to 64 letters, digits or characters of -_.@");
   const auto grant = [&verb = verb](const char* option, std::vector<std::string>& names, const char* kind,
                                     const char* description) {
@@ -144,8 +191,15 @@ void add_token(Program& program) {
   grant("--query", words.rights.queries, "NAME", "it may run and follow this query, which may read any table");
   grant("--read", words.rights.read, "TABLE", "it may read, list and watch this table, or follow this topic");
   grant("--write", words.rights.write, "TABLE", "it may read this table, and change it with the standard commands");
+  grant("--consume", words.rights.consume, "NAME", "it may read and acknowledge the events of this consumer");
+  verb.add_flag("--monitor", words.rights.monitor,
+                "it may see the status and the metrics, and list members and consumers");
   verb.add_flag("--administer", words.rights.administer,
                 "it may see the status, change members, make backups, migrate, and create tokens with any rights");
+  add_duration(verb, "--lifetime", words.lifetime,
+               "it expires after this time. Default: never, or with `rotate` the lifetime that it had",
+               std::chrono::milliseconds(1));
+  add_duration(verb, "--overlap", words.overlap, "with `rotate`: for how long the old token still works. Default: 1h");
   verb.add_flag("--json", words.json, "with `list`: print JSON");
   add_connection(verb, words.connection);
 }

@@ -14,6 +14,7 @@
 #include "db/consumers/event_pages.hpp"
 #include "db/consumers/event_reads.hpp"
 #include "db/db_impl.hpp"
+#include "db/tokens/consumer_rights.hpp"
 #include "flotilla/encoding.hpp"
 
 namespace flotilla {
@@ -51,26 +52,54 @@ Result<std::vector<std::string>> change_for(detail::DbImpl& db, const detail::Co
       .map([&](Index index) { return state::acknowledgement_args(request.name, index); });
 }
 
-void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
-                    const Completion& done) {
-  if (request.action != ConsumerAction::acknowledge) {
-    const auto txn = db.read_local();
-    const auto allowed =
-        txn ? caller.check(*txn, {detail::Permission::Kind::administer, "list, create or remove consumers"})
-            : fail(txn.error());
-    if (!allowed) return done(fail(allowed.error()));
-    if (request.action == ConsumerAction::list) return done(all_consumers(*txn));
-  }
-  const auto args = change_for(db, request, caller);
-  if (!args) return done(fail(args.error()));
-  const auto changed = [done](Result<Bytes> result) {
+/// Whether the request adds or removes the row that says where a consumer began.
+bool changes_beginning(const ReadTxn& txn, const detail::ConsumerRequest& request) {
+  const auto consumer = state::consumer_in(txn.table(state::consumers_table).get(request.name), request.name);
+  if (request.action == ConsumerAction::create) return !consumer;
+  return consumer && state::beginning_of(txn, request.name, *consumer);
+}
+
+/// Does without the newer command while a voter lacks it.
+void call_consumers(detail::DbImpl& db, const std::vector<std::string>& args, bool is_newer, const Completion& done) {
+  const auto changed = [&db, args, is_newer, done](Result<Bytes> result) {
     if (result || result.error() != Errc::unknown_command) return done(std::move(result));
+    if (is_newer) return call_consumers(db, args, false, done);
     done(fail(Errc::unknown_command,
               "consumers work only once every voter has model::consumers: " + result.error().message(),
               result.error()));
   };
-  db.command(consumers_command, std::vector<std::string_view>(args->begin(), args->end()),
-             member::Done(Completion(changed)), {});
+  db.command(is_newer ? newer_consumers_command : consumers_command,
+             std::vector<std::string_view>(args.begin(), args.end()), member::Done(Completion(changed)), {});
+}
+
+void serve_consumer(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
+                    const Completion& done) {
+  using Kind = detail::Permission::Kind;
+  bool is_newer = false;
+  if (request.action != ConsumerAction::acknowledge) {
+    const bool lists = request.action == ConsumerAction::list;
+    const auto txn = db.read_local();
+    if (!txn) return done(fail(txn.error()));
+    const auto allowed = lists ? caller.check(*txn, {Kind::monitor, "list the consumers"})
+                               : caller.check(*txn, {Kind::administer, "create or remove a consumer"});
+    if (!allowed) return done(fail(allowed.error()));
+    if (lists) return done(all_consumers(*txn));
+    is_newer = changes_beginning(*txn, request);
+  }
+  const auto args = change_for(db, request, caller);
+  args ? call_consumers(db, *args, is_newer, done) : done(fail(args.error()));
+}
+
+/// A token may name any position, so its page is checked, whichever member has made it.
+Completion guard_page(detail::DbImpl& db, const detail::ConsumerRequest& request, const detail::Caller& caller,
+                      const Completion& done) {
+  if (caller.name().empty() || request.read.after.empty()) return done;
+  return [&db, name = request.name, caller, done](Result<Bytes> answer) {
+    const auto allowed = answer.and_then(detail::decode_event_page).and_then([&](const model::EventPage& page) {
+      return db.read_local().and_then([&](const ReadTxn& txn) { return db::permit_page(caller, txn, name, page); });
+    });
+    done(allowed ? std::move(answer) : fail(allowed.error()));
+  };
 }
 
 Result<Bytes> ask_member(DB& db, const detail::ConsumerRequest& request) {
@@ -99,6 +128,7 @@ void detail::ConsumersDeclaration::add_to(Commands& commands) const {
   Declarations::to_change(commands).has_consumers = true;
   // A consumer must get ahead even if the database is full.
   commands.add_removing(std::string(consumers_command), state::change_consumers);
+  commands.add_removing(std::string(newer_consumers_command), state::change_newer_consumers);
 }
 
 void detail::ask_consumers(DB& db, const ConsumerRequest& request, const Caller& caller, Completion done) {
@@ -107,7 +137,7 @@ void detail::ask_consumers(DB& db, const ConsumerRequest& request, const Caller&
   const auto caught_up = [impl, request, caller, done = std::move(done)](const Result<Index>& committed) {
     if (!committed) return done(fail(committed.error()));
     if (request.action == ConsumerAction::read || request.action == ConsumerAction::read_here)
-      return impl->event_reads().begin(request, caller, *committed, done);
+      return impl->event_reads().begin(request, caller, *committed, guard_page(*impl, request, caller, done));
     impl->jobs().submit(
         {.run = [=](const db::JobTerms&, const db::Job::Room&) { serve_consumer(*impl, request, caller, done); },
          .fail = [done](const Error& why) { done(fail(why)); }});

@@ -12,7 +12,7 @@
 #include "db/consumers/event_pages.hpp"
 #include "db/db_impl.hpp"
 #include "db/open/peer_client.hpp"
-#include "db/tokens/client_rights.hpp"
+#include "db/tokens/consumer_rights.hpp"
 #include "flotilla/encoding.hpp"
 #include "journal/journal.hpp"
 
@@ -32,21 +32,7 @@ constexpr std::chrono::milliseconds agreement_patience{2500};
 }  // namespace
 
 Result<state::StoredConsumer> consumer_for(detail::DbImpl& db, const detail::Caller& caller, const std::string& name) {
-  using Kind = detail::Permission::Kind;
-  const auto txn = db.read_local();
-  if (!txn) return fail(txn.error());
-  auto consumer = caller.check(*txn, {Kind::write, "consumer:" + name}).and_then([&] {
-    return state::consumer_in(txn->table(state::consumers_table).get(name), name);
-  });
-  if (!consumer) return consumer;
-  Result<void> allowed =
-      consumer->interest == model::Interest() ? check_subscription(caller, *txn, {}) : Result<void>();
-  for (const auto* const names : {&consumer->interest.tables, &consumer->interest.topics}) {
-    for (const std::string& one : *names) {
-      if (allowed) allowed = caller.check(*txn, {Kind::read, one});
-    }
-  }
-  return allowed ? consumer : fail(allowed.error());
+  return db.read_local().and_then([&](const ReadTxn& txn) { return permitted_consumer(caller, txn, name); });
 }
 
 struct EventReads::Read {

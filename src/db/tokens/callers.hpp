@@ -8,14 +8,14 @@
 
 #include "flotilla/caller.hpp"
 #include "flotilla/model/declaration.hpp"
-#include "state/values/payload.hpp"
+#include "state/values/token_rows.hpp"
 
 namespace flotilla::detail {
 
 struct Callers {
-  static Caller make(std::string_view name, std::uint64_t id);
-  /// Requires: the caller has a name.
-  static std::uint64_t id_of(const Caller& caller) { return caller.token_->id; }
+  static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret);
+  /// Returns the caller's token, if it is valid. Requires: the caller has a name.
+  static Result<state::StoredToken> token_of(const Caller& caller, const ReadTxn& txn);
 
   /// Returns how the log names the caller of this command. Fails if the command could only be refused there. Requires: the caller
   /// has a name.

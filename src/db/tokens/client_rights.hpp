@@ -12,6 +12,7 @@ namespace flotilla::db {
 inline detail::Permission permission_for(client::Ask ask) {
   using enum client::Ask;
   constexpr auto administer = detail::Permission::Kind::administer;
+  constexpr auto monitor = detail::Permission::Kind::monitor;
   switch (ask) {
     case hello:
     case command:
@@ -25,8 +26,8 @@ inline detail::Permission permission_for(client::Ask ask) {
     case duplicates:
     case schema:
     case functions: return {detail::Permission::Kind::nothing};
-    case status: return {administer, "see the status"};
-    case metrics: return {administer, "see the metrics"};
+    case status: return {monitor, "see the status"};
+    case metrics: return {monitor, "see the metrics"};
     case change: return {administer, "change the members or the leader"};
     case compact: return {administer, "compact the database"};
     case checkpoint: return {administer, "take a checkpoint"};

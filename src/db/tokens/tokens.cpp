@@ -1,4 +1,4 @@
-// Creates, lists and revokes named tokens: see flotilla/model/tokens.hpp.
+// Creates, lists, rotates and revokes named tokens: see flotilla/model/tokens.hpp.
 #include "flotilla/model/tokens.hpp"
 
 #include <memory>
@@ -12,7 +12,7 @@
 #include "flotilla/client.hpp"
 #include "flotilla/encoding.hpp"
 #include "net/tls/secrets.hpp"
-#include "state/values/rights.hpp"
+#include "state/values/token_rows.hpp"
 
 namespace flotilla {
 namespace {
@@ -21,14 +21,26 @@ namespace {
 constexpr std::size_t token_page_bytes = 1U << 20;
 constexpr std::chrono::seconds token_patience{30};
 
-/// Returns the next tokens after the name in the argument.
+model::TokenInfo info_of(std::string_view name, const state::StoredToken& token, bool is_whole) {
+  model::TokenInfo info{std::string(name), token.rights, token.created};
+  if (is_whole) {
+    info.expires = token.secrets.back().end;
+    if (token.secrets.size() > 1) info.overlap_ends = token.secrets[token.secrets.size() - 2].end;
+  } else {
+    info.rights.consume.clear();
+    info.rights.monitor = false;
+  }
+  return info;
+}
+
+/// Returns the next tokens after the name in the first argument. A client of release 1.1 sends no second one, and gets only what it can decode.
 Result<Bytes> tokens_after(const ReadTxn& txn, const Args& args) {
   std::vector<model::TokenInfo> page;
   std::size_t bytes = 0;
   for (const auto [name, row] : txn.table(state::tokens_table).range(std::string(args[0]) + '\0')) {
     auto token = state::decode_token(row);
     if (!token) continue;
-    page.push_back({std::string(name), std::move(token->rights), token->created});
+    page.push_back(info_of(name, *token, args.size() > 1));
     bytes += name.size() + row.size();
     if (bytes > token_page_bytes) break;
   }
@@ -49,7 +61,25 @@ Result<void> change_tokens(Database& database, const std::vector<std::string>& a
 }
 
 template <class Database>
+Result<void> change_newer_tokens(Database& database, const std::vector<std::string>& args) {
+  const auto changed = database.command_until_known(newer_tokens_command, args, {}, token_patience);
+  if (changed) return {};
+  if (changed.error() != Errc::unknown_command) return fail(changed.error());
+  return fail(Errc::unknown_command,
+              "expiry, rotation and the rights `consume` and `monitor` work only once every voter has model::tokens of "
+              "release 1.2: " +
+                  changed.error().message(),
+              changed.error());
+}
+
+template <class Database>
 Result<void> revoke_on(Database& database, std::string_view name) {
+  // Both commands remove any token, but only the newer one cancels its timers.
+  const auto row = database.get(state::tokens_table, name, Consistency::linearizable);
+  if (const auto token = row ? state::decode_token(*row) : std::nullopt; token && token->is_newer()) {
+    auto done = change_newer_tokens(database, state::revocation_args(name));
+    if (done || done.error() != Errc::unknown_command) return done;
+  }
   auto revoked = change_tokens(database, state::revocation_args(name));
   if (revoked || revoked.error() != Errc::unknown_command) return revoked;
   return fail(
@@ -62,16 +92,27 @@ Result<void> revoke_on(Database& database, std::string_view name) {
 
 /// Only the hash leaves this process.
 template <class Database>
-Result<std::string> create_on(Database& database, std::string_view name, const model::Rights& rights) {
+Result<std::string> create_on(Database& database, std::string_view name, const model::Rights& rights,
+                              std::optional<std::chrono::milliseconds> lifetime = {}) {
   std::string token = client::new_token(name);
-  return change_tokens(database, state::creation_args(name, net::sha256(token), rights)).map([&] { return token; });
+  const auto args = state::creation_args(name, net::sha256(token), rights, lifetime);
+  const bool is_newer = lifetime || state::are_newer(rights);
+  return (is_newer ? change_newer_tokens(database, args) : change_tokens(database, args)).map([&] { return token; });
+}
+
+template <class Database>
+Result<std::string> rotate_on(Database& database, std::string_view name, const model::Rotation& rotation) {
+  std::string token = client::new_token(name);
+  return change_newer_tokens(database, state::rotation_args(name, net::sha256(token), rotation)).map([&] {
+    return token;
+  });
 }
 
 template <class Database>
 Result<std::vector<model::TokenInfo>> list_on(Database& database) {
   std::vector<model::TokenInfo> all;
   while (true) {
-    const auto answer = database.query(tokens_command, {all.empty() ? "" : all.back().name},
+    const auto answer = database.query(tokens_command, std::vector<Bytes>{all.empty() ? "" : all.back().name, "1.2"},
                                        {.consistency = Consistency::linearizable});
     if (!answer) return fail(explained(answer.error()));
     std::vector<model::TokenInfo> page;
@@ -90,6 +131,7 @@ void detail::TokensDeclaration::add_to(Commands& commands) const {
   add_query(Declarations::to_change(commands), std::string(tokens_command), list);
   // A full database must still be able to revoke a token.
   commands.add_removing(std::string(tokens_command), state::change_tokens);
+  commands.add_removing(std::string(newer_tokens_command), state::change_newer_tokens);
 }
 
 Result<std::string> model::create_token(DB& db, std::string_view name, const Rights& rights) {
@@ -97,6 +139,20 @@ Result<std::string> model::create_token(DB& db, std::string_view name, const Rig
 }
 Result<std::string> model::create_token(Client& client, std::string_view name, const Rights& rights) {
   return create_on(client, name, rights);
+}
+Result<std::string> model::create_token(DB& db, std::string_view name, const Rights& rights,
+                                        std::chrono::milliseconds lifetime) {
+  return create_on(db, name, rights, lifetime);
+}
+Result<std::string> model::create_token(Client& client, std::string_view name, const Rights& rights,
+                                        std::chrono::milliseconds lifetime) {
+  return create_on(client, name, rights, lifetime);
+}
+Result<std::string> model::rotate_token(DB& db, std::string_view name, const Rotation& rotation) {
+  return rotate_on(db, name, rotation);
+}
+Result<std::string> model::rotate_token(Client& client, std::string_view name, const Rotation& rotation) {
+  return rotate_on(client, name, rotation);
 }
 Result<void> model::revoke_token(DB& db, std::string_view name) {
   return revoke_on(db, name);

@@ -13,6 +13,7 @@ void Leadership::update_command_sets() {
   const raft::Core& core = parts_.driver.core();
   if (core.role() == Role::leader && std::exchange(term_, core.term()) != core.term()) {
     command_sets_.inherit(core.unapplied(raft::EntryType::session));
+    token_calls_.begin_term(core.unapplied(raft::EntryType::command));
     retired_.clear();
   }
   command_sets_.update(core.configuration(), parts_.store.nodes());
@@ -41,9 +42,8 @@ Result<void> Leadership::retire_indexes() {
 }
 
 Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry) {
-  const std::string_view payload = entry.view();
   if (type == raft::EntryType::session) {
-    const auto session = state::decode_session(payload);
+    const auto session = state::decode_session(entry.view());
     if (!session) return fail(Errc::invalid_argument, "the session is malformed");
     command_sets_.registers(*session);
     return std::uint16_t{0};
@@ -53,18 +53,13 @@ Result<std::uint16_t> Leadership::admit(raft::EntryType type, SharedBytes& entry
   if (auto split = parts_.second_cluster.refusal(); split && parts_.driver.core().role() == Role::leader)
     return fail(std::move(*split));
   if (auto retired = retire_indexes(); !retired) return fail(retired.error());
+  if (auto known = token_calls_.admit(entry, parts_.driver.core().last_index().next()); !known)
+    return fail(known.error());
+  const std::string_view payload = entry.view();
   const std::string_view name = state::command_name(payload);
   if (auto unclear = command_sets_.rollout().refuse(name, payload)) return fail(std::move(*unclear));
   if (auto early = is_schema_command(name) ? command_sets_.refuse_step(payload) : std::nullopt)
     return fail(std::move(*early));
-  // Only programs that have the command of the tokens are known to understand a caller.
-  if (const auto known = state::has_caller(payload) ? command_sets_.version(tokens_command) : Result<unsigned>(1);
-      !known) {
-    return fail(Errc::unknown_command,
-                "named tokens work only while every voter has model::tokens, which needs version 1.1: " +
-                    known.error().message(),
-                known.error());
-  }
   const auto common = command_sets_.version(name);
   if (!common) command_sets_.refused(name);
   const auto version = common ? usable_version(name, *common) : common;

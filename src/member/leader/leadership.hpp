@@ -19,6 +19,7 @@
 #include "member/leader/membership.hpp"
 #include "member/leader/silent_voters.hpp"
 #include "member/leader/timekeeper.hpp"
+#include "member/leader/token_calls.hpp"
 #include "member/storage/space.hpp"
 #include "services/forwarding.hpp"
 #include "state/store.hpp"
@@ -31,7 +32,7 @@ class Leadership {
   struct Parts {
     Loop& loop;
     Driver& driver;
-    const state::Store& store;
+    state::Store& store;
     Space& space;
     Timekeeper& timekeeper;
     const Agreement& agreement;
@@ -84,6 +85,7 @@ class Leadership {
   NodeId successor_;  ///< the voter that transfer_to_next() has last considered
   const Address& advertised_;
   CommandSets command_sets_;
+  TokenCalls token_calls_{parts_.store, command_sets_};
   Term term_;                  ///< the last one in which this member has used command_sets_ as the leader
   state::TableParts retired_;  ///< the indexes that it has taken out of use in that term
   SilentVoters silent_voters_;

@@ -16,6 +16,7 @@
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
 #include "state/values/payload.hpp"
+#include "state/values/token_rows.hpp"
 
 namespace flotilla::detail {
 
@@ -102,12 +103,13 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
 
 Result<void> WriteTxnState::act_for(const state::CallerName& caller, std::string_view command) {
   const auto tokens = catalog_->find(state::tokens_table);
-  auto rights = state::rights_in(get(tokens == catalog_->end() ? 0 : tokens->second.dbi, caller.name), caller.id);
-  if (!rights) return fail(rights.error());
+  auto token = state::token_of(caller, get(tokens == catalog_->end() ? 0 : tokens->second.dbi, caller.name),
+                               LogTime(std::chrono::microseconds(time_)));
+  if (!token) return fail(token.error());
   caller_ = caller.name;
-  spares_tokens_ = command != tokens_command;
-  if (!caller.is_confined) return state::permit(caller_, *rights, {Permission::Kind::command, command}, nullptr);
-  confinement_ = std::move(*rights);
+  spares_tokens_ = !is_tokens_command(command);
+  if (!caller.is_confined) return state::permit(caller_, token->rights, {Permission::Kind::command, command}, nullptr);
+  confinement_ = std::move(token->rights);
   return {};
 }
 

@@ -15,7 +15,23 @@ namespace {
 constexpr std::size_t consumers_max = 1000;
 constexpr std::size_t interest_bytes_max = 64U << 10;
 
-Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_view interest) {
+/// A row of its own, because release 1.1 must still read that of the consumer. No token can write to this table.
+struct ConsumerBeginning {
+  std::uint64_t index = 0;
+  model::Interest interest;  ///< differs if that release has replaced the consumer by another one
+};
+
+std::string beginning_key(std::string_view name) {
+  return fmt::format("/{}", name);
+}
+
+std::size_t count_consumers(WriteTxn& txn) {
+  std::size_t count = 0;
+  for (const auto [key, row] : txn.table(consumers_table).all()) count += key.starts_with('/') ? 0 : 1;
+  return count;
+}
+
+Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_view interest, bool is_newer) {
   StoredConsumer consumer{{}, txn.index().value, txn.time()};
   if (interest.size() > interest_bytes_max || !decode_value(interest, consumer.interest))
     return fail(Errc::invalid_argument, "the tables and topics of a consumer have at most 64 KiB");
@@ -31,9 +47,35 @@ Result<Bytes> create_consumer(WriteTxn& txn, std::string_view name, std::string_
         Errc::invalid_argument,
         fmt::format("the consumer {} exists with other tables or topics. Remove it, or choose another name", name));
   }
-  if (table.size() >= consumers_max)
+  if ((is_newer ? count_consumers(txn) : table.size()) >= consumers_max)
     return fail(Errc::invalid_argument, fmt::format("there are already {} consumers", consumers_max));
   table.put(name, encode_value(consumer));
+  if (is_newer) table.put(beginning_key(name), encode_value(ConsumerBeginning{consumer.position, consumer.interest}));
+  return Bytes();
+}
+
+Result<Bytes> change_consumer(WriteTxn& txn, const Args& args, bool is_newer) {
+  if (args.size() != 3) return fail(Errc::invalid_argument, "use `flotilla consumer`, or flotilla/model/consumers.hpp");
+  const std::string_view name = args[1];
+  if (!is_token_name(name)) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the name of a consumer has 1 to 64 letters, digits or characters of `-_.@`, unlike {}",
+                            in_quotes(name)));
+  }
+  if (args[0] == "create") return create_consumer(txn, name, args[2], is_newer);
+  auto table = txn.table(consumers_table);
+  auto consumer = consumer_in(table.get(name), name);
+  if (!consumer) return fail(consumer.error());
+  if (args[0] == "remove") {
+    table.remove(name);
+    if (is_newer) table.remove(beginning_key(name));
+    return Bytes();
+  }
+  std::uint64_t position = 0;
+  if (args[0] != "acknowledge" || !decode_value(args[2], position) || position >= txn.index().value)
+    return fail(Errc::invalid_argument, "no read has returned this position, so it was not acknowledged");
+  if (position > consumer->position)
+    table.put(name, encode_value(StoredConsumer{consumer->interest, position, txn.time()}));
   return Bytes();
 }
 
@@ -48,6 +90,13 @@ Result<StoredConsumer> consumer_in(std::optional<std::string_view> row, std::str
   if (auto consumer = decode_consumer(row.value_or(""))) return std::move(*consumer);
   return fail(Errc::not_found,
               fmt::format("there is no consumer named {}. `flotilla consumer create` makes one", in_quotes(name)));
+}
+
+std::optional<Index> beginning_of(const ReadTxn& txn, std::string_view name, const StoredConsumer& consumer) {
+  ConsumerBeginning beginning;
+  const auto row = txn.table(consumers_table).get(beginning_key(name));
+  if (!row || !decode_value(*row, beginning) || beginning.interest != consumer.interest) return std::nullopt;
+  return Index{beginning.index};
 }
 
 std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest) {
@@ -67,27 +116,11 @@ std::vector<std::string> acknowledgement_args(std::string_view name, Index posit
 }
 
 Result<Bytes> change_consumers(WriteTxn& txn, const Args& args) {
-  if (args.size() != 3) return fail(Errc::invalid_argument, "use `flotilla consumer`, or flotilla/model/consumers.hpp");
-  const std::string_view name = args[1];
-  if (!is_token_name(name)) {
-    return fail(Errc::invalid_argument,
-                fmt::format("the name of a consumer has 1 to 64 letters, digits or characters of `-_.@`, unlike {}",
-                            in_quotes(name)));
-  }
-  if (args[0] == "create") return create_consumer(txn, name, args[2]);
-  auto table = txn.table(consumers_table);
-  auto consumer = consumer_in(table.get(name), name);
-  if (!consumer) return fail(consumer.error());
-  if (args[0] == "remove") {
-    table.remove(name);
-    return Bytes();
-  }
-  std::uint64_t position = 0;
-  if (args[0] != "acknowledge" || !decode_value(args[2], position) || position >= txn.index().value)
-    return fail(Errc::invalid_argument, "no read has returned this position, so it was not acknowledged");
-  if (position > consumer->position)
-    table.put(name, encode_value(StoredConsumer{consumer->interest, position, txn.time()}));
-  return Bytes();
+  return change_consumer(txn, args, false);
+}
+
+Result<Bytes> change_newer_consumers(WriteTxn& txn, const Args& args) {
+  return change_consumer(txn, args, true);
 }
 
 }  // namespace flotilla::state

@@ -24,9 +24,14 @@ std::optional<StoredConsumer> decode_consumer(std::string_view row);
 /// Error: not_found.
 Result<StoredConsumer> consumer_in(std::optional<std::string_view> row, std::string_view name);
 
+/// Returns the entry that created the consumer; nullopt if the command of release 1.1 did that.
+std::optional<Index> beginning_of(const ReadTxn& txn, std::string_view name, const StoredConsumer& consumer);
+
 std::vector<std::string> consumer_creation_args(std::string_view name, model::Interest interest);
 std::vector<std::string> consumer_removal_args(std::string_view name);
 std::vector<std::string> acknowledgement_args(std::string_view name, Index position);
 Result<Bytes> change_consumers(WriteTxn& txn, const Args& args);
+/// Takes the same arguments, and also keeps the rows for beginning_of().
+Result<Bytes> change_newer_consumers(WriteTxn& txn, const Args& args);
 
 }  // namespace flotilla::state

@@ -28,6 +28,26 @@ std::string_view body_of(std::string_view payload) {
   return in.done() ? body : std::string_view();
 }
 
+/// Wraps a call, so that its content, which a repeated request must have again, does not depend on the secret.
+constexpr std::string_view secret_name = "named tokens@3";
+constexpr std::size_t secret_head_bytes = 4 * length_bytes + secret_name.size() + 8;
+
+template <class Out>
+void encode_secret(BasicEncoder<Out>& encoder, std::uint64_t secret, std::size_t body_bytes) {
+  encoder.bytes(secret_name).u32(2).u32(sizeof secret).u64(secret).u32(static_cast<std::uint32_t>(body_bytes));
+}
+
+/// Takes that wrapping off, if the body has it. A malformed body becomes empty.
+std::optional<std::uint64_t> take_secret(std::string_view& body) {
+  Decoder in(body);
+  if (in.bytes() != secret_name) return std::nullopt;
+  const bool has_both = in.u32() == 2 && in.u32() == sizeof(std::uint64_t);
+  const std::uint64_t secret = in.u64();
+  body = in.bytes();
+  if (!has_both || !in.done()) body = {};
+  return secret;
+}
+
 /// Writes the name and the arguments.
 template <class Out>
 void encode_content(BasicEncoder<Out>& encoder, std::string_view name, std::span<const std::string_view> args,
@@ -56,7 +76,7 @@ bool decode_caller(std::string_view bytes, CallerName& caller) {
 
 std::size_t encoded_command_bytes(std::string_view name, std::span<const std::string_view> args,
                                   const RequestName& request, const CallerName& caller) {
-  std::size_t bytes = command_header_bytes + name.size();
+  std::size_t bytes = command_header_bytes + name.size() + (caller.secret ? secret_head_bytes : 0);
   if (!caller.name.empty())
     bytes += envelope_name.size() + envelope_args * length_bytes + caller_head_bytes + caller.name.size();
   for (const std::string_view arg : args) bytes += length_bytes + arg.size();
@@ -74,6 +94,7 @@ SharedBytes encode_command(const CallId& call, std::uint64_t acknowledged_below,
     Memory out(to);
     BasicEncoder encoder(out);
     encoder.u64(call.session).u64(call.sequence).u64(acknowledged_below);
+    if (caller.secret) encode_secret(encoder, *caller.secret, bytes - call_header_bytes - secret_head_bytes);
     encode_content(encoder, name, args, caller);
     if (!request.id.empty()) encoder.bytes(request.id).u64(request.memory);
     if (!request.id.empty() && request.until != 0) encoder.u64(request.until);
@@ -100,19 +121,28 @@ SharedBytes as_strict(std::string_view payload) {
   return SharedBytes(std::move(out));
 }
 
+SharedBytes with_secret(std::string_view payload, std::uint64_t secret) {
+  std::string out(payload.substr(0, call_header_bytes));
+  Encoder encoder(out);
+  encode_secret(encoder, secret, payload.size() - call_header_bytes);
+  encoder.raw(payload.substr(call_header_bytes));
+  return SharedBytes(std::move(out));
+}
+
 bool decode_command(std::string_view payload, CommandPayload& command) {
   Decoder header(payload);
   command.call.session = header.u64();
   command.call.sequence = header.u64();
   command.acknowledged_below = header.u64();
-  const std::string_view body = body_of(payload);
+  std::string_view body = body_of(payload);
   command.is_strict = body.size() != header.remaining();
+  command.caller = {.secret = take_secret(body)};
   Decoder in(body);
   command.name = in.bytes();
   std::size_t count = in.u32();
   // Checked before memory is reserved, because a malformed payload may claim any count.
   if (!in.ok() || count > args_max || count > in.remaining() / length_bytes) return false;
-  command.caller = {};
+  if (command.caller.secret && command.name != envelope_name) return false;
   if (command.name == envelope_name) {
     if (count < envelope_args || !decode_caller(in.bytes(), command.caller)) return false;
     command.name = in.bytes();
@@ -141,7 +171,9 @@ std::optional<CommandPayload> decode_command(std::string_view payload) {
 }
 
 std::string_view command_name(std::string_view payload) {
-  Decoder in(body_of(payload));
+  std::string_view body = body_of(payload);
+  take_secret(body);
+  Decoder in(body);
   const std::string_view name = in.bytes();
   if (name != envelope_name) return name;
   static_cast<void>(in.u32());
@@ -149,9 +181,12 @@ std::string_view command_name(std::string_view payload) {
   return in.bytes();
 }
 
-bool has_caller(std::string_view payload) {
-  Decoder in(body_of(payload));
-  return in.bytes() == envelope_name;
+CallerName caller_of(std::string_view payload) {
+  std::string_view body = body_of(payload);
+  CallerName caller{.secret = take_secret(body)};
+  Decoder in(body);
+  const bool has_one = in.bytes() == envelope_name && in.u32() >= envelope_args && decode_caller(in.bytes(), caller);
+  return has_one ? caller : CallerName();
 }
 
 void encode_names(std::string& out, const std::vector<std::string>& names) {

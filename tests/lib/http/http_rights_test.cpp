@@ -17,14 +17,16 @@ using Names = std::set<std::string>;
 
 const std::map<std::string, model::Rights> holders = {
     {"nobody", {}},
-    {"stranger", {.commands = {"other"}, .queries = {"other"}, .read = {"other"}, .write = {"other"}}},
+    {"stranger", {.commands = {"other"}, .queries = {"other"}, .read = {"other"}, .write = {"other", "c*"}}},
     {"caller", {.commands = {"whoami", "put"}}},
     {"asker", {.queries = {"find"}}},
     {"reader", {.read = {"t"}}},
     {"writer", {.write = {"t", "consumer:c"}}},
+    {"monitor", {.monitor = true}},
+    {"consumer", {.consume = {"*"}}},
     {"admin", {.administer = true}},
 };
-const Names everybody = {"nobody", "stranger", "caller", "asker", "reader", "writer", "admin"};
+const Names everybody = {"nobody", "stranger", "caller", "asker", "reader", "writer", "monitor", "consumer", "admin"};
 const Names readers = {"reader", "writer"};
 
 struct Attempt {
@@ -63,17 +65,17 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"GET /commands", {{"/commands", everybody}}},
       {"GET /openapi.json", {{"/openapi.json", everybody}}},
       {"GET /schema", {{"/schema", everybody}}},
-      {"GET /consumers", {{"/consumers", {"admin"}}}},
+      {"GET /consumers", {{"/consumers", {"admin", "monitor"}}}},
       {"PUT /consumers/{name}", {{"/consumers/c", {"admin"}, 400}}},
       {"DELETE /consumers/{name}", {{"/consumers/c", {"admin"}, 501}}},
-      {"GET /consumers/{name}/events", {{"/consumers/c/events", {"writer"}, 404}}},
-      {"POST /consumers/{name}/acknowledge", {{"/consumers/c/acknowledge?position=1", {"writer"}, 404}}},
+      {"GET /consumers/{name}/events", {{"/consumers/c/events", {"writer", "consumer"}, 404}}},
+      {"POST /consumers/{name}/acknowledge", {{"/consumers/c/acknowledge?position=1", {"writer", "consumer"}, 404}}},
       {"GET /healthz", {{"/healthz", everybody}}},
       {"GET /readyz", {{"/readyz", everybody}}},
-      {"GET /status", {{"/status", {"admin"}}}},
-      {"GET /metrics", {{"/metrics", {"admin"}}}},
+      {"GET /status", {{"/status", {"admin", "monitor"}}}},
+      {"GET /metrics", {{"/metrics", {"admin", "monitor"}}}},
       {"GET /backup", {{"/backup", {"admin"}}}},
-      {"GET /members", {{"/members", {"admin"}}}},
+      {"GET /members", {{"/members", {"admin", "monitor"}}}},
       {"POST /members", {{"/members", {"admin"}, 400, "{}"}}},
       {"PUT /members", {{"/members", {"admin"}, 400, "{}"}}},
       {"DELETE /members/{id}", {{"/members/00000000000000ab", {"admin"}, 204}}},
@@ -81,7 +83,7 @@ std::map<std::string, std::vector<Attempt>> attempts() {
       {"POST /members/{id}/replace", {{"/members/00000000000000ab/replace", {"admin"}, 400, member}}},
       {"POST /transfer", {{"/transfer", {"admin"}, 400}}},
       {"GET /", {{"/", everybody}}},
-      {"GET /status/events", {{"/status/events", {"admin"}}}},
+      {"GET /status/events", {{"/status/events", {"admin", "monitor"}}}},
       {"GET /status/tables", {{"/status/tables", {"admin"}}}},
       {"GET /status/tables/{table?}", {{"/status/tables/t", {"admin"}}}},
   };

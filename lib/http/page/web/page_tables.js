@@ -121,7 +121,7 @@ function renderTables() {
 async function load(name = browse.name) {
   const asked = ++browse.asked;
   const prefix = tools.prefix.value;
-  const member = seen.refusal ? tableRoutes : statusRoutes;
+  const member = seen.refusal || browse.limited ? tableRoutes : statusRoutes;
   browse.loaded = Date.now();
   try {
     const tables = await member.tables();
@@ -131,6 +131,10 @@ async function load(name = browse.name) {
     if (name !== browse.name || prefix !== browse.prefix) $('rows').replaceChildren();  // closes opened values
     Object.assign(browse, answer, { tables, name, prefix, failed: false });
   } catch (error) {
+    if (error.status === 403 && member === statusRoutes) {  // the token may only monitor
+      browse.limited = true;
+      return load(name);
+    }
     if (error.status === 401) refuse(error);
     browse.failed = error;
   }

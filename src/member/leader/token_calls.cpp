@@ -1,0 +1,50 @@
+#include "member/leader/token_calls.hpp"
+
+#include "state/values/token_rows.hpp"
+
+namespace flotilla::member {
+
+void TokenCalls::begin_term(const std::vector<raft::Entry>& unapplied_commands) {
+  last_change_ = {};
+  unrotated_.clear();
+  for (const raft::Entry& entry : unapplied_commands) {
+    if (state::command_name(entry.payload.view()) == newer_tokens_command) last_change_ = entry.index;
+  }
+}
+
+Result<void> TokenCalls::admit(SharedBytes& call, Index index) {
+  if (auto admitted = admit_caller(call); !admitted) return admitted;
+  const std::string_view command = state::command_name(call.view());
+  if (is_tokens_command(command)) unrotated_.clear();
+  if (command == newer_tokens_command) last_change_ = index;
+  return {};
+}
+
+Result<void> TokenCalls::admit_caller(SharedBytes& call) {
+  constexpr std::size_t envelope_bytes_max = 64;
+  const state::CallerName caller = state::caller_of(call.view());
+  if (caller.name.empty()) return {};
+  // Only programs that have the command of such tokens are known to understand the caller.
+  if (const auto known = voters_.version(caller.secret ? newer_tokens_command : tokens_command); !known) {
+    const char* const rule =
+        caller.secret ? "this token can call commands only while every voter has model::tokens of release 1.2: "
+                      : "named tokens work only while every voter has model::tokens, which needs version 1.1: ";
+    return fail(Errc::unknown_command, rule + known.error().message(), known.error());
+  }
+  if (!caller.secret && may_be_rotated(caller.name) && voters_.version(newer_tokens_command) &&
+      call.size() + envelope_bytes_max <= raft::payload_bytes_limit)
+    call = state::with_secret(call.view(), caller.id);
+  return {};
+}
+
+bool TokenCalls::may_be_rotated(std::string_view token) {
+  if (store_.applied_index() < last_change_) return true;
+  if (unrotated_.contains(token)) return false;
+  const auto txn = store_.read();
+  if (!txn) return false;
+  const auto stored = state::decode_token(txn->table(state::tokens_table).get(token));
+  if (stored && !stored->is_newer()) unrotated_.emplace(token);
+  return stored && stored->is_newer();
+}
+
+}  // namespace flotilla::member

@@ -1,0 +1,239 @@
+#include "state/values/token_rows.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "base/codec.hpp"
+#include "base/printable.hpp"
+#include "flotilla/cause.hpp"
+#include "flotilla/encoding.hpp"
+
+namespace flotilla::state {
+namespace {
+
+constexpr std::size_t token_hash_bytes = 32;
+constexpr std::size_t rights_bytes_max = 64U << 10;
+constexpr std::size_t token_secrets_max = 8;
+constexpr std::chrono::days token_span_max{36'525};
+
+/// The form of release 1.1. Entries of that release must not understand more than it did.
+struct FirstRights {
+  std::vector<std::string> commands, queries, read, write;
+  bool administer = false;
+
+  model::Rights take() {
+    return {std::move(commands), std::move(queries), std::move(read), std::move(write), administer};
+  }
+};
+struct FirstToken {
+  Bytes hash;
+  FirstRights rights;
+  LogTime created;
+};
+
+Error unreadable_token() {
+  return {Errc::invalid_argument, "this member does not understand the token; update it"};
+}
+
+Error missing_token(std::string_view name) {
+  return {Errc::not_found, fmt::format("there is no token named {}", in_quotes(name))};
+}
+
+Error token_usage() {
+  return {Errc::invalid_argument, "use `flotilla token`, or flotilla/model/tokens.hpp"};
+}
+
+Result<void> check_patterns(const model::Rights& rights) {
+  for (const auto* patterns : {&rights.commands, &rights.queries, &rights.read, &rights.write, &rights.consume}) {
+    for (const std::string& pattern : *patterns) {
+      if (!pattern.empty() && pattern.find('*') >= pattern.size() - 1) continue;
+      return fail(Errc::invalid_argument,
+                  fmt::format("{} cannot be granted: a name is not empty, and `*` may stand only at its end",
+                              in_quotes(pattern)));
+    }
+  }
+  return {};
+}
+
+Result<void> check_creation(const Args& args) {
+  if (!is_token_name(args[1])) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the name of a token has 1 to {} letters, digits or characters of `-_.@`, unlike {}",
+                            token_name_bytes_max, in_quotes(args[1])));
+  }
+  if (args[3].size() > rights_bytes_max)
+    return fail(Errc::invalid_argument, "the rights of a token have at most 64 KiB");
+  return args[2].size() == token_hash_bytes ? Result<void>() : fail(unreadable_token());
+}
+
+Result<Bytes> insert_token(WriteTxn& txn, std::string_view name, const model::Rights& rights, std::string_view row) {
+  if (auto valid = check_patterns(rights); !valid) return fail(valid.error());
+  if (txn.table(tokens_table).insert(name, row)) return Bytes();
+  return fail(Errc::invalid_argument,
+              fmt::format("there is already a token named {}. Revoke it, or choose another name", name));
+}
+
+Result<Bytes> create_first_token(WriteTxn& txn, const Args& args) {
+  if (auto valid = check_creation(args); !valid) return fail(valid.error());
+  FirstToken token{Bytes(args[2]), {}, txn.time()};
+  if (!decode_value(args[3], token.rights)) return fail(unreadable_token());
+  const Bytes row = encode_value(token);
+  return insert_token(txn, args[1], token.rights.take(), row);
+}
+
+void cancel_expiry(WriteTxn& txn, const TokenSecret& secret) {
+  if (!secret.timer.empty()) txn.cancel(secret.timer);
+}
+
+/// No check depends on the timer. It removes the secret, which also ends watches that deliver nothing.
+void end_secret(WriteTxn& txn, std::string_view name, TokenSecret& secret, LogTime end) {
+  if (!secret.works_at(end)) return;
+  cancel_expiry(txn, secret);
+  secret.end = end;
+  secret.timer = txn.schedule(end, newer_tokens_command, {"expire", name, std::to_string(secret.id())});
+}
+
+Result<void> add_secret(WriteTxn& txn, std::string_view name, StoredToken& token, std::string_view hash) {
+  token.secrets.push_back({Bytes(hash)});
+  if (!token.lifetime) return {};
+  if (token.lifetime->count() <= 0 || *token.lifetime > token_span_max)
+    return fail(Errc::invalid_argument, "the lifetime of a token is 1 ms to 100 years");
+  for (TokenSecret& secret : token.secrets) end_secret(txn, name, secret, txn.time() + *token.lifetime);
+  return {};
+}
+
+Result<Bytes> create_newer_token(WriteTxn& txn, const Args& args) {
+  if (auto valid = check_creation(args); !valid) return fail(valid.error());
+  StoredToken token{.id = Decoder(args[2]).u64(), .created = txn.time()};
+  if (!decode_value(args[3], token.rights) || (args.size() == 5 && !decode_value(args[4], token.lifetime)))
+    return fail(unreadable_token());
+  if (auto added = add_secret(txn, args[1], token, args[2]); !added) return fail(added.error());
+  return insert_token(txn, args[1], token.rights, encode_value(token));
+}
+
+std::optional<StoredToken> token_named(WriteTxn& txn, std::string_view name) {
+  return is_token_name(name) ? decode_token(txn.table(tokens_table).get(name)) : std::nullopt;
+}
+
+Result<Bytes> rotate_secret(WriteTxn& txn, const Args& args) {
+  const std::string_view name = args[1];
+  auto token = token_named(txn, name);
+  if (!token || !token->secrets.back().works_at(txn.time())) return fail(missing_token(name));
+  model::Rotation rotation;
+  if (args[2].size() != token_hash_bytes || !decode_value(args[3], rotation.overlap) ||
+      !decode_value(args[4], rotation.lifetime))
+    return fail(unreadable_token());
+  if (rotation.overlap.count() < 0 || rotation.overlap > token_span_max)
+    return fail(Errc::invalid_argument, "the overlap of a rotation is 0 to 100 years");
+  for (TokenSecret& secret : token->secrets) end_secret(txn, name, secret, txn.time() + rotation.overlap);
+  std::erase_if(token->secrets, [&](const TokenSecret& secret) { return !secret.works_at(txn.time()); });
+  if (token->secrets.size() >= token_secrets_max) {
+    return fail(Errc::invalid_argument,
+                fmt::format("{} texts of the token {} still work. Wait until one ends, or rotate it without an overlap",
+                            token_secrets_max, name));
+  }
+  token->form = StoredToken().form;
+  if (rotation.lifetime) token->lifetime = rotation.lifetime;
+  if (auto added = add_secret(txn, name, *token, args[2]); !added) return fail(added.error());
+  txn.table(tokens_table).put(name, encode_value(*token));
+  return Bytes();
+}
+
+Result<Bytes> remove_token(WriteTxn& txn, std::string_view name) {
+  if (is_token_name(name) && txn.table(tokens_table).remove(name)) return Bytes();
+  return fail(missing_token(name));
+}
+
+Result<Bytes> remove_newer_token(WriteTxn& txn, std::string_view name) {
+  if (const auto token = token_named(txn, name)) {
+    for (const TokenSecret& secret : token->secrets) cancel_expiry(txn, secret);
+  }
+  return remove_token(txn, name);
+}
+
+/// This does not look at the time, because a restore that sets the time back moves only the timer.
+void expire_secret(WriteTxn& txn, std::string_view name, std::string_view id) {
+  const auto is_meant = [id](const TokenSecret& secret) { return std::to_string(secret.id()) == id; };
+  auto token = token_named(txn, name);
+  if (!token) return;
+  if (is_meant(token->secrets.back())) {
+    txn.table(tokens_table).remove(name);
+  } else if (std::erase_if(token->secrets, is_meant) > 0) {
+    txn.table(tokens_table).put(name, encode_value(*token));
+  }
+}
+
+}  // namespace
+
+std::uint64_t TokenSecret::id() const {
+  return Decoder(hash).u64();
+}
+
+std::optional<StoredToken> decode_token(std::optional<std::string_view> row) {
+  if (!row) return std::nullopt;
+  StoredToken token;
+  if (FirstToken first; decode_value(*row, first)) {
+    token = {1, Decoder(first.hash).u64(), first.rights.take(), first.created, {{first.hash}}};
+  } else if (!decode_value(*row, token) || token.form != StoredToken().form) {
+    return std::nullopt;
+  }
+  const auto is_whole = [](const TokenSecret& secret) { return secret.hash.size() == token_hash_bytes; };
+  if (token.secrets.empty() || !std::ranges::all_of(token.secrets, is_whole)) return std::nullopt;
+  return token;
+}
+
+Result<StoredToken> token_of(const CallerName& caller, std::optional<std::string_view> row, LogTime time) {
+  auto token = decode_token(row);
+  if (!token || token->id != caller.id) return fail(unknown_token());
+  const auto is_shown = [&](const TokenSecret& secret) {
+    return secret.id() == caller.secret && secret.works_at(time);
+  };
+  // A member of release 1.1 applies a call without a secret too, and finds no token in a newer row.
+  const bool is_valid = caller.secret ? std::ranges::any_of(token->secrets, is_shown) : !token->is_newer();
+  if (!is_valid) return fail(unknown_token());
+  return std::move(*token);
+}
+
+Error unknown_token() {
+  return {Errc::invalid_argument, std::string(detail::row_of(detail::Cause::unknown_token).phrase),
+          detail::Cause::unknown_token};
+}
+
+bool are_newer(const model::Rights& rights) {
+  return rights.monitor || !rights.consume.empty();
+}
+
+std::vector<std::string> creation_args(std::string_view name, std::string_view hash, const model::Rights& rights,
+                                       std::optional<std::chrono::milliseconds> lifetime) {
+  std::vector<std::string> args{"create", std::string(name), std::string(hash), encode_value(rights)};
+  if (lifetime) args.push_back(encode_value(*lifetime));
+  return args;
+}
+
+std::vector<std::string> rotation_args(std::string_view name, std::string_view hash, const model::Rotation& rotation) {
+  return {"rotate", std::string(name), std::string(hash), encode_value(rotation.overlap),
+          encode_value(rotation.lifetime)};
+}
+
+std::vector<std::string> revocation_args(std::string_view name) {
+  return {"revoke", std::string(name)};
+}
+
+Result<Bytes> change_tokens(WriteTxn& txn, const Args& args) {
+  if (args.size() == 4 && args[0] == "create") return create_first_token(txn, args);
+  if (args.size() == 2 && args[0] == "revoke") return remove_token(txn, args[1]);
+  return fail(token_usage());
+}
+
+Result<Bytes> change_newer_tokens(WriteTxn& txn, const Args& args) {
+  if ((args.size() == 4 || args.size() == 5) && args[0] == "create") return create_newer_token(txn, args);
+  if (args.size() == 5 && args[0] == "rotate") return rotate_secret(txn, args);
+  if (args.size() == 2 && args[0] == "revoke") return remove_newer_token(txn, args[1]);
+  if (args.size() != 3 || args[0] != "expire") return fail(token_usage());
+  expire_secret(txn, args[1], args[2]);
+  return Bytes();
+}
+
+}  // namespace flotilla::state
