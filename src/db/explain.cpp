@@ -10,6 +10,7 @@
 
 #include "base/command_label.hpp"
 #include "db/threads/replay_thread.hpp"
+#include "files/scratch_directory.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
 #include "state/apply/observed_commands.hpp"
@@ -17,31 +18,6 @@
 
 namespace flotilla {
 namespace {
-
-/// A new directory that is removed at the end.
-class ScratchDirectory {
- public:
-  static Result<ScratchDirectory> make() {
-    std::error_code code;
-    const auto parent = std::filesystem::temp_directory_path(code);
-    if (code) return fail(Errc::io_error, fmt::format("there is no temporary directory: {}", code.message()));
-    std::string path = parent / "flotilla-explain-XXXXXX";
-    if (::mkdtemp(path.data()) != nullptr) return ScratchDirectory(path);
-    return fail(Errc::io_error, fmt::format("cannot create a directory in {}: {}", parent.string(),
-                                            std::generic_category().message(errno)));
-  }
-  ScratchDirectory(ScratchDirectory&& other) noexcept : path_(std::exchange(other.path_, {})) {}
-  ScratchDirectory& operator=(ScratchDirectory&&) = delete;
-  ~ScratchDirectory() {
-    std::error_code ignored;
-    if (!path_.empty()) std::filesystem::remove_all(path_, ignored);
-  }
-  const std::filesystem::path& path() const { return path_; }
-
- private:
-  explicit ScratchDirectory(std::filesystem::path path) : path_(std::move(path)) {}
-  std::filesystem::path path_;
-};
 
 /// Finds out why a command did not run. `before` is what its session remembered.
 CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t time,
@@ -59,7 +35,7 @@ CommandEffect::Run why_not(const state::CommandPayload& payload, std::uint64_t t
 /// Runs the command of `entry` on the database as it was before.
 Result<CommandEffect> effect_of(repair::History& history, const raft::Entry& entry,
                                 const state::CommandPayload& payload, const Commands& commands) {
-  const auto scratch = ScratchDirectory::make();
+  const auto scratch = files::ScratchDirectory::make();
   if (!scratch) return fail(scratch.error());
   bool ran = false;
   std::vector<Write> writes;

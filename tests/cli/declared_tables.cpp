@@ -172,6 +172,13 @@ int main(int count, char** arguments) {
       .add(model::import_into(words))
       .add(model::import_duplicates());
   if (is_version("payments")) add_payments(commands);
+  if (is_version("clearing")) {
+    commands.add("clear",
+                 [](WriteTxn& txn, const Args& args) -> Result<Bytes> { return txn.table(args[0]).clear(), Bytes(); });
+    commands.add("clear_pairs", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+      return txn.duplicates_table(args[0]).clear(), Bytes();
+    });
+  }
   commands.add(Command<void(Place, Thing)>{"store"}, [](WriteTxn& txn, const Place& place, Thing thing) {
     if (thing.note == "priceless") thing.price = std::numeric_limits<double>::infinity();
     things(txn).put(place, thing);

@@ -114,6 +114,7 @@ def checks(seeds):
         Check("consumers", "tests/journal/test_consumers", times=2),
         Check("archive_verbs", program, times=2, script="tests/archive/verbs_test.py"),
         Check("archive_consumers", "tests/cli/declared_tables", times=2, script="tests/archive/consumers_test.py", with_program=True),
+        Check("archive_access", "tests/cli/declared_tables", times=2, script="tests/archive/access_test.py", with_program=True),
         Check("cli_text", "tests/cli/test_cli_text"),
         Check("feed", "tests/member/test_feed"),
         Check("formation", "tests/member/test_formation"),

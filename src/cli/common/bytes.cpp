@@ -42,10 +42,13 @@ bool is_typed(const Commands& commands, std::string_view label) {
 
 std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max) {
   if (!typed) return in_quotes(bytes, bytes_max);
-  const std::string json = text_or_escaped(json_result(Bytes(bytes), true));
+  return cut_json(text_or_escaped(json_result(Bytes(bytes), true)), bytes_max, bytes.size());
+}
+
+std::string cut_json(const std::string& json, std::size_t bytes_max, std::size_t value_bytes) {
   if (json.size() <= bytes_max) return json;
   while (bytes_max > 0 && (json[bytes_max] & 0xc0) == 0x80) --bytes_max;  // keeps a character of UTF-8 whole
-  return fmt::format("{}... ({} bytes)", json.substr(0, bytes_max), bytes.size());
+  return fmt::format("{}... ({} bytes)", json.substr(0, bytes_max), value_bytes);
 }
 
 std::string write_text(Write::Operation operation, std::string_view table, std::string_view key, std::string_view value,

@@ -24,6 +24,8 @@ std::string without_controls(std::string_view json);
 /// Whether this program has a typed command with this label.
 bool is_typed(const Commands& commands, std::string_view label);
 
+/// Cuts a long text off, and then names the size of the value that it stands for.
+std::string cut_json(const std::string& json, std::size_t bytes_max, std::size_t value_bytes);
 /// Returns an argument or a result in quotes, or as JSON if it is `typed`. Long ones are cut off.
 std::string value_text(std::string_view bytes, bool typed, std::size_t bytes_max);
 

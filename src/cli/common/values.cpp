@@ -31,17 +31,19 @@ CLI::Option* add_duration(CLI::App& verb, const std::string& name, Seconds& valu
   return verb.add_option_function<std::string>(name, set, description)->option_text("DURATION");
 }
 
-CLI::Option* add_last_time(CLI::App& verb, std::optional<LogTime>& time) {
-  const auto set_time = [&time](const std::string& text) {
+CLI::Option* add_time(CLI::App& verb, const std::string& name, std::optional<LogTime>& time,
+                      const std::string& description) {
+  const auto set_time = [name, &time](const std::string& text) {
     const auto read = detail::read_time(text);
-    if (!read) throw CLI::ValidationError("--time", fmt::format("\"{}\" is not {}", text, read.error().message()));
+    if (!read) throw CLI::ValidationError(name, fmt::format("\"{}\" is not {}", text, read.error().message()));
     time = LogTime(read->second) + std::chrono::floor<std::chrono::microseconds>(read->fraction);
   };
-  return verb
-      .add_option_function<std::string>(
-          "--time", set_time,
-          "include the entries up to this time, such as 2026-12-18T17:23:50.25Z. Without a zone, it is in UTC")
-      ->option_text("TIME");
+  return verb.add_option_function<std::string>(name, set_time, description)->option_text("TIME");
+}
+
+CLI::Option* add_last_time(CLI::App& verb, std::optional<LogTime>& time) {
+  return add_time(verb, "--time", time,
+                  "include the entries up to this time, such as 2026-12-18T17:23:50.25Z. Without a zone, it is in UTC");
 }
 
 CLI::Option* add_list(CLI::App& verb, const std::string& name, std::vector<std::string>& items,

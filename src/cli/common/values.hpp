@@ -19,6 +19,8 @@ using Seconds = std::chrono::duration<double>;
 CLI::Option* add_duration(CLI::App& verb, const std::string& name, Seconds& value, const std::string& description,
                           Seconds least = {}, Seconds most = Seconds(UINT32_MAX));
 
+CLI::Option* add_time(CLI::App& verb, const std::string& name, std::optional<LogTime>& time,
+                      const std::string& description);
 /// Adds --time, for the last entries that a verb includes.
 CLI::Option* add_last_time(CLI::App& verb, std::optional<LogTime>& time);
 

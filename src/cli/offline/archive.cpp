@@ -7,6 +7,7 @@
 #include "base/printable.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/revived_tokens.hpp"
 #include "repair/archive_check.hpp"
 
 namespace flotilla::cli {
@@ -99,6 +100,7 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
           "If it replaces the old cluster, stop all old members now.\n"
           "Start the others with --index {3} restored, or with empty directories. Give all the same --cluster list.\n",
           directory, moment_text(moment->last.index, moment->time), moment->last.digest, moment->last.index.value));
+  name_revived_tokens(directory, wanted.archive, wanted.cluster, moment->last.index);
   return Exit::done;
 }
 

@@ -2,10 +2,13 @@
 
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
 #include "cli/common/pipes.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/archive_changes.hpp"
+#include "cli/offline/archive_reader.hpp"
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
 #include "state/schema/steps.hpp"
@@ -24,12 +27,15 @@ log says, but no writes. The header flotilla/replay.hpp shows how to build a pro
 The arguments and results of this program's typed commands are printed as JSON. Elsewhere, bytes that are not printable
 ASCII are printed as \xHH.
 
+DIR may also be an archive. That has the writes of every program's entries, but no commands, arguments or results.
+
 Exit status: 0 explained; 1 refused, or the writes are not known; 64 wrong usage.)";
 
 struct ExplainWords {
   std::string directory;
   std::uint64_t index = 0;
   std::string backup;
+  ClusterId cluster;
   bool full = false;
 };
 
@@ -91,6 +97,14 @@ Result<void> add_caller(Lines& lines, const std::string& directory, Index index)
 }
 
 int run_explain(const ExplainWords& words, const Commands& commands) {
+  const std::size_t bytes_max = words.full ? std::string_view::npos : shown_bytes_max;
+  if (is_archive(words.directory)) {
+    if (!words.backup.empty()) return refuse({Errc::invalid_argument, "an archive needs no --backup"});
+    return explain_archived(words.directory, words.cluster, Index{words.index}, bytes_max);
+  }
+  if (words.cluster)
+    return refuse(
+        {Errc::invalid_argument, fmt::format("{} is no archive, so it takes no --cluster-id", words.directory)});
   ReplayOptions options;
   options.member_dir = words.directory;
   const auto backup = seekable(words.backup);
@@ -104,8 +118,7 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
   switch (explained->kind) {
     case Explanation::Kind::command:
       if (const auto added = add_caller(lines, words.directory, explained->index); !added) return refuse(added.error());
-      add_command(lines, *explained, is_typed(commands, explained->command),
-                  words.full ? std::string_view::npos : shown_bytes_max);
+      add_command(lines, *explained, is_typed(commands, explained->command), bytes_max);
       break;
     case Explanation::Kind::configuration: lines.add("kind", "a change of the members, which are now:"); break;
     case Explanation::Kind::session: lines.add("kind", "the member {} has started", hex(explained->member)); break;
@@ -123,12 +136,14 @@ int run_explain(const ExplainWords& words, const Commands& commands) {
 void add_explain(Program& program) {
   const auto run = [&commands = program.commands](const ExplainWords& words) { return run_explain(words, commands); };
   auto [verb, words] = program.add<ExplainWords>("explain", "say what an entry of the log did", explain_details, run);
-  add_path(verb, "DIR", words.directory, "the data directory of a member that does not run, or a copy of it");
+  add_path(verb, "DIR", words.directory,
+           "the data directory of a member that does not run, a copy of it, or an archive");
   verb.add_option("INDEX", words.index, "the entry")->required()->transform(whole_number(1));
   verb.add_option("--backup", words.backup,
                   "begin with this backup, which must be older than the entry. Default: begin with the last checkpoint "
                   "in DIR or with the first entry of the log")
       ->option_text("FILE");
+  add_cluster_id(verb, words.cluster, "the cluster, if an archive has several");
   verb.add_flag("--full", words.full, "do not cut off long texts");
 }
 

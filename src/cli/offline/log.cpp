@@ -7,9 +7,12 @@
 #include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/archive_changes.hpp"
+#include "cli/offline/archive_reader.hpp"
 #include "cli/offline/redis_entry.hpp"
 #include "repair/history.hpp"
 #include "state/schema/steps.hpp"
@@ -29,6 +32,10 @@ Changes of users and settings have other names, such as redis_set_user.
 
 The steps of `flotilla migrate` are the commands __schema and __schema_remove. Their arguments are printed in words.
 
+DIR may also be an archive, which is the directory of `serve --journal`, even while members write to it. It has no commands,
+so each line is then a change of a row, or a message. Rows of declared tables are printed as JSON. With --from or --since, all
+changes from there on are printed. docs/undo.md shows how to find deleted rows and put them back.
+
 Exit status: 0 done; 1 refused or damaged, the output says why; 64 wrong usage.)";
 
 struct LogWords {
@@ -36,6 +43,7 @@ struct LogWords {
   std::optional<std::uint64_t> from;
   std::optional<std::uint64_t> last;
   std::string command;
+  ChangeWords changes;
 };
 
 constexpr std::size_t argument_bytes_max = 40;
@@ -84,6 +92,14 @@ std::string lines_of(const raft::Entry& entry, const state::CommandPayload& comm
 }
 
 int run_log(const LogWords& words, const Commands& commands) {
+  if (is_archive(words.directory)) {
+    if (words.command.empty()) return log_archive(words.directory, words.changes, words.from, words.last);
+    return refuse(
+        {Errc::invalid_argument, "an archive has no commands, only their changes. Use --table instead of --command"});
+  }
+  if (words.changes != ChangeWords())
+    return refuse({Errc::invalid_argument,
+                   fmt::format("{} is no archive, so only --from, --command and --last apply", words.directory)});
   const bool first = words.from && !words.last;
   const std::uint64_t count = words.last.value_or(100);
   ReplayOptions options;
@@ -118,13 +134,34 @@ int run_log(const LogWords& words, const Commands& commands) {
   return Exit::done;
 }
 
+void add_change_options(CLI::App& verb, ChangeWords& words) {
+  auto* const table =
+      verb.add_option("--table", words.table, "archive: only changes of this table")->option_text("TABLE");
+  verb.add_option_function<std::string>(
+          "--key", [&words](const std::string& key) { words.key = key; },
+          "archive: only those of this key, or of a declared key with these first parts")
+      ->option_text("KEY")
+      ->needs(table);
+  add_time(verb, "--since", words.since, "archive: begin at this time. Without a zone, it is in UTC");
+  add_time(verb, "--until", words.until, "archive: end at this time");
+  verb.add_option("--to", words.to, "archive: end with this entry")->option_text("INDEX")->transform(whole_number(1));
+  verb.add_flag("--removals", words.removals, "archive: only changes that remove rows");
+  verb.add_flag("--json", words.json, "archive: print whole changes, as `flotilla follow` does");
+  verb.add_flag("--old-rows", words.old_rows,
+                "archive: print the rows as they were before these changes, for `flotilla import`. It needs room for "
+                "the database in TMPDIR")
+      ->needs(table)
+      ->excludes("--last");
+  add_cluster_id(verb, words.cluster, "archive: the cluster, if it has several");
+}
+
 }  // namespace
 
 void add_log(Program& program) {
   const auto run = [&commands = program.commands](const LogWords& words) { return run_log(words, commands); };
-  auto [verb, words] =
-      program.add<LogWords>("log", "list the commands in the log of a member that does not run", log_details, run);
-  add_path(verb, "DIR", words.directory, "the data directory");
+  auto [verb, words] = program.add<LogWords>(
+      "log", "list the commands in the log of a stopped member, or the changes in an archive", log_details, run);
+  add_path(verb, "DIR", words.directory, "the data directory, or an archive");
   verb.add_option("--from", words.from, "begin with this entry (default: the oldest in the log)")
       ->option_text("INDEX")
       ->transform(whole_number());
@@ -132,6 +169,7 @@ void add_log(Program& program) {
   verb.add_option("--last", words.last, "only the last N entries (default: 100, or the first 100 if you use --from)")
       ->option_text("N")
       ->transform(whole_number(1));
+  add_change_options(verb, words.changes);
 }
 
 }  // namespace flotilla::cli

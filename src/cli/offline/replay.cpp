@@ -3,6 +3,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/common/verb.hpp"
+#include "cli/offline/revived_tokens.hpp"
 #include "datadir/layout.hpp"
 #include "flotilla/value_text.hpp"
 #include "log/synced_position.hpp"
@@ -73,6 +74,7 @@ int run_replay(const ReplayWords& words, const Commands& commands) {
                             : words.include_uncertain ? "The log has no later entry."
                                                       : "The log has no later entry that is known to be committed.",
                             others_join));
+  name_revived_tokens(words.new_directory);
   return Exit::done;
 }
 

@@ -9,6 +9,7 @@
 #include "cli/common/verb.hpp"
 #include "cli/offline/archive.hpp"
 #include "cli/offline/backup_cluster.hpp"
+#include "cli/offline/revived_tokens.hpp"
 #include "flotilla/redis_time.hpp"
 #include "repair/time_reset.hpp"
 
@@ -29,7 +30,7 @@ Start each member with DIR as its data directory, and any others with empty dire
 Never start members of the old cluster together with those of the new one: they do not know of each other.
 
 --reset-time is for a cluster whose time is far ahead, because a clock was wrong. Use it on one machine only, whose
-clock is right. Request ids and Redis keys keep the time that they had left, and a step of a migration goes on. Times that the application has stored
+clock is right. Request ids, tokens and Redis keys keep the time that they had left, and a step of a migration goes on. Times that the application has stored
 do not change. See docs/disasters.md#clocks-were-wrong.
 
 Exit status: 0 restored; 1 refused or damaged, and nothing was restored; 64 wrong usage.)";
@@ -45,16 +46,17 @@ struct RestoreWords {
 };
 
 int restore_at_present(const RestoreWords& words, const state::Backup& backup, std::chrono::microseconds ahead) {
-  const repair::TimeReset reset{.span = static_cast<std::uint64_t>(ahead.count()),
-                                .moves_timer = [&](std::string_view command) -> std::optional<bool> {
-                                  if (flotilla::detail::is_redis_timer(command) || is_schema_command(command))
-                                    return true;
-                                  return words.timers.empty() ? std::nullopt : std::optional(words.timers == "move");
-                                },
-                                .move_stored_times =
-                                    [ahead](WriteTxn& txn, std::string_view from) {
-                                      return flotilla::detail::move_redis_expiries(txn, ahead, from);
-                                    }};
+  const repair::TimeReset reset{
+      .span = static_cast<std::uint64_t>(ahead.count()),
+      .moves_timer = [&](std::string_view command) -> std::optional<bool> {
+        if (flotilla::detail::is_redis_timer(command) || is_schema_command(command) || is_tokens_command(command))
+          return true;
+        return words.timers.empty() ? std::nullopt : std::optional(words.timers == "move");
+      },
+      .move_stored_times =
+          [ahead](WriteTxn& txn, std::string_view from) {
+            return flotilla::detail::move_redis_expiries(txn, ahead, from);
+          }};
   const auto done =
       repair::restore_earlier(surroundings(), words.file, backup, words.directory, reset, ReadProgress(backup.bytes));
   if (!done) return refuse(done.error());
@@ -64,6 +66,7 @@ int restore_at_present(const RestoreWords& words, const state::Backup& backup, s
                             "Stop all old members now. Start this member first.\n{}",
                             words.directory, backup.index.value, time_text(backup.time),
                             time_text(backup.time - reset.span), reset.span, others_join));
+  name_revived_tokens(words.directory);
   return Exit::done;
 }
 
@@ -104,6 +107,7 @@ int run_restore(RestoreWords& words) {
                             "With a list that does not name this member, they can form a second cluster.\n"
                             "Take a new backup, because older ones belong to the previous cluster.\n",
                             directory.string(), time_text(backup->time), backup->index.value));
+  name_revived_tokens(words.directory);
   return Exit::done;
 }
 

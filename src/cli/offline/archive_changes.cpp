@@ -1,0 +1,239 @@
+#include "cli/offline/archive_changes.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <memory>
+#include <utility>
+#include <vector>
+
+#include "base/codec.hpp"
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/report.hpp"
+#include "cli/common/verb.hpp"
+#include "cli/offline/archive_reader.hpp"
+#include "cli/offline/old_rows.hpp"
+#include "flotilla/model/recorded.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+/// The types that tables had at their events.
+class EventTypes {
+ public:
+  /// Is empty unless the table was a declared one.
+  const std::optional<model::RecordedTable>& of(const model::DurableEvent& event) {
+    if (event.table == name_ && event.schema == schema_) return table_;
+    name_ = event.table;
+    schema_ = event.schema;
+    const auto made = model::RecordedTable::make(name_, schema_);
+    table_ = made ? std::optional(*made) : std::nullopt;
+    return table_;
+  }
+
+  std::string text(const model::DurableEvent& event, std::size_t bytes_max) {
+    const auto& table = of(event);
+    const bool puts = event.operation == Write::Operation::put;
+    if (!table || (!puts && event.operation != Write::Operation::remove))
+      return write_text(event.operation, event.table, event.key, event.value, bytes_max);
+    const model::JsonRow row = table->json(event.key, puts ? std::optional(event.value) : std::nullopt);
+    return fmt::format("{}: {} {}{}", in_quotes(event.table, bytes_max), puts ? "put" : "remove",
+                       without_controls(row.key),
+                       puts ? " = " + cut_json(without_controls(row.value), bytes_max, event.value.size()) : "");
+  }
+
+ private:
+  std::string name_;
+  std::string schema_;
+  std::optional<model::RecordedTable> table_;
+};
+
+class ChangeSearch {
+ public:
+  ChangeSearch(const ArchiveReader& reader, const ChangeWords& words, Index from)
+      : reader_(reader),
+        words_(words),
+        from_(std::max(from, reader.first_since(words.since.value_or(LogTime())))),
+        to_(std::min(Index{words.to.value_or(UINT64_MAX)}, reader.last())) {}
+
+  Result<void> print_all() {
+    return each_event(from_, to_, [this](const model::DurableEvent& event, const model::StoredRange* keys) {
+      if (keys != nullptr) print(stdout, line_of(event));
+      return Result<void>();
+    });
+  }
+
+  /// Searches backwards in growing steps, because an archive may have many days.
+  Result<void> print_last(std::uint64_t count) {
+    std::deque<std::string> entries;
+    Index end = to_;
+    for (std::uint64_t step = 1024; end >= from_ && entries.size() <= count; step *= 4) {
+      const Index begin{end.value - std::min(step, end - from_)};
+      const auto found = last_entries(begin, end, count + 1 - entries.size());
+      if (!found) return fail(found.error());
+      entries.insert(entries.begin(), found->begin(), found->end());
+      end = begin.previous();
+    }
+    const bool has_more = entries.size() > count;
+    if (has_more) entries.pop_front();
+    for (const std::string& lines : entries) print(stdout, lines);
+    if (has_more) print(stderr, "Earlier changes are not shown. Use --since, --from or a higher --last.\n");
+    return {};
+  }
+
+  Result<void> print_old_rows(const std::string& archive) {
+    std::unique_ptr<OldRows> rows;
+    const auto follow = [&](const model::DurableEvent& event, const model::StoredRange* keys) -> Result<void> {
+      if (!rows && keys == nullptr) return {};
+      if (!rows) {
+        auto opened = OldRows::open({archive, reader_.cluster(), event.index.previous()}, words_.table);
+        if (!opened) return fail(opened.error());
+        rows = std::move(*opened);
+      }
+      auto kept = keys == nullptr ? Result<void>() : rows->keep_before(event, *keys, types_.of(event));
+      rows->apply(event);
+      return kept;
+    };
+    auto read = each_event(from_, to_, follow);
+    if (read && rows && gaps_.empty()) print(stdout, rows->lines());  // after a gap, a row may be outdated
+    return read;
+  }
+
+  const std::vector<std::string>& gaps() const { return gaps_; }
+
+ private:
+  /// `keys` is nullptr if the options leave the event out.
+  using Visit = std::function<Result<void>(const model::DurableEvent&, const model::StoredRange* keys)>;
+
+  Result<model::StoredRange> keys_for(const model::DurableEvent& event) {
+    if (!words_.key) return model::StoredRange();
+    if (const auto& table = types_.of(event)) return table->select(*words_.key);
+    return model::StoredRange{.low = *words_.key, .high = *words_.key + '\0'};
+  }
+
+  bool is_wanted(const model::DurableEvent& event, const model::StoredRange& keys) const {
+    using Operation = Write::Operation;
+    if (event.time < words_.since.value_or(LogTime::min()) || event.time > words_.until.value_or(LogTime::max()))
+      return false;
+    if (words_.removals && (event.operation == Operation::put || event.operation == Operation::notify)) return false;
+    return event.operation == Operation::clear || keys.contains(event.key);
+  }
+
+  Result<void> each_event(Index from, Index to, const Visit& visit) {
+    model::Interest interest;
+    if (!words_.table.empty()) interest.tables = {words_.table};
+    Result<void> done;
+    const auto gaps = reader_.each_page(interest, from, to, [&](const model::EventPage& page, LogTime time) {
+      for (const model::DurableEvent& event : page.events) {
+        const auto keys = keys_for(event);
+        done = keys ? visit(event, is_wanted(event, *keys) ? &*keys : nullptr) : fail(keys.error());
+        if (!done) return false;
+      }
+      return time <= words_.until.value_or(LogTime::max()) && std::ferror(stdout) == 0;
+    });
+    gaps_.insert(gaps_.end(), gaps.begin(), gaps.end());
+    return done;
+  }
+
+  Result<std::deque<std::string>> last_entries(Index from, Index to, std::uint64_t count) {
+    std::deque<std::string> entries;
+    Index newest;
+    const auto add = [&](const model::DurableEvent& event, const model::StoredRange* keys) -> Result<void> {
+      if (keys == nullptr) return {};
+      if (std::exchange(newest, event.index) != event.index) entries.emplace_back();
+      entries.back() += line_of(event);
+      if (entries.size() > count) entries.pop_front();
+      return {};
+    };
+    return each_event(from, to, add).map([&] { return std::move(entries); });
+  }
+
+  std::string line_of(const model::DurableEvent& event) {
+    if (words_.json) return without_controls(model::json_lines({.events = {event}}));
+    return fmt::format("{:>10}  {}  {}\n", event.index.value, exact_time_text(event.time),
+                       types_.text(event, shown_bytes_max));
+  }
+
+  const ArchiveReader& reader_;
+  const ChangeWords& words_;
+  const Index from_;
+  const Index to_;
+  EventTypes types_;
+  std::vector<std::string> gaps_;
+};
+
+/// Describes the deeds that are no events. Returns the tables and topics of the others.
+model::Interest add_deeds(Lines& lines, std::string_view deeds, std::size_t bytes_max) {
+  using Kind = state::Deed::Kind;
+  model::Interest used;
+  for (state::Deed deed; state::take_deed(deeds, deed);) {
+    const auto key = [&] { return in_quotes(deed.key, bytes_max); };
+    switch (deed.kind) {
+      case Kind::request: lines.add("request id", "{}", key()); break;
+      case Kind::end_timer: lines.add("timer", "{}", key()); break;
+      case Kind::schedule:
+        lines.add("starts", "the timer {} of the command {}", key(), in_quotes(Decoder(deed.value).bytes()));
+        break;
+      case Kind::cancel: lines.add("cancels", "the timer {}", key()); break;
+      case Kind::schema: lines.add("schema", "it changes that of {}", key()); break;
+      case Kind::configuration: lines.add("kind", "a change of the members"); break;
+      case Kind::session: lines.add("kind", "a member has started"); break;
+      default: break;
+    }
+    std::vector<std::string>& names = deed.kind == Kind::notify ? used.topics : used.tables;
+    if (deed.kind <= Kind::notify && (names.empty() || names.back() != deed.table)) names.emplace_back(deed.table);
+  }
+  return used;
+}
+
+void print_reach(const ArchiveReader& reader) {
+  print(stderr, reader.last()
+                    ? fmt::format("The archive has the entries {} to {}.\n", reader.first().value, reader.last().value)
+                    : "The archive has no entries yet.\n");
+}
+
+}  // namespace
+
+int log_archive(const std::string& archive, const ChangeWords& words, std::optional<std::uint64_t> from,
+                std::optional<std::uint64_t> last) {
+  if (words.table.empty() && (words.key || words.old_rows)) return refuse({Errc::invalid_argument, "--table is empty"});
+  const auto reader = ArchiveReader::open(archive, words.cluster);
+  if (!reader) return refuse(reader.error());
+  ChangeSearch search(*reader, words, Index{from.value_or(1)});
+  const auto done = words.old_rows                   ? search.print_old_rows(archive)
+                    : !last && (from || words.since) ? search.print_all()
+                                                     : search.print_last(last.value_or(100));
+  if (!done) return refuse(done.error());
+  for (const std::string& gap : search.gaps()) refuse({Errc::damaged, gap});
+  print_reach(*reader);
+  return search.gaps().empty() ? Exit::done : Exit::refused;
+}
+
+int explain_archived(const std::string& archive, const ClusterId& cluster, Index entry, std::size_t bytes_max) {
+  const auto reader = ArchiveReader::open(archive, cluster);
+  if (!reader) return refuse(reader.error());
+  const auto found = reader->find(entry);
+  if (!found) {
+    refuse(found.error());
+    print_reach(*reader);
+    return Exit::refused;
+  }
+  state::EffectRecord record;
+  found->volume.each([&](Index index, const state::EffectRecord& one, std::string_view) {
+    record = one;
+    return index < entry;
+  });
+  Lines lines;
+  lines.add("entry", "{} (term {})", entry.value, record.term.value);
+  lines.add("time", "{}", exact_time_text(LogTime(std::chrono::microseconds(record.time))));
+  if (record.code != 0) lines.add("error", "{}", category().message(record.code));
+  const model::EventPage page = events_in(found->volume, add_deeds(lines, record.deeds, bytes_max), entry, entry);
+  if (page.events.empty()) lines.add("writes", "none");
+  EventTypes types;
+  for (const model::DurableEvent& event : page.events)
+    lines.add(event.number == 0 ? "writes" : "", "{}", types.text(event, bytes_max));
+  print(stdout, lines.take());
+  return Exit::done;
+}
+
+}  // namespace flotilla::cli

@@ -1,0 +1,47 @@
+// Finds what the changes of a table have replaced, which the journal does not record.
+#pragma once
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+
+#include "files/scratch_directory.hpp"
+#include "flotilla/model/recorded.hpp"
+#include "repair/archive_restore.hpp"
+#include "state/store.hpp"
+
+namespace flotilla::cli {
+
+/// One table of a temporary restore, with the later changes in memory.
+class OldRows {
+ public:
+  static Result<std::unique_ptr<OldRows>> open(const repair::ArchiveRestore& moment, const std::string& table);
+
+  /// Keeps the rows among `keys` that the event is about to change, unless they were kept before.
+  [[nodiscard]] Result<void> keep_before(const Event& event, const model::StoredRange& keys,
+                                         const std::optional<model::RecordedTable>& types);
+  void apply(const Event& event);
+  /// The kept rows, as `flotilla export` prints them.
+  const std::string& lines() const { return lines_; }
+
+ private:
+  OldRows(files::ScratchDirectory directory, std::unique_ptr<state::Store> store, ReadTxn txn,
+          const std::string& table);
+  std::set<Bytes>& values_of(std::string_view key);
+  std::set<Bytes> keys_changed_by(const Event& event, const model::StoredRange& keys) const;
+
+  const files::ScratchDirectory directory_;
+  const std::unique_ptr<state::Store> store_;
+  const ReadTxn txn_;
+  const Table table_;
+  const bool has_duplicates_;
+  bool is_cleared_ = false;
+  std::map<Bytes, std::set<Bytes>, std::less<>> changed_;
+  std::set<std::pair<Bytes, Bytes>> kept_;  ///< the value counts only with duplicates
+  std::string lines_;
+};
+
+}  // namespace flotilla::cli

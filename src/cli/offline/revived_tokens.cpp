@@ -1,0 +1,90 @@
+#include "cli/offline/revived_tokens.hpp"
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include <fmt/ranges.h>
+
+#include "cli/common/verb.hpp"
+#include "cli/offline/archive_reader.hpp"
+#include "datadir/layout.hpp"
+#include "state/copies/stored_tree.hpp"
+#include "state/lmdb/checkpoint.hpp"
+#include "state/values/token_rows.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+using TokenRows = std::map<std::string, Bytes>;
+
+Result<TokenRows> token_rows_in(const std::string& data_dir) {
+  const std::string directory = datadir::state_path(data_dir);
+  const auto checkpoint = state::read_checkpoint(directory);
+  if (!checkpoint) return fail(checkpoint.error());
+  const auto file = state::open_pages(directory, *checkpoint, files::posix_file_system());
+  if (!file) return fail(file.error());
+  const auto tree = [&](std::string_view record) {
+    return state::StoredTree(**file, checkpoint->meta.page_bytes(), state::TreeRecord::of(record));
+  };
+  state::StoredTree tables = tree(checkpoint->meta.main_tree());
+  const auto record = tables.get(state::tokens_table);
+  if (!record) return fail(record.error());
+  TokenRows rows;
+  if (!*record) return rows;
+  const auto add = [&](std::string_view name, std::string_view row) { return rows.emplace(name, row).second; };
+  return tree(**record).each(add).map([&] { return rows; });
+}
+
+/// A gap does no harm, because the tokens without a known withdrawal are named as well.
+void apply_later_changes(TokenRows& rows, const ArchiveReader& reader, Index restored) {
+  const auto apply = [&](const model::EventPage& page, LogTime) {
+    for (const model::DurableEvent& event : page.events) {
+      if (event.operation == Write::Operation::clear) rows.clear();
+      rows[std::string(event.key)] = event.value;
+    }
+    return true;
+  };
+  static_cast<void>(
+      reader.each_page({.tables = {std::string(state::tokens_table)}}, restored.next(), reader.last(), apply));
+}
+
+bool has_same_end(const state::TokenSecret& secret, const std::optional<state::StoredToken>& later) {
+  return later && std::ranges::any_of(later->secrets, [&](const state::TokenSecret& one) {
+           return one.hash == secret.hash && one.end == secret.end;
+         });
+}
+
+}  // namespace
+
+void name_revived_tokens(const std::string& data_dir, const std::string& archive, const ClusterId& cluster,
+                         Index restored) {
+  const auto rows = token_rows_in(data_dir);
+  if (!rows)
+    return print(stdout, fmt::format("WARNING: check `flotilla token list`, because {}\n", rows.error().message()));
+  TokenRows later = *rows;
+  if (!rows->empty() && !archive.empty()) {
+    if (const auto reader = ArchiveReader::open(archive, cluster)) apply_later_changes(later, *reader, restored);
+  }
+  const LogTime now = std::chrono::floor<std::chrono::microseconds>(std::chrono::system_clock::now());
+  std::vector<std::string> others;
+  for (const auto& [name, row] : *rows) {
+    std::vector<state::TokenSecret> secrets = state::decode_token(row).value_or(state::StoredToken()).secrets;
+    std::erase_if(secrets, [now](const state::TokenSecret& secret) { return !secret.works_at(now); });
+    if (secrets.empty() || !state::is_token_name(name)) continue;
+    const auto last = state::decode_token(later[name]);
+    if (std::ranges::all_of(secrets, [&](const state::TokenSecret& secret) { return has_same_end(secret, last); })) {
+      others.push_back(name);
+    } else {
+      print(stdout,
+            fmt::format("WARNING: the token {0} was {1} later, but works again. Before clients can connect, run\n"
+                        "  flotilla token revoke {0}\n",
+                        name, last ? "replaced" : "revoked"));
+    }
+  }
+  if (others.empty()) return;
+  print(stdout, fmt::format("These named tokens work in it, even if they have been revoked since: {}\n",
+                            fmt::join(others, ", ")));
+}
+
+}  // namespace flotilla::cli
