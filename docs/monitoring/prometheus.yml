@@ -6,7 +6,7 @@ rule_files: [alerts.yml]
 
 scrape_configs:
   - job_name: flotilla
-    # The file with the token. A member that has a token requires it from every client.
+    # flotilla token create prometheus --monitor >orders.token
     authorization: {credentials_file: orders.token}
     # With certificates (Options::certificate_file):
     # scheme: https

@@ -47,6 +47,7 @@ nav:
           - docs/troubleshooting.md
           - docs/recovery.md
           - docs/journal.md
+          - docs/undo.md
           - docs/disasters.md
   - Reference:
       - docs/api.md
