@@ -127,7 +127,7 @@ def columns_of(kind: str, is_key: bool, taken: set[str], fit: Callable[[str], st
 class Table:
     def __init__(self, db: Connection, name: str, types: Any, is_hashed: bool = True) -> None:
         """A copy that release 1.1 has begun keeps its names, which PostgreSQL has cut off."""
-        fit = fitted if is_hashed else str
+        fit: Callable[[str], str] = fitted if is_hashed else lambda whole: whole
         # PostgreSQL looks among its own tables first, and the index of a primary key takes a name too.
         is_reserved = is_hashed and re.search(r'^pg_|^flotilla_export$|_pkey\d*$', name)
         self.db, self.name = db, quoted(hashed(name) if is_reserved else fit(name))
