@@ -4,6 +4,7 @@
 
 #include "base/declarations.hpp"
 #include "encoding/meaning.hpp"
+#include "member/leader/command_sets.hpp"
 #include "model/life.hpp"
 #include "state/rows/voter_shapes.hpp"
 
@@ -210,6 +211,17 @@ TEST_CASE("a timer from before a restart may start one with new parameters") {
   REQUIRE_OK(db.settle());
   db.run_for(70s);
   CHECK(db.get(0, "paid", "to").value() == "7");
+}
+
+TEST_CASE("a leader appends no timer before it has recorded its program") {
+  state::Shapes old, own;
+  state::ProgramNotes::of(paying<ToFrom>()).add_to(old);
+  state::ProgramNotes::of(paying<FromTo>()).add_to(own);
+  member::CommandSets sets({"plan"}, own);
+  for (const state::Shapes& recorded : {old, own}) {
+    sets.update({}, std::make_shared<state::Nodes>(state::Nodes{.shapes = {{NodeId{1}, recorded}}}));
+    CHECK(sets.refuse_timer({.name = "plan"}).has_value() == (recorded != own));
+  }
 }
 
 TEST_CASE("while voters read arguments differently, no call runs and no timer starts") {
