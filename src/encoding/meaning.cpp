@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <tuple>
 
 #include <fmt/format.h>
 
@@ -33,7 +34,15 @@ std::string_view family_of(const TypeTree& type) {
   return type.kind == "tuple" ? "struct" : std::string_view(type.kind);
 }
 
+bool is_same_type(const TypeTree& one, const TypeTree& other) {
+  return std::tie(one.field, one.kind, one.number, one.names) ==
+             std::tie(other.field, other.kind, other.number, other.names) &&
+         std::ranges::equal(one.parts, other.parts, is_same_type);
+}
+
+/// Is empty for a mere number, which may stand for anything.
 std::string unit_of(const TypeTree& type) {
+  if (!type.is_wrapped_number()) return type.is_integer() && !type.names.empty() ? "an enumeration" : "";
   return type.kind == "date" ? "a date" : fmt::format("a {} in units of {} s", type.kind, type.number);
 }
 
@@ -71,12 +80,16 @@ class MeaningComparison {
   }
 
   void units(const TypeTree& before, const TypeTree& now, const std::string& path) {
-    if (before.is_wrapped_number() && now.is_wrapped_number() && unit_of(before) != unit_of(now))
+    if (!unit_of(before).empty() && !unit_of(now).empty() && unit_of(before) != unit_of(now))
       first(change_.conflict, fmt::format("{} has changed from {} to {}", place(path), unit_of(before), unit_of(now)));
     types(before.is_wrapped_number() ? before.parts[0] : before, now.is_wrapped_number() ? now.parts[0] : now, path);
   }
 
   void fields(const TypeTree& before, const TypeTree& now, const std::string& path) {
+    // The parts of a tuple have no names, so only their types show that they have moved.
+    if (before.kind == "tuple" && !std::ranges::equal(before.parts, now.parts, is_same_type) &&
+        std::ranges::is_permutation(before.parts, now.parts, is_same_type))
+      first(change_.conflict, fmt::format("the parts of {} have moved", place(path)));
     const bool has_names = before.kind == "named";
     for (std::size_t at = 0; at < before.parts.size(); ++at) {
       const TypeTree& field = before.parts[at];

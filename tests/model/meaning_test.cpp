@@ -241,8 +241,14 @@ TEST_CASE("while voters read arguments differently, no call runs and no timer st
 
 TEST_CASE("a member that has missed a timer does not go on with a program that would misread it") {
   Life db(paying<ToFrom>(), 3);
-  db.close(0);
-  REQUIRE_OK(db.call(1, plan));
+  SUBCASE("it gets the entry later") {
+    db.close(0);
+    REQUIRE_OK(db.call(1, plan));
+  }
+  SUBCASE("it replays the entry, and afterwards the session of the wrong program") {
+    REQUIRE_OK(db.call(0, plan));
+    db.kill(0);
+  }
   REQUIRE_OK(db.open(paying<FromTo>()));
   REQUIRE(db.run_until([&] { return db.status(0).fault.has_value(); }));
   CHECK(says(db.status(0).fault.value(), "a timer waits with the old ones"));
@@ -259,6 +265,16 @@ TEST_CASE("the unit of a parameter counts, and its width does not") {
   REQUIRE_OK(db.call(1, pay<std::chrono::seconds>, 1s));
   REQUIRE_OK(db.open(waiting(1ms)));
   CHECK_SAYS(db.call(1, pay<std::chrono::seconds>, 1s), "a duration in units of 1/1000 s");
+}
+
+TEST_CASE("parameters that change places are told apart by their types") {
+  const auto conflicts = [](std::string_view before, std::string_view now) {
+    return encoding::compare_meanings(detail::TypeTree::parse(before).value(), detail::TypeTree::parse(now).value(), {})
+        .conflict.has_value();
+  };
+  CHECK(conflicts("tuple(duration1/1(i64),i64)", "tuple(i64,duration1/1(i64))"));
+  CHECK(conflicts("tuple(duration1/1(i64))", "tuple(u8{0=slow})"));
+  CHECK(!conflicts("tuple(i16,i32,i64)", "tuple(i32,i64,duration1/1(i64))"));
 }
 
 TEST_CASE("a member warns of a voter that was built for another platform") {

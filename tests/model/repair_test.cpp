@@ -54,6 +54,7 @@ TEST_CASE("a lossy layout leaves a unique index with the keys of the converted r
   const auto table = items(unsigned_prices, by_price());
   REQUIRE_OK(db.open(shop(table)));
   CHECK_THROWS_WITH(table(db.txn()).by(by_price()), doctest::Contains("it differs from its rows"));
+  CHECK(model::error_as<model::NotReady>(db.call(0, set, 100, 1000).error()));
   REQUIRE_OK(db.migrate(0));
   CHECK(keys_of(table(db.txn()).by(by_price(), 100)) == std::vector{100});
   CHECK_SAYS(db.call(0, set, 300, 100), "duplicate");
@@ -178,6 +179,7 @@ TEST_CASE("a table waits while only some voters have a layout that loses its dat
   REQUIRE_OK(db.open(shop(items(unsigned_prices))));
   CHECK(db.has_logged("uses the table items without its lossy layout changed"));
   CHECK_SAYS(db.call(1, set, 1, 1), "only some voters have the lossy layout changed");
+  CHECK(model::error_as<model::NotReady>(db.call(1, set, 1, 1).error()));
   db.upgrade(shop(items(unsigned_prices)));
   REQUIRE_OK(db.call(1, set, 1, 1));
 }

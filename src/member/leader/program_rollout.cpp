@@ -16,7 +16,7 @@ std::uint64_t session_of_call(std::string_view payload) {
 }
 
 bool awaits_migration(const state::ProgramNotes& program, const state::Store& store) {
-  if (program.widening.empty() && program.dropped.empty()) return false;
+  if (program.widening.empty() && program.dropped.empty() && program.losing.empty()) return false;
   const auto schema = store.schema();
   const auto stored = [&](const std::string& table) -> const state::StoredTable& {
     static const state::StoredTable unrecorded;
@@ -25,7 +25,8 @@ bool awaits_migration(const state::ProgramNotes& program, const state::Store& st
   };
   const auto is_built = [&](const auto& index) { return stored(index.first).index(index.second) != nullptr; };
   const auto is_pending = [&](const auto& layout) { return !stored(layout.first).offers(layout.second); };
-  return std::ranges::any_of(program.dropped, is_built) || std::ranges::any_of(program.widening, is_pending);
+  return std::ranges::any_of(program.dropped, is_built) || std::ranges::any_of(program.widening, is_pending) ||
+         std::ranges::any_of(program.losing, is_pending);
 }
 
 }  // namespace
@@ -60,10 +61,10 @@ bool ProgramRollout::wants_strict(std::string_view command, std::string_view pay
   constexpr std::size_t envelope_bytes_max = 64;
   if (!are_all_newer_ || is_schema_command(command) || payload.size() + envelope_bytes_max > raft::payload_bytes_limit)
     return false;
-  // The other rules apply only to what all voters declare, so any one of them can tell.
-  const state::ProgramNotes& program = voters_.known().front();
   const bool is_timer = session_of_call(payload) == 0;
-  return voters_.have_disputes() || (is_timer && !program.meanings.tables.empty()) || awaits_migration(program, store);
+  return voters_.have_disputes() || std::ranges::any_of(voters_.known(), [&](const state::ProgramNotes& program) {
+           return (is_timer && !program.meanings.tables.empty()) || awaits_migration(program, store);
+         });
 }
 
 }  // namespace flotilla::member

@@ -17,6 +17,7 @@
 #include "base/command_label.hpp"
 #include "base/log_sink.hpp"
 #include "flotilla/cause.hpp"
+#include "flotilla/model/errors.hpp"
 #include "flotilla/selection.hpp"
 #include "raft/configuration.hpp"
 #include "state/copies/content.hpp"
@@ -388,7 +389,9 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
                                            payload.name, entry.index.value, *cannot_run));
   }
   // This error counts, because what the command returned or threw may only be a consequence of it.
-  if (const auto& misuse = state_.misuse(); misuse && (ending.result || !state_.follows_0_1())) {
+  if (const auto& misuse = state_.misuse(); misuse && payload.is_strict && detail::parts_of_error(*misuse)) {
+    ending = {fail(*misuse)};  // a typed error must begin with its name
+  } else if (misuse && (ending.result || !state_.follows_0_1())) {
     ending = {fail(Error(misuse->code(), fmt::format("command {}: {}", payload.name, misuse->message()), *misuse))};
   }
   if (!ending.replicated_text && !payload.request.is_timer()) {

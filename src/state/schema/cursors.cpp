@@ -30,6 +30,12 @@ bool shift(Bytes& key, int step) {
   return false;
 }
 
+bool is_key_of(const state::StoredTable& table, std::string_view index, std::string_view key) {
+  const state::StoredIndex* const stored = table.index(index);
+  const auto type = TypeTree::parse(stored == nullptr ? table.key_type : "tuple(" + stored->key_type + ",text)");
+  return !type || type->value_of_key(key);
+}
+
 }  // namespace
 
 Bytes OpenTable::cursor_of(std::string_view key, std::string_view index, const Range& range) const {
@@ -42,7 +48,7 @@ Bytes OpenTable::cursor_of(std::string_view key, std::string_view index, const R
 }
 
 Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const {
-  if (TableAccess::command_of(rows_) != nullptr || !is_recorded()) return Bytes(cursor);
+  if (TableAccess::command_of(rows_) != nullptr) return Bytes(cursor);
   const Bytes end = cursor_end(name_, index, range);
   if (cursor.ends_with(end)) {
     Bytes key(cursor.substr(0, cursor.size() - end.size()));
@@ -51,10 +57,7 @@ Bytes OpenTable::key_of_cursor(std::string_view cursor, std::string_view index, 
   }
   // A mere key comes from a command, an earlier release or a table of texts. It is accepted if it has the right type.
   const bool is_marked = cursor.substr(0, cursor.size() - std::min(cursor.size(), order_bytes)).ends_with(cursor_mark);
-  const state::StoredIndex* const stored = known().stored.index(index);
-  const auto type =
-      TypeTree::parse(stored == nullptr ? known().stored.key_type : "tuple(" + stored->key_type + ",text)");
-  if (!is_marked && (!type || type->value_of_key(cursor))) return Bytes(cursor);
+  if (!is_marked && (!is_recorded() || is_key_of(known().stored, index, cursor))) return Bytes(cursor);
   throw Rejected(Errc::invalid_argument,
                  fmt::format("this cursor is not one of {}{}{}, but of another table, index or direction. Begin again "
                              "with the first page",

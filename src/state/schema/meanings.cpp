@@ -117,15 +117,6 @@ Misreading misread_unrecorded(const ReadTxn& txn, const Reading& recorded, const
   return found ? Misreading(*found + ". Start a program that has it") : std::nullopt;
 }
 
-Misreading misread_by_all(const ReadTxn& txn, const Reading& reading, const Programs& writers) {
-  Misreading found;
-  for (const ProgramNotes& writer : writers.known()) {
-    found = misread_unrecorded(txn, reading, writer);
-    if (!found) break;
-  }
-  return found;
-}
-
 std::string rename_warning(const std::string& rename) {
   return rename + ", which takes over its stored values. If it means something else, go back to the previous program";
 }
@@ -162,7 +153,7 @@ Misreading missing_sequence(const detail::Declarations& program, const SchemaNot
   return std::nullopt;
 }
 
-Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program, const Programs& writers,
+Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program, const ProgramNotes& writer,
                         std::vector<std::string>& warnings) {
   const auto& schema = detail::ReadTxnState::of(txn).catalog().schema;
   if (!schema) return std::nullopt;
@@ -174,28 +165,29 @@ Misreading misread_rows(const ReadTxn& txn, const detail::Declarations& program,
     for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
     for (const Reading& reading : readings_of(*table, known->stored, schema->notes())) {
       if (Misreading found = misread_number(txn, reading, true)) return found;
-      if (Misreading found = misread_by_all(txn, reading, writers)) return found;
-      for (const ProgramNotes& writer : writers.known()) {
-        const ComparedReading since({*table, reading.format, meaning_in(writer.meanings, reading), reading.own});
-        for (const std::string& rename : since.change.renames) warnings.push_back(rename_warning(rename));
-        for (const auto& [number, text] : since.change.removed)
-          warnings.push_back(text + ". Do not give its number to another one while a row may have it");
-      }
+      if (Misreading found = misread_unrecorded(txn, reading, writer)) return found;
+      const ComparedReading since({*table, reading.format, meaning_in(writer.meanings, reading), reading.own});
+      for (const std::string& rename : since.change.renames) warnings.push_back(rename_warning(rename));
+      for (const auto& [number, text] : since.change.removed)
+        warnings.push_back(text + ". Do not give its number to another one while a row may have it");
     }
   }
   return missing_sequence(program, schema->notes());
 }
 
-Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Programs& writers,
-                          std::vector<std::string>& warnings) {
-  std::map<std::string, std::optional<Shape>, std::less<>> disputed;
-  for (const auto& [name, text] : writers.own().parameters) {
+Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
+                          const ProgramNotes& own, std::vector<std::string>& warnings) {
+  struct Disputed {
+    std::string why;
+    std::optional<Shape> harmless;  ///< arguments that still have their meaning
+  };
+  std::map<std::string, Disputed, std::less<>> disputed;
+  for (const auto& [name, text] : own.parameters) {
+    const encoding::MeaningChange change = compare_parameters(writer, own, name);
+    for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
     const auto& types = commands.all().at(name).rbegin()->second.types;
-    if (types && writers.own_dispute(name) != nullptr) disputed.emplace(name, Shape::parse(types->shape));
-    for (const ProgramNotes& writer : writers.known()) {
-      const encoding::MeaningChange change = compare_parameters(writer, writers.own(), name);
-      for (const std::string& rename : change.renames) warnings.push_back(rename_warning(rename));
-    }
+    if (change.reshaped && types) disputed[name] = {*change.reshaped, Shape::parse(types->shape)};
+    if (change.conflict) disputed[name] = {*change.conflict, {}};
   }
   if (disputed.empty()) return std::nullopt;
   constexpr std::size_t page = 64;
@@ -203,14 +195,13 @@ Misreading misread_timers(const ReadTxn& txn, const Commands& commands, const Pr
     for (const detail::Timer& timer : timers) {
       const auto at = disputed.find(timer.command);
       if (at == disputed.end()) continue;
-      const Programs::Dispute& dispute = *writers.own_dispute(timer.command);
       const std::vector<std::string_view> args(timer.args.begin(), timer.args.end());
-      const std::optional<Shape>& shape = at->second;
-      if (!dispute.misreads && shape && shape->check(args)) continue;
+      const std::optional<Shape>& shape = at->second.harmless;
+      if (shape && shape->check(args)) continue;
       return fmt::format(
           "{}, but a timer waits with the old ones. Keep the command as it was, and give the new one another name. Or "
           "start the previous program, and run `flotilla timers cancel --command {}`",
-          dispute.why, timer.command);
+          at->second.why, timer.command);
     }
   }
   return std::nullopt;

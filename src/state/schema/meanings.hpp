@@ -24,11 +24,11 @@ TableChange change_of(const detail::TableDeclaration& table, const StoredTable& 
 /// Names a recorded sequence that the program lacks.
 std::optional<std::string> missing_sequence(const detail::Declarations& program, const SchemaNotes& notes);
 
-/// These two return why a program must not start, and add to `warnings` what its author should know. `writers` are the programs
-/// that ran on this data last; it is enough to agree with one. They read all rows or timers only if a change calls for that.
+/// These two return why a program must not start, and add to `warnings` what its author should know. `writer` is a program
+/// that has run on this data. They read all rows or timers only if a change calls for that.
 std::optional<std::string> misread_rows(const ReadTxn& txn, const detail::Declarations& program,
-                                        const Programs& writers, std::vector<std::string>& warnings);
-std::optional<std::string> misread_timers(const ReadTxn& txn, const Commands& commands, const Programs& writers,
-                                          std::vector<std::string>& warnings);
+                                        const ProgramNotes& writer, std::vector<std::string>& warnings);
+std::optional<std::string> misread_timers(const ReadTxn& txn, const Commands& commands, const ProgramNotes& writer,
+                                          const ProgramNotes& own, std::vector<std::string>& warnings);
 
 }  // namespace flotilla::state

@@ -196,10 +196,13 @@ void OpenTable::lacks_entry(std::size_t index, std::string_view key) const {
   if (voters.own().dropped.contains({std::string(name_), name}) && !voters.all_drop(name_, name))
     command.refuse_entry(fmt::format("needs the index {}.{}, for which this program computes other keys", name_, name));
   command.came_too_early();
-  command.set_misuse({Errc::command_failed,
-                      fmt::format("the index {}.{} lacks the key that this program computes for the row {}. To change "
-                                  "an index, give it a new name, and drop the old one",
-                                  name_, name, state::key_text(known_->stored.key_type, key))});
+  const std::string problem = fmt::format("the index {}.{} lacks the key that this program computes for the row {}",
+                                          name_, name, state::key_text(known_->stored.key_type, key));
+  // Members store this error, so it changes only in a strict call.
+  command.set_misuse(
+      command.is_strict()
+          ? state::not_ready_error(name_, name, problem + ". DB::migrate() builds it again").error()
+          : Error(Errc::command_failed, problem + ". To change an index, give it a new name, and drop the old one"));
 }
 
 void OpenTable::clear() const {

@@ -85,20 +85,32 @@ Result<void> OwnProgram::check_snapshot(const Data& data) {
   return {};
 }
 
-/// The member's own data was last checked against its previous program. A snapshot may already name this one, so the other voters
-/// speak for that.
+/// A program may record its session and then be refused, so no single row of a member proves that a program fits. It must agree
+/// with the one that ran here before, or else with every other voter.
 Result<void> OwnProgram::check_meanings(const Data& data, bool is_own) {
   const detail::Declarations& program = detail::Declarations::of(commands_);
   if (auto fits = check_fit(program, schema_of(data.txn)); !fits) return fits;
-  const bool has_run = is_own && data.nodes.shapes.contains(self_);
+  std::vector<std::string> warnings;
+  const auto misreading = [&](const ProgramNotes& writer) {
+    const auto problem = misread_rows(data.txn, program, writer, warnings);
+    return problem ? problem : misread_timers(data.txn, commands_, writer, *notes_, warnings);
+  };
+  std::optional<ProgramNotes> previous;
   std::vector<const Shapes*> rows;
   for (const auto& [id, shapes] : data.nodes.shapes) {
-    if (has_run ? id == self_ : id != self_ && data.members.is_voter(id)) rows.push_back(&shapes);
+    if (id == self_ && is_own) previous = ProgramNotes::in(shapes);
+    if (id != self_ && data.members.is_voter(id)) rows.push_back(&shapes);
   }
-  const Programs writers(rows, notes_);
-  std::vector<std::string> warnings;
-  auto problem = misread_rows(data.txn, program, writers, warnings);
-  if (!problem) problem = misread_timers(data.txn, commands_, writers, warnings);
+  if (is_own)
+    is_unchanged_ = previous && previous->parameters == notes_->parameters && previous->meanings == notes_->meanings;
+  const Programs others(rows);
+  std::optional<std::string> problem = misreading(previous.value_or(*notes_));
+  if (problem ? others.are_all_known() : !previous && !is_unchanged_) {
+    for (const ProgramNotes& other : others.known()) {
+      problem = misreading(other);
+      if (problem) break;
+    }
+  }
   if (problem && !accepts_changes_) return fail(misfit_error(*problem));
   if (problem) warn("the option accept_changed_schema overrides this: " + *problem);
   for (const std::string& line : warnings) warn(line);

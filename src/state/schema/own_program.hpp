@@ -54,6 +54,7 @@ class OwnProgram {
   const std::shared_ptr<ProgramNotes> notes_;
   NodeId self_;
   bool accepts_changes_ = false;
+  bool is_unchanged_ = false;  ///< the program that ran here before had the same types
   std::set<std::string> warned_;
   mutable std::mutex mutex_;
   // Guarded by mutex_:
