@@ -5,7 +5,7 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.." || exit 1
 export WERROR=1
 passes=build/passed
 ports=(port-debian12 port-debian13 port-newest port-libcxx port-musl port-aarch64)
-long=(seeds crash chaos fuzz mutants)
+long=(seeds lifecycle crash chaos fuzz mutants)
 stages=(tests asan tsan install upgrade limits sources "${ports[@]}" "${long[@]}" records)
 
 # run STAGE HASH
@@ -27,6 +27,9 @@ run() {
     sources) ./dev lint && tests/lint_test.sh && ./dev lint --workflows && ./dev docs && ./dev build clang ;;
     port-*) ./dev port "${1#port-}" ;;
     seeds) ./dev sim --seeds 500 --from $seed --threads "${JOBS:-$(nproc)}" ;;
+    lifecycle)
+      ./dev test --preset release --build lifecycle && build/release/tests/lifecycle/lifecycle --seeds 5000 --from $seed
+      ;;
     crash) ./dev crash --images 10000 --seed $seed ;;
     chaos) ./dev chaos --minutes 30 --seed $seed ;;
     fuzz) ./dev fuzz 5 ;;
