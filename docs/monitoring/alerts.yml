@@ -90,7 +90,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A timer of {{ $labels.job }} has been due for {{ $value | humanizeDuration }}.
-          description: Timers wait until all voters have their command. The leader's log names the command.
+          description: Timers wait until all voters have their command. `flotilla timers` lists and cancels them.
       - alert: FlotillaMemberBehind
         # The members are scraped at different times, so the commit index must be older than any scrape.
         expr: max by (job) (flotilla_commit_index offset 1m) - on (job) group_right () flotilla_applied_index > 10000

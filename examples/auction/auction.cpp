@@ -127,6 +127,7 @@ Commands commands() {
   Commands all;
   all.add(lots, bids).add(open_lot, run_open_lot).add(bid, run_bid).add(close_lot, run_close_lot);
   all.add(board, run_board).add(history, run_history).add(my_bids, run_my_bids);
+  all.add(model::correctable(lots, bids));  // for `flotilla put` and `flotilla del`
   return all;
 }
 

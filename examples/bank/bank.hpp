@@ -37,7 +37,10 @@ inline Result<Cents> run_transfer(WriteTxn& txn, const std::string& from, const 
 }
 
 inline Commands commands() {
-  return Commands().add(accounts).add(deposit, run_deposit).add(transfer, run_transfer);
+  Commands all;
+  all.add(accounts).add(deposit, run_deposit).add(transfer, run_transfer);
+  all.add(model::correctable(accounts));  // lets an administrator use `flotilla put` and `flotilla del`
+  return all;
 }
 
 }  // namespace bank

@@ -25,6 +25,7 @@ Program program_of() {
   Program program = program_without_tables<Schema>();
   program.commands.add(Schema::warehouses, Schema::districts, Schema::customers, Schema::history, Schema::orders,
                        Schema::new_orders, Schema::lines, Schema::items, Schema::stock, Schema::scale);
+  program.commands.add(flotilla::model::correctable(Schema::customers));
   return program;
 }
 

@@ -30,6 +30,7 @@
 #pragma once
 
 #include "flotilla/model/changes.hpp"
+#include "flotilla/model/corrections.hpp"
 #include "flotilla/model/errors.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"

@@ -65,6 +65,8 @@ using Problems = std::vector<Problem>;
 void add_member_problems(const Assessment& facts, Problems& problems);
 /// Appends the failed steps to `problems`, and returns notes about the others.
 Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems);
+/// Each member finds by itself that an index differs from its rows, so this looks at all of them.
+void judge_indexes(const std::vector<MemberHealth>& members, Problems& problems);
 /// A refused command gets a note if it waits for an upgrade of Flotilla to finish. Otherwise it is a problem.
 void judge_commands(const std::vector<MemberHealth>& members, Problems& problems, Problems& notes);
 /// A journal that fails is a problem, and one that had a gap gets a note.

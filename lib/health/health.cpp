@@ -245,6 +245,7 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   Health health = std::move(facts.health);
   health.steps = best.steps;
   health.notes = judge_steps(best.steps, problems);
+  judge_indexes(health.members, problems);
   judge_commands(health.members, problems, health.notes);
   judge_journals(health.members, problems, health.notes);
   for (const MemberHealth& member : health.members) {

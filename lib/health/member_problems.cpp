@@ -309,8 +309,9 @@ Finding timer_is_overdue(const Assessment& facts, const MemberHealth&, const Sta
     return Problem{
         fmt::format("A timer has been due for {} s, but has not run.",
                     std::chrono::duration_cast<seconds>(status.timers_overdue).count()),
-        "Timers wait until all voters have their command and can decode its arguments. The leader's log then "
-        "names the command. Otherwise, more timers are due than the cluster can run."};
+        "`flotilla timers` lists them. A timer waits until all voters have its command and read its arguments alike, "
+        "and until `flotilla migrate` has run the steps that it needs. If it should never run, use `flotilla timers "
+        "cancel`. Otherwise, more timers are due than the cluster can run."};
   }
   return std::nullopt;
 }

@@ -1,5 +1,6 @@
 // What an operator is told about the steps of the stored schema.
 #include <algorithm>
+#include <map>
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -8,6 +9,22 @@
 
 namespace flotilla::symptoms {
 
+void judge_indexes(const std::vector<MemberHealth>& members, Problems& problems) {
+  std::map<std::string, std::vector<std::string>> found_by;
+  for (const MemberHealth& member : members) {
+    if (!member.status) continue;
+    for (const Status::Step& step : member.status->steps) {
+      if (step.kind == Status::Step::Kind::rebuild && step.state == Status::Step::State::pending)
+        found_by[fmt::format("{}.{}", step.table, step.name)].push_back(member.info.address);
+    }
+  }
+  for (const auto& [index, addresses] : found_by) {
+    problems.push_back({fmt::format("The index {} differs from its rows, so reads through it are refused by {}.", index,
+                                    fmt::join(addresses, ", ")),
+                        "No row is lost. Run: flotilla migrate --rebuild " + index});
+  }
+}
+
 Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems) {
   constexpr std::size_t named_max = 5;
   Problems notes;
@@ -15,13 +32,17 @@ Problems judge_steps(const std::vector<Status::Step>& steps, Problems& problems)
   for (const Status::Step& step : steps) {
     if (step.state == Status::Step::State::failed) {
       problems.push_back({fmt::format("The step to {} has failed: {}.", step.description(), step.failure),
-                          "Nothing is lost. Correct the row or the program, and then run: flotilla migrate"});
+                          "Nothing is lost. Correct the program, or the row with `flotilla put` or `flotilla del`. "
+                          "Then run: flotilla migrate"});
     } else if (step.state == Status::Step::State::running) {
       notes.push_back({fmt::format("The step to {} is running: {} of {} rows.", step.description(), step.rows_done,
                                    std::max(step.rows_done, step.rows_total)),
                        "It goes on by itself."});
-    } else {
+    } else if (step.kind != Status::Step::Kind::rebuild) {
       pending.push_back(step.description());
+      if (step.note.empty()) continue;
+      notes.push_back({fmt::format("About the step to {}: {}.", step.description(), step.note),
+                       "Check that this is intended before you migrate."});
     }
   }
   if (pending.empty()) return notes;

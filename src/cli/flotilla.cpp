@@ -110,7 +110,8 @@ int run(int count, char** words, const Commands& commands) {
   for (const auto add : {add_data, add_query, add_watch, add_consumers, add_import_rows, add_export, add_import})
     add(program);
   program.group = "Upkeep";
-  for (const auto add : {add_migrate, add_upkeep, add_verify, add_secret, add_token, add_completion}) add(program);
+  for (const auto add : {add_migrate, add_timers, add_upkeep, add_verify, add_secret, add_token, add_completion})
+    add(program);
   program.group = "Files of members that do not run";
   for (const auto add : {add_doctor, add_skip, add_recover, add_restore, add_log, add_explain, add_replay})
     add(program);

@@ -14,6 +14,7 @@
 #include "flotilla/replay.hpp"
 #include "repair/history.hpp"
 #include "state/apply/observed_commands.hpp"
+#include "state/apply/timer_admin.hpp"
 #include "state/values/payload.hpp"
 
 namespace flotilla {
@@ -44,7 +45,8 @@ Result<CommandEffect> effect_of(repair::History& history, const raft::Entry& ent
     ran = true;
     writes = std::move(run.writes);
   };
-  const auto store = history.replay(scratch->path() / "state", state::observed(commands, observe), false);
+  const auto store = history.replay(scratch->path() / "state",
+                                    state::observed(state::with_timer_cancellation(commands), observe), false);
   if (!store) return fail(store.error());
   if (entry.index > history.committed()) {
     return fail(Errc::invalid_argument,

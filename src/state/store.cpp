@@ -15,6 +15,7 @@
 #include "base/declarations.hpp"
 #include "base/log_sink.hpp"
 #include "state/apply/state_machine.hpp"
+#include "state/apply/timer_admin.hpp"
 #include "state/checkpoints/last_checkpoint.hpp"
 #include "state/checkpoints/loaded.hpp"
 #include "state/copies/backup.hpp"
@@ -166,7 +167,7 @@ Store::~Store() = default;
 // --- Opening and closing
 
 Result<std::unique_ptr<Store>> Store::open(const StoreOptions& options, Commands commands) {
-  auto opened = open_database(options, std::move(commands));
+  auto opened = open_database(options, with_timer_cancellation(std::move(commands)));
   if (!opened) return fail(with_advice(opened.error(), options.directory));
   return opened;
 }

@@ -5,6 +5,11 @@
 //   dropped  drops by_email
 //   layout   has no indexes, and adds a field to the users
 //   payments has a table with dates and a rule, and one that takes no import
+//   numbered is `indexes` with a layout that turns "city3" into 3, and without the commands for users
+//   moved    likewise renames `users` to `people`, turns the key 7 into "user7", and refuses negative keys
+//   renamed  has no indexes, calls the city of a user `town`, and gives `relocate` other parameters
+//   timers   has commands that start timers
+// With CORRECTABLE in the environment, the program adds model::correctable().
 #include <chrono>
 #include <cstdlib>
 #include <limits>
@@ -34,6 +39,16 @@ struct RankedUser {
   std::string city;
   std::vector<std::string> tags;
   int rank = 0;
+};
+struct RenamedUser {
+  std::string email;
+  std::string town;
+  std::vector<std::string> tags;
+};
+struct NumberedUser {
+  std::string email;
+  int city = 0;
+  std::vector<std::string> tags;
 };
 struct Place {
   std::uint8_t floor = 0;
@@ -98,9 +113,35 @@ constexpr auto ranked_users = model::table<int, RankedUser>("users", with_rank);
 constexpr auto things = model::table<Place, Thing>("things");
 constexpr auto words = model::table<std::string, std::string>("words");
 
+std::string city_of(const NumberedUser& user) {
+  return "city" + std::to_string(user.city);
+}
+constexpr auto with_numbers = model::layout(
+    "with_numbers",
+    [](const User& user) {
+      return NumberedUser{user.email, std::stoi(user.city.substr(4)), user.tags};
+    },
+    [](const NumberedUser& user) {
+      return User{user.email, city_of(user), user.tags};
+    });
+constexpr auto numbered_users =
+    model::table<int, NumberedUser>("users", with_numbers, model::unique("by_email", &NumberedUser::email),
+                                    model::index("by_city", city_of), model::index("by_tag", &NumberedUser::tags));
+constexpr auto were_users = model::was(
+    "users", [](const int& id) { return "user" + std::to_string(std::abs(id)); },
+    [](const std::string& key) { return std::stoi(key.substr(4)); });
+constexpr auto people =
+    model::table<std::string, User>("people", were_users, by_email, model::index("by_city", &User::city), by_tag);
+
+void add_table(Commands& commands, const auto& users) {
+  commands.add(users);
+  if (std::getenv("CORRECTABLE") != nullptr) commands.add(model::correctable(users, things, words));
+}
+
 template <const auto& Users>
 void add_users(Commands& commands) {
-  commands.add(Users).add(model::import_into(Users));
+  add_table(commands, Users);
+  commands.add(model::import_into(Users));
   commands.add(Command<void(int, User)>{"save"}, [](WriteTxn& txn, int id, const User& user) {
     Users(txn).put(id, {user.email, user.city, user.tags});
   });
@@ -142,6 +183,16 @@ void add_payments(Commands& commands) {
   }));
 }
 
+void add_plans(Commands& commands) {
+  commands.add(Command<void(int, int, std::string, std::string)>{"plan"},
+               [](WriteTxn& txn, int count, int seconds, const std::string& command, const std::string& argument) {
+                 for (; count > 0; --count) txn.schedule_after(std::chrono::seconds(seconds), command, {argument});
+               });
+  commands.add(Command<void(int, Move)>{"plan_move"}, [](WriteTxn& txn, int seconds, const Move& move) {
+    txn.schedule_after(std::chrono::seconds(seconds), Command<User(Move)>{"relocate"}(move));
+  });
+}
+
 /// While its timer runs, a step keeps to its pace. A negative pause ends it.
 void add_ticks(Commands& commands) {
   commands.add("tick", [](WriteTxn& txn, const Args& args) -> Result<Bytes> {
@@ -163,10 +214,22 @@ int main(int count, char** arguments) {
     add_users<users_without_email>(commands);
   } else if (is_version("layout")) {
     add_users<ranked_users>(commands);
+  } else if (is_version("numbered")) {
+    add_table(commands, numbered_users);
+  } else if (is_version("renamed")) {
+    commands.add(model::table<int, RenamedUser>("users"));
+    commands.add(Command<void(int, std::string)>{"relocate"}, [](WriteTxn&, int, const std::string&) {});
+  } else if (is_version("moved")) {
+    add_table(commands, people);
+    // A start refuses such a key only if its sample has it.
+    commands.add(Command<void()>{"add_negative"}, [](WriteTxn& txn) {
+      indexed_users(txn).put(-1, {"negative", "", {}});
+    });
   } else {
     add_users<plain_users>(commands);
   }
   add_ticks(commands);
+  if (is_version("timers")) add_plans(commands);
   commands.add(things, words)
       .add(model::import_into(things))
       .add(model::import_into(words))

@@ -202,12 +202,13 @@ class Indexes(SchemaCase):
         self.assertEqual(self.findings(self.program, member),
                          ['the index users.by_email lacks a row, or has one twice'])
         self.assertIn('does not compute for the row 43', self.findings(application('indexes'), member)[0])
-        self.assertIn('Drop the index and build it again', self.program.attempt('doctor', member.directory).stdout)
-        for version in 'dropped', 'indexes':
-            member.start(application(version))
-            member.wait()
-            self.ask(member, 'migrate')
-            member.close()
+        self.assertRegex(self.program.attempt('doctor', member.directory).stdout,
+                         'accept_changed_schema .* flotilla migrate --rebuild users.by_email')
+        member.options = '--set', 'accept_changed_schema=true'
+        member.start(application('indexes'))
+        member.wait()
+        self.ask(member, 'migrate', '--rebuild', 'users.by_email')
+        member.close()
         self.assertEqual(self.findings(application('indexes'), member), [])
 
     def test_a_pair_without_a_row_is_found(self):

@@ -119,9 +119,9 @@ void add_indexes(Lines& lines, const repair::Examination& found) {
   for (const repair::ExaminedIndex& index : found.indexes) {
     if (index.problem.empty()) continue;
     lines.add("PROBLEM",
-              "{}. Drop the index and build it again: declare it as model::dropped() and migrate, then declare it as "
-              "before and migrate",
-              printable(index.problem));
+              "{}. Start the member, with the option accept_changed_schema if it refuses, and run: flotilla migrate "
+              "--rebuild {}",
+              printable(index.problem), printable(index.name));
   }
 }
 

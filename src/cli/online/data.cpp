@@ -14,6 +14,7 @@
 #include "cli/common/report.hpp"
 #include "cli/common/values.hpp"
 #include "cli/online/calls.hpp"
+#include "cli/online/row_change.hpp"
 #include "cli/online/typed_rows.hpp"
 #include "flotilla/call_json.hpp"
 #include "flotilla/cause.hpp"
@@ -37,6 +38,12 @@ parts is a JSON array. `ls` also takes its first parts. A text that stands alone
   flotilla get district '[1,7]'
   flotilla ls district 1
   flotilla ls --index by_city users Oslo
+
+`put` and `del` take the key and the whole row of a declared table in the same form, and maintain its indexes. The members'
+program must add model::correctable() for the table, and a token needs the right `administer`. For other tables, they run the
+standard commands `put` and `remove`.
+
+  flotilla put users 7 '{"email": "alice@example.com", "city": "Oslo"}'
 
 A TableOf encodes keys that are not strings, and does not store their type. Name it with --key-type for `get` and `ls`.
 Use u8 for a bool, and the underlying integer for an enumeration, a time or a duration. A key of several parts is a JSON array:
@@ -148,13 +155,6 @@ int run_call(const DataWords& words) {
   return Exit::done;
 }
 
-int run_put(const DataWords& words) {
-  auto client = client_for(words);
-  if (!client) return refuse(client.error());
-  const auto put = run_command(*client, words, "put", {words.table, words.key, words.value});
-  return put ? int{Exit::done} : refuse(put.error());
-}
-
 /// Returns nullopt for a table without a stored schema, and if the options say how to read it.
 Result<std::optional<model::RecordedTable>> types_of(const DataWords& words, Client& client) {
   if (words.key_type || words.typed || words.table.empty()) return std::nullopt;
@@ -207,12 +207,22 @@ int run_get(const DataWords& words) {
   return Exit::done;
 }
 
-int run_del(const DataWords& words) {
+int change_row(const DataWords& words, const std::optional<std::string>& row) {
   auto client = client_for(words);
   if (!client) return refuse(client.error());
-  const auto removed = run_command(*client, words, "remove", {words.table, words.key});
-  if (!removed) return refuse(removed.error());
-  return *removed == std::string_view("\0", 1) ? missing(words) : int{Exit::done};
+  const auto change = RowChange::of(*client, words.table, words.key, row);
+  if (!change) return refuse(change.error());
+  const auto result = run_command(*client, words, change->command, change->arguments);
+  if (!result) return refuse(change->explained(*client, result.error()));
+  return !row && *result == std::string_view("\0", 1) ? missing(words, change->is_correction) : int{Exit::done};
+}
+
+int run_put(const DataWords& words) {
+  return change_row(words, words.value);
+}
+
+int run_del(const DataWords& words) {
+  return change_row(words, std::nullopt);
 }
 
 int list_tables(const DataWords& words, Client& client) {
@@ -331,11 +341,11 @@ void add_data(Program& program) {
   add_output(get);
   add_typed(get)->excludes("--raw");
 
-  const Part put = add_writer("put", "store a value, with the standard command `put`", run_put);
+  const Part put = add_writer("put", "store a value, or correct a row of a declared table", run_put);
   add_key(put);
   put.verb.add_option("VALUE", put.words.value, "the value")->required();
 
-  add_key(add_writer("del", "remove a key, with the standard command `remove`", run_del));
+  add_key(add_writer("del", "remove a key, or a row of a declared table", run_del));
 
   const Part ls = add("ls", "list the tables, or the keys and values of a table", run_ls);
   ls.verb.add_option("TABLE", ls.words.table, "the table. Default: list all tables");

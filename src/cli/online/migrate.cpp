@@ -26,13 +26,18 @@ This one needs no declarations. See docs/schema-changes.md.
 After the first step, versions before 1.1 cannot open the data. After each step, a program that lacks it cannot start.
 
 If you interrupt this, the step that has begun goes on by itself. Run it again for the later ones, or to give the running
-one another pace. If a step fails, the output names the row, and nothing is lost. Correct it, and run this again.
+one another pace. If a step fails, the output names the row, and nothing is lost. Correct the program,
+or the row with `flotilla put` or `flotilla del`, and run this again.
+
+--rebuild compares an index with its rows. If they differ, it removes the index and builds it again. Until that is done, reads
+through the index fail, and it enforces no uniqueness. All voters need version 1.2 or newer for it.
 
 Exit status: 0 done, or nothing to do; 1 refused or failed, and the output says why; 64 wrong usage.)";
 
 struct MigrateWords : Surveying {
   ConnectionWords connection;
   bool dry_run = false;
+  std::vector<std::string> rebuild;
   std::uint32_t rows_per_second = detail::MigrateOptions().rows_per_second;
 };
 
@@ -81,25 +86,31 @@ int run_migrate(const MigrateWords& words) {
   // After a linearizable read, the member knows of all steps that have ended.
   const auto status = client->tables().and_then([&](const auto&) { return client->status(); });
   if (!status) return refuse(status.error());
-  if (status->steps.empty()) return confirm_nothing_to_do(words, *status);
+  if (status->steps.empty() && words.rebuild.empty()) return confirm_nothing_to_do(words, *status);
   Lines lines;
   for (const Status::Step& step : status->steps) {
     lines.add(to_string(step.state), "{}", step_text(step));
+    if (!step.note.empty()) lines.add("", "{}", printable(step.note));
     if (!step.failure.empty()) lines.add("", "{}", printable(step.failure));
   }
   print(stdout, lines.take());
   if (words.dry_run) return Exit::done;
   StepProgress progress;
-  const auto migrated = client->migrate(
-      {.rows_per_second = words.rows_per_second, .progress = [&](const Status::Step& step) { progress.show(step); }});
+  const auto migrated = client->migrate({.rows_per_second = words.rows_per_second,
+                                         .progress = [&](const Status::Step& step) { progress.show(step); },
+                                         .rebuild = words.rebuild});
   progress.end();
   if (migrated) {
     print(stdout, "All steps are done.\n");
     return Exit::done;
   }
   refuse(migrated.error());
+  if (migrated.error() == Errc::unknown_command && !words.rebuild.empty())
+    print(stderr, "--rebuild needs version 1.2 or newer on all voters, and on the member that is asked.\n");
   if (migrated.error() == Errc::command_failed)
-    print(stderr, "The step has failed, and nothing is lost. Correct the cause, and run this again.\n");
+    print(stderr,
+          "The step has failed, and nothing is lost. Correct the program, or the row with `flotilla put` or `flotilla "
+          "del`, and run this again.\n");
   return Exit::refused;
 }
 
@@ -110,6 +121,10 @@ void add_migrate(Program& program) {
       "migrate", "bring the stored schema up to what the members' program declares", migrate_details, run_migrate);
   add_connection(verb, words.connection);
   verb.add_flag("--dry-run", words.dry_run, "only list the steps");
+  verb.add_option("--rebuild", words.rebuild, "build this index again if it differs from its rows. May be repeated")
+      ->option_text("TABLE.INDEX")
+      ->allow_extra_args(false)
+      ->excludes("--dry-run");
   verb.add_option("--rows-per-second", words.rows_per_second,
                   fmt::format("the pace of a step while other commands run. Default: {}", words.rows_per_second))
       ->option_text("N")

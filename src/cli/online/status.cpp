@@ -25,7 +25,8 @@ Some faults show late. A member notices a failed disk only when it uses it, so a
 command. It takes 10 seconds to report a follower that answers, but stores no new entries. For 10 seconds after a
 follower starts, failed connections between it and other followers are not reported, so use --wait after a restart.
 
-It also shows the steps of `flotilla migrate` that run or are pending. Only a failed one makes the cluster degraded.
+It also shows the steps of `flotilla migrate` that run or are pending. Only a failed one, or an index that differs from its rows,
+makes the cluster degraded.
 
 --wait ends when all members are up, connected and ready, and have applied the commands up to that moment, and no change
 of the voters is unfinished. It may print earlier states before the final one. It does not wait for a new member that has not yet asked to join.

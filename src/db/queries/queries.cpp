@@ -8,6 +8,7 @@
 #include "base/command_label.hpp"
 #include "base/printable.hpp"
 #include "db/db_impl.hpp"
+#include "db/queries/built_in_queries.hpp"
 #include "db/tokens/callers.hpp"
 #include "flotilla/member_query.hpp"
 #include "flotilla/model/tokens.hpp"
@@ -113,7 +114,7 @@ Result<Queries::Answer> Queries::run_now(const Call& call) {
 
 Result<void> Queries::admit(const ReadTxn& txn, std::string_view name, const detail::Caller& caller) const {
   if (auto allowed = caller.check(txn, {model::Permission::Kind::query, name}); !allowed) return allowed;
-  if (db_.declarations().queries.contains(name) || offered_->has(name)) return {};
+  if (db_.declarations().queries.contains(name) || built_in_query(name) != nullptr || offered_->has(name)) return {};
   return fail(Errc::unknown_command, fmt::format("the program of this member has no query {}", in_quotes(name)));
 }
 
@@ -147,9 +148,13 @@ Result<Bytes> Queries::invoke(const ReadTxn& txn, const Call& call) const {
     const std::vector<std::string_view> args(call.args.begin(), call.args.end());
     try {
       const auto& declared = db_.declarations().queries;
-      const auto query = declared.find(call.name);
-      result =
-          query != declared.end() ? query->second->run(txn, Args(args)) : offered_->run(call.name, txn, Args(args));
+      if (const auto query = declared.find(call.name); query != declared.end()) {
+        result = query->second->run(txn, Args(args));
+      } else if (const BuiltInQuery own = built_in_query(call.name)) {
+        result = own(db_, txn, Args(args));
+      } else {
+        result = offered_->run(call.name, txn, Args(args));
+      }
     } catch (const detail::Rejected& rejected) {
       result = fail(rejected.error());
     }

@@ -78,7 +78,9 @@ bool guard_numbers(detail::WriteTxnState& command, std::string_view table, const
     throw not_ready_error(table, {}, cut + ". Call DB::migrate(), which widens it");
   });
   if (cut.empty()) return false;
-  cut += ", and was cut off as an older voter cuts it. Finish the upgrade, migrate, and correct the row";
+  cut +=
+      ", and was cut off as an older voter cuts it. Finish the upgrade, migrate, and correct the row with `flotilla "
+      "put`";
   log_line(*command.program().log_sink, LogLevel::warning, "{}", cut);
   command.set_caveat(std::move(cut));
   return true;

@@ -473,6 +473,19 @@ TEST_CASE("the summary explains a condition that the number of working voters co
   }
 }
 
+TEST_CASE("an index that any member has found to differ is a problem, and a renamed field is a note") {
+  Cluster cluster;
+  cluster[0].steps = {{.table = "users", .note = "the field town is renamed to city"}};
+  CHECK(assess(cluster.answers).condition == Condition::healthy);
+  CHECK(assess(cluster.answers).notes.at(0).what.ends_with("users: the field town is renamed to city."));
+  cluster[1].steps = cluster[2].steps = {{Status::Step::Kind::rebuild, "users", "by_city"}};
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::degraded);
+  REQUIRE(health.problems.size() == 1);
+  CHECK(health.problems[0].what.ends_with("refused by b, c."));
+  CHECK(health.problems[0].next.ends_with("flotilla migrate --rebuild users.by_city"));
+}
+
 TEST_CASE("overdue timers and an expiring certificate need attention") {
   Cluster cluster;
   cluster[0].timers_overdue = 2s;

@@ -199,3 +199,11 @@ TEST_CASE("a timer stays if the leader appends another command for it") {
 }
 
 TEST_SUITE_END();
+
+TEST_CASE("the command that cancels timers never displaces one of the application") {
+  const auto own = [](WriteTxn&, const Args&) -> Result<Bytes> { return "own"; };
+  CHECK(Rig(Commands().add("__cancel_timers", own)).command("__cancel_timers", {}).value() == "own");
+  Commands full;  // the rig adds the last one
+  for (unsigned version = 1; version < Commands::commands_max; ++version) full.add("own", version, own);
+  CHECK(Rig(full).store().command_labels().size() == Commands::commands_max);
+}

@@ -1,0 +1,86 @@
+// Lets an administrator replace or remove one row with `flotilla put` and `flotilla del`; see docs/operate.md#correct-a-row.
+//
+//   commands.add(model::correctable(users, orders));
+//
+// A correction maintains the indexes. A program decides this for each table, because it goes past the checks of its commands.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include "flotilla/model/table.hpp"
+
+namespace flotilla::detail {
+
+// src/state/FORMAT.md#corrections describes these. A token needs the right `administer` for names that begin with "__".
+inline std::string put_row_command(std::string_view table) {
+  return std::string("__put:").append(table);
+}
+inline std::string remove_row_command(std::string_view table) {
+  return std::string("__remove:").append(table);
+}
+
+/// `put(WriteTxn&, const Key&, std::string_view row)` stores a row. `remove(WriteTxn&, const Key&)` says whether there was one.
+template <class Key, class Put, class Remove>
+void add_row_commands(Commands& commands, std::string_view table, Put put, Remove remove) {
+  commands.add(put_row_command(table), 1, [put](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    auto key = Key();
+    if (args.size() != 2 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla put`");
+    put(txn, key, args[1]);
+    return Bytes();
+  });
+  commands.add_removing(remove_row_command(table), 1, [remove](WriteTxn& txn, const Args& args) -> Result<Bytes> {
+    auto key = Key();
+    if (args.size() != 1 || !decode_value(args[0], key)) return fail(Errc::invalid_argument, "use `flotilla del`");
+    return Bytes(1, remove(txn, key) ? '\1' : '\0');
+  });
+}
+
+/// Until its rows have moved, a table with model::was() has its old name and keys in tools, in errors and in the log.
+template <class Declared>
+void add_origin_corrections(Commands& commands, const Declared& table) {
+  using Old = typename Declared::Keys::Old;
+  const auto put = [table](WriteTxn& txn, const Old& old, std::string_view row) {
+    table(txn).put(table.keys().read_old(encode_key(old), false), table.formats().read(row));
+  };
+  const auto remove = [table](WriteTxn& txn, const Old& old) {
+    auto key = typename Declared::Key();
+    try {
+      key = table.keys().read_old(encode_key(old), false);
+    } catch (...) {  // such a row stops the move, so it must be removable
+      text_of_exception();
+      const OpenTable open(txn.table(table.name()), table.opener());
+      if (!open.is_origin()) return false;
+      const Bytes bytes = stored_key<Old>(encode_key(old), open.is_recorded());
+      return open.write(bytes, std::nullopt, open.has_indexes() ? open.search_keys(bytes) : IndexKeys(), {});
+    }
+    return table(txn).remove(key);
+  };
+  add_row_commands<Old>(commands, table.keys().origin.name, put, remove);
+}
+
+template <class Declared>
+void add_corrections(Commands& commands, const Declared& table) {
+  using Key = typename Declared::Key;
+  // Rows arrive with the tag of their layout, so a newer program still reads those in the log.
+  add_row_commands<Key>(
+      commands, table.name(),
+      [table](WriteTxn& txn, const Key& key, std::string_view row) { table(txn).put(key, table.formats().read(row)); },
+      [table](WriteTxn& txn, const Key& key) { return table(txn).remove(key); });
+  if constexpr (Declared::has_origin) add_origin_corrections(commands, table);
+}
+
+}  // namespace flotilla::detail
+
+namespace flotilla::model {
+
+/// Returns the commands through which an administrator corrects these tables. Register the tables themselves too.
+template <detail::IsDeclaration First, detail::IsDeclaration... More>
+Commands correctable(const First& table, const More&... more) {
+  Commands commands;
+  detail::add_corrections(commands, table);
+  (detail::add_corrections(commands, more), ...);
+  return commands;
+}
+
+}  // namespace flotilla::model

@@ -1,0 +1,69 @@
+#include "cli/online/row_change.hpp"
+
+#include <algorithm>
+#include <utility>
+
+#include <fmt/format.h>
+
+#include "encoding/typed_value.hpp"
+#include "flotilla/model/corrections.hpp"
+#include "flotilla/model/functions.hpp"
+#include "flotilla/model/recorded.hpp"
+#include "state/schema/correction_types.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+Result<model::RecordedTable> types_for_correction(Client& client, const std::string& table) {
+  const auto types = client.query(state::correction_types_query, {table}, {.consistency = Consistency::linearizable});
+  return types ? model::RecordedTable::make(table, types->value) : fail(types.error());
+}
+
+Result<Bytes> key_for_correction(const model::RecordedTable& table, const std::string& word) {
+  const auto range = table.select(word);
+  if (!range) return fail(range.error());
+  auto key = range->is_one_row ? table.key_type().value_of_key(range->low) : std::nullopt;
+  if (key) return std::move(*key);
+  return fail(Errc::invalid_argument, "the key lacks parts. `flotilla ls` lists the rows that begin with these");
+}
+
+Result<Bytes> row_for_correction(const model::RecordedTable& table, const std::string& word) {
+  if (table.has_text_rows()) return word;
+  auto json = encoding::Document::from_json(word, encoding::arguments_depth_max);
+  if (!json) return fail(Errc::invalid_argument, "the row must be JSON: " + json.error().message());
+  return encoding::encode_argument(table.row_type(), json->root(), {.document = &*json, .subject = "the row"})
+      .map([&](const Bytes& row) { return table.tagged(row); });
+}
+
+}  // namespace
+
+Result<RowChange> RowChange::of(Client& client, const std::string& table, const std::string& key,
+                                const std::optional<std::string>& row) {
+  const auto functions = model::functions_of(client);
+  if (!functions && functions.error() != Errc::version_unsupported) return fail(functions.error());
+  const std::string command = row ? detail::put_row_command(table) : detail::remove_row_command(table);
+  if (!functions || std::ranges::count(functions->commands, command, &model::Function::name) == 0)
+    return row ? RowChange{"put", {table, key, *row}} : RowChange{"remove", {table, key}};
+  const auto types = types_for_correction(client, table);
+  if (!types) return fail(types.error());
+  const auto encoded_key = key_for_correction(*types, key);
+  if (!encoded_key) return fail(encoded_key.error());
+  if (!row) return RowChange{command, {*encoded_key}, true};
+  return row_for_correction(*types, *row).map([&](const Bytes& encoded_row) {
+    return RowChange{command, {*encoded_key, encoded_row}, true};
+  });
+}
+
+Error RowChange::explained(Client& client, const Error& error) const {
+  if (is_correction || (error != Errc::invalid_argument && error != Errc::unknown_command)) return error;
+  const std::string& table = arguments.front();
+  // A token may have only one of the rights for these two questions.
+  const auto recorded = model::recorded_tables(client, table);
+  const bool is_declared = !table.empty() && ((recorded && !recorded->empty()) || types_for_correction(client, table));
+  if (!is_declared) return error;
+  return {error.code(), fmt::format("{}\nTo correct a row of this declared table, the members' program needs the line "
+                                    "`commands.add(model::correctable({}))`, and a token needs the right `administer`.",
+                                    error.message(), table)};
+}
+
+}  // namespace flotilla::cli

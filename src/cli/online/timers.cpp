@@ -1,0 +1,196 @@
+// The verb `timers`.
+#include <algorithm>
+#include <chrono>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include <fmt/format.h>
+
+#include "base/printable.hpp"
+#include "cli/common/bytes.hpp"
+#include "cli/common/connection.hpp"
+#include "cli/common/report.hpp"
+#include "flotilla/encoding.hpp"
+#include "flotilla/model/type_tree.hpp"
+#include "state/apply/timer_admin.hpp"
+
+namespace flotilla::cli {
+namespace {
+
+constexpr auto timers_details =
+    R"(Lists the timers that have not run yet, the earliest first. Each line has the id, the due time, the command and its
+arguments. If the command is typed and the arguments fit its parameters, they appear as JSON with the names of their fields.
+Otherwise, each argument appears as a string of its bytes. A long list is read in pages, while timers may start and end.
+
+  flotilla timers --command expire
+  flotilla timers cancel ID...
+  flotilla timers cancel --command expire
+
+`cancel` also works for a command that the program no longer has. All voters need version 1.2 or newer for it. It never cancels
+the timers of migrations or of the Redis server. A token needs the right `administer`, both to list and to cancel.
+
+JSON has the names id, due_us, command, typed and arguments.
+
+Exit status: 0 done; 1 refused, or an ID has no timer; 64 wrong usage.)";
+
+constexpr std::chrono::seconds cancel_patience{30};
+/// A member remembers only small results for a repeated call, and the result lists the missing ids.
+constexpr std::size_t ids_per_call = 1000;
+
+struct TimerWords {
+  ConnectionWords connection;
+  std::string action = "list";
+  std::vector<std::string> ids;
+  std::string command;
+  bool json = false;
+};
+
+std::string timer_id_text(std::string_view id) {
+  std::string text;
+  for (const char byte : id) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  return text;
+}
+
+bool is_timer_id_text(std::string_view text) {
+  return text.size() == 2 * state::timer_id_bytes &&
+         text.find_first_not_of("0123456789abcdef") == std::string_view::npos;
+}
+
+Bytes timer_id_of(const std::string& text) {
+  Bytes id;
+  for (std::size_t at = 0; at < text.size(); at += 2)
+    id += static_cast<char>(std::stoi(text.substr(at, 2), nullptr, 16));
+  return id;
+}
+
+/// `needs` says what an older member or cluster lacks.
+template <class Answer>
+Result<Answer> timers_answer(const Result<Bytes>& bytes, std::string_view needs) {
+  if (!bytes && (bytes.error() == Errc::unknown_command || bytes.error() == Errc::version_unsupported))
+    return fail(bytes.error().errc(), fmt::format("{} version 1.2 or newer: {}", needs, bytes.error().message()));
+  if (!bytes) return fail(bytes.error());
+  Answer answer;
+  if (decode_value(*bytes, answer)) return answer;
+  return fail(Errc::version_unsupported, "this program does not understand the answer of the member; update it");
+}
+
+std::optional<std::string> typed_timer_arguments(const detail::Timer& timer, const state::TimerPage& page) {
+  const auto types = page.parameter_types.find(timer.command);
+  if (types == page.parameter_types.end() || types->second.size() != timer.args.size()) return std::nullopt;
+  std::vector<std::string> arguments;
+  for (std::size_t at = 0; at < timer.args.size(); ++at) {
+    const auto type = detail::TypeTree::parse(types->second[at]);
+    const auto argument = type ? detail::json_of_value(*type, timer.args[at]) : std::nullopt;
+    if (!argument) return std::nullopt;
+    arguments.push_back(*argument);
+  }
+  return list(arguments, without_controls);
+}
+
+std::string timer_line(const detail::Timer& timer, const state::TimerPage& page, bool as_json) {
+  const auto typed = typed_timer_arguments(timer, page);
+  const std::string arguments = typed ? *typed : list(timer.args, json_bytes);
+  const auto due = static_cast<std::uint64_t>(timer.time.time_since_epoch().count());
+  if (!as_json)
+    return fmt::format("{}  {}  {}  {}", timer_id_text(timer.id), time_text(due), printable(timer.command), arguments);
+  return object({{"id", json_text(timer_id_text(timer.id))},
+                 {"due_us", json(due)},
+                 {"command", json_bytes(timer.command)},
+                 {"typed", json(typed.has_value())},
+                 {"arguments", arguments}});
+}
+
+int list_waiting_timers(Client& client, const TimerWords& words) {
+  bool has_any = false;
+  Bytes after;
+  do {
+    const auto answer =
+        client.query(state::timers_query, {words.command, after}, {.consistency = Consistency::linearizable});
+    const auto page = timers_answer<state::TimerPage>(answer.map([](const auto& found) { return found.value; }),
+                                                      "timers are listed only by a member of");
+    if (!page) return refuse(page.error());
+    std::string lines;
+    for (const detail::Timer& timer : page->timers) lines += timer_line(timer, *page, words.json) + "\n";
+    print(stdout, lines);
+    has_any = has_any || !lines.empty();
+    after = page->next;
+  } while (!after.empty());
+  if (!has_any && !words.json)
+    print(stderr, words.command.empty() ? "No timer is waiting.\n" : "No timer of this command is waiting.\n");
+  return Exit::done;
+}
+
+/// Makes one call, and adds its result to `total`.
+Result<void> cancel_some(Client& client, const std::vector<std::string>& args, state::CancelledTimers& total) {
+  const auto cancelled = timers_answer<state::CancelledTimers>(
+      client.command_until_known(state::cancel_timers_command, args, {}, cancel_patience),
+      "timers can be cancelled only once every voter runs");
+  if (!cancelled) return fail(cancelled.error());
+  total.count += cancelled->count;
+  total.missing.insert(total.missing.end(), cancelled->missing.begin(), cancelled->missing.end());
+  total.next = cancelled->next;
+  return {};
+}
+
+Result<void> cancel_of_command(Client& client, const std::string& command, state::CancelledTimers& total) {
+  while (true) {
+    auto done = cancel_some(client, {std::string(state::cancel_by_command), command, total.next}, total);
+    if (!done || total.next.empty()) return done;
+  }
+}
+
+Result<void> cancel_with_ids(Client& client, const std::set<std::string>& ids, state::CancelledTimers& total) {
+  for (auto id = ids.begin(); id != ids.end();) {
+    std::vector<std::string> args{std::string(state::cancel_by_ids)};
+    for (; id != ids.end() && args.size() <= ids_per_call; ++id) args.push_back(timer_id_of(*id));
+    if (auto done = cancel_some(client, args, total); !done) return done;
+  }
+  return {};
+}
+
+int cancel_waiting_timers(Client& client, const TimerWords& words) {
+  state::CancelledTimers total;
+  const auto done = words.ids.empty() ? cancel_of_command(client, words.command, total)
+                                      : cancel_with_ids(client, {words.ids.begin(), words.ids.end()}, total);
+  if (done || total.count > 0)
+    print(stdout, fmt::format("Cancelled {} {}.\n", total.count, total.count == 1 ? "timer" : "timers"));
+  for (const Bytes& id : total.missing)
+    print(stderr, fmt::format("There is no timer {}. It may have run, or have been cancelled.\n", timer_id_text(id)));
+  if (!done) return refuse(done.error());
+  return total.missing.empty() ? Exit::done : Exit::refused;
+}
+
+std::string wrong_usage_of(const TimerWords& words) {
+  if (words.action == "list") return words.ids.empty() ? "" : "only `cancel` takes an ID";
+  if (words.action != "cancel") return "ACTION must be list or cancel";
+  if (words.json) return "only `list` takes --json";
+  if (words.ids.empty() == words.command.empty()) return "`cancel` takes either IDs or --command";
+  const auto wrong = std::ranges::find_if_not(words.ids, is_timer_id_text);
+  return wrong == words.ids.end() ? "" : in_quotes(*wrong) + " is not an ID as `flotilla timers` prints them";
+}
+
+int run_timers(const TimerWords& words) {
+  if (const std::string why = wrong_usage_of(words); !why.empty()) {
+    print(stderr, fmt::format("{}\n`flotilla timers --help` explains the usage.\n", why));
+    return Exit::wrong_usage;
+  }
+  auto client = connect(words.connection);
+  if (!client) return refuse(client.error());
+  return words.action == "list" ? list_waiting_timers(*client, words) : cancel_waiting_timers(*client, words);
+}
+
+}  // namespace
+
+void add_timers(Program& program) {
+  auto [verb, words] = program.add<TimerWords>("timers", "list or cancel waiting timers", timers_details, run_timers);
+  verb.add_option("ACTION", words.action, "list or cancel. Default: list");
+  verb.add_option("ID", words.ids, "with `cancel`: the timers");
+  verb.add_option("--command", words.command, "all timers of this command, and no others")->option_text("NAME");
+  verb.add_flag("--json", words.json, "with `list`: print one JSON object per line");
+  add_connection(verb, words.connection);
+}
+
+}  // namespace flotilla::cli

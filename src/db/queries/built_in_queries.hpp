@@ -1,0 +1,30 @@
+// The queries that every member answers for the program `flotilla`. No list shows them, and a token needs `administer`.
+#pragma once
+
+#include <string_view>
+
+#include "db/db_impl.hpp"
+#include "flotilla/encoding.hpp"
+#include "state/apply/timer_admin.hpp"
+#include "state/schema/correction_types.hpp"
+
+namespace flotilla::db {
+
+using BuiltInQuery = Result<Bytes> (*)(const detail::DbImpl&, const ReadTxn&, const Args&);
+
+/// Returns nullptr for any other name.
+inline BuiltInQuery built_in_query(std::string_view name) {
+  if (name == state::timers_query) {
+    return [](const detail::DbImpl& db, const ReadTxn& txn, const Args& args) -> Result<Bytes> {
+      return args.expect(2).map([&] { return encode_value(state::timer_page(txn, args[0], args[1], db.commands())); });
+    };
+  }
+  if (name == state::correction_types_query) {
+    return [](const detail::DbImpl& db, const ReadTxn& txn, const Args& args) -> Result<Bytes> {
+      return args.expect(1).and_then([&] { return state::correction_types(txn, db.declarations(), args[0]); });
+    };
+  }
+  return nullptr;
+}
+
+}  // namespace flotilla::db
