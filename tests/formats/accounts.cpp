@@ -1,0 +1,108 @@
+// The program `flotilla` with declared tables, for schema_upgrade.py. It is compiled against each release from 1.1.0 on.
+// VERSION in the environment chooses among the programs of one application:
+//   first    has small balances, and two indexes
+//   wider    has large balances, and adds an index by city
+//   dropped  also drops the index by rank
+//   moved    is `wider` with another name for the table, which needs release 1.2
+#include <chrono>
+#include <cstdint>
+#include <cstdlib>
+#include <string>
+#include <string_view>
+#include <type_traits>
+
+#include "flotilla/flotilla.hpp"
+#include "flotilla/model.hpp"
+#include "flotilla/redis.hpp"
+#include "flotilla/replay.hpp"
+
+using namespace flotilla;
+
+namespace accounts {
+
+enum class Rank : std::uint8_t { reader, writer, admin };
+struct Small {
+  std::string name;
+  Rank rank = Rank::reader;
+  std::int32_t balance = 0;
+  std::string city;
+};
+struct Large {
+  std::string name;
+  Rank rank = Rank::reader;
+  std::int64_t balance = 0;
+  std::string city;
+};
+
+}  // namespace accounts
+
+namespace {
+
+using namespace accounts;
+
+template <class To, class From>
+To converted(const From& row) {
+  return {row.name, row.rank, static_cast<decltype(To::balance)>(row.balance), row.city};
+}
+
+constexpr auto widened = model::layout("widened", converted<Large, Small>, converted<Small, Large>);
+constexpr auto by_name = model::unique("by_name", &Large::name);
+constexpr auto by_rank = model::index("by_rank", &Large::rank);
+constexpr auto by_city = model::index("by_city", &Large::city);
+
+constexpr auto first =
+    model::table<int, Small>("accounts", model::unique("by_name", &Small::name), model::index("by_rank", &Small::rank));
+constexpr auto wider = model::table<int, Large>("accounts", widened, by_name, by_rank, by_city);
+constexpr auto dropped = model::table<int, Large>("accounts", widened, by_name, model::dropped(by_rank), by_city);
+constexpr auto counts = model::table<std::string, int>("counts");
+
+constexpr Command<void(int, Rank)> appoint{"appoint"};
+constexpr Command<void(std::string)> count_city{"count_city"};
+constexpr Command<void()> tick{"tick"};
+
+template <class Accounts>
+Commands program_with(const Accounts& table) {
+  using Row = typename Accounts::Value;
+  Commands commands;
+  commands.add(table, counts);
+  commands.add(Command<void(int)>{"fill"}, [&table](WriteTxn& txn, int count) {
+    for (int id = 0; id < count; ++id)
+      table(txn).put(id, {"name" + std::to_string(id), static_cast<Rank>(id % 3), id, id % 2 == 0 ? "Oslo" : "Lima"});
+  });
+  commands.add(Command<void(int, std::int64_t)>{"set_balance"}, [&table](WriteTxn& txn, int id, std::int64_t balance) {
+    table(txn).update(id, [&](Row& row) { row.balance = static_cast<decltype(row.balance)>(balance); });
+  });
+  commands.add(appoint, [&table](WriteTxn& txn, int id, Rank rank) {
+    table(txn).update(id, [&](Row& row) { row.rank = rank; });
+  });
+  commands.add(Command<void(int, int, Rank)>{"appoint_later"}, [](WriteTxn& txn, int seconds, int id, Rank rank) {
+    txn.schedule_after(std::chrono::seconds(seconds), appoint(id, rank));
+  });
+  if constexpr (std::is_same_v<Row, Large>) {
+    commands.add(count_city, [&table](WriteTxn& txn, const std::string& city) {
+      counts(txn).put(city, static_cast<int>(table(txn).by(by_city, city).count()));
+    });
+  }
+  commands.add(Command<void(std::string)>{"count_soon"},
+               [](WriteTxn& txn, const std::string& city) { txn.schedule(txn.time(), count_city(city)); });
+  // While these timers run, a step keeps to its pace.
+  commands.add(tick, [](WriteTxn& txn) { txn.schedule(txn.time(), tick()); });
+  return commands;
+}
+
+Commands program_of(std::string_view version) {
+#if __has_include("flotilla/model/origin.hpp")
+  static constexpr auto moved =
+      model::table<int, Large>("customers", model::was("accounts"), widened, by_name, by_rank, by_city);
+  if (version == "moved") return program_with(moved);
+#endif
+  return version == "first" ? program_with(first) : program_with(version == "dropped" ? dropped : wider);
+}
+
+}  // namespace
+
+int main(int count, char** arguments) {
+  const char* const version = std::getenv("VERSION");
+  Commands commands = program_of(version == nullptr ? "first" : version);
+  return run_command_line(count, arguments, commands.add(redis::data_types().for_database()));
+}

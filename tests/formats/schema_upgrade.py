@@ -1,0 +1,263 @@
+#!/usr/bin/env python3
+"""Runs an application with declared tables on release 1.1 and on this build, with the same files and in one cluster.
+
+usage: schema_upgrade.py OLD NEW [TEST...], where OLD and NEW are builds of accounts.cpp
+"""
+import json
+import pathlib
+import shutil
+import subprocess
+import sys
+import tempfile
+import unittest
+
+import contents
+from program import Member, Program, free_ports, wait_until
+
+ROWS = 600
+LARGE = 3_000_000_000
+TRUNCATED = LARGE - 2**32
+ADMIN = 2
+
+
+def old(version):
+    return Program(sys.argv[1], {'VERSION': version})
+
+
+def new(version):
+    return Program(sys.argv[2], {'VERSION': version})
+
+
+def attempt(member, verb, *words):
+    return member.program.attempt(verb, '-c', member.address, *words)
+
+
+def account(member, number):
+    return json.loads(member.run('get', 'accounts', number))
+
+
+def restart(member, program, end=Member.close):
+    end(member)
+    member.start(program)
+    member.wait()
+    settle(member)
+
+
+def settle(member):
+    """After a command through this member, the cluster knows its program."""
+    member.run('call', 'fill', 0)
+
+
+def lead(member):
+    def leads():
+        attempt(member, 'transfer', member.address)
+        return member.status()['role'] == 'leader'
+    wait_until(f'{member.directory.name} leads', leads)
+
+
+def fail_a_timer(member):
+    member.run('call', 'count_soon', 'Oslo')
+    wait_until('the timer has found no index', lambda: 'count_city' in member.log.read_text())
+
+
+class Case(unittest.TestCase):
+    def setUp(self):
+        self.files = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        self.members = []
+
+    def add(self, program, *options, port=None):
+        directory = self.files / f'member{len(self.members)}'
+        self.members.append(self.enterContext(Member(program, directory, *options, port=port)))
+        return self.members[-1]
+
+    def cluster(self, *releases):
+        ports = free_ports(len(releases))
+        for release, port in zip(releases, ports):
+            self.add(release('first'), '--cluster', ','.join(f'127.0.0.1:{one}' for one in ports), port=port)
+        for member in self.members:
+            member.wait()
+            settle(member)
+        lead(self.members[0])
+        self.members[0].run('call', 'fill', ROWS)
+        self.members[0].run('migrate')
+        self.members[0].run('call', 'appoint_later', 3600, 1, ADMIN)
+        return list(self.members)
+
+    def contents_of(self, member):
+        file = self.files / 'backup'
+        file.unlink(missing_ok=True)
+        member.run('backup', file)
+        return contents.of_file(file)
+
+    def check_never_diverged(self, member):
+        """A member that differs gets a copy from the leader, and would then look correct."""
+        self.assertFalse((member.directory / 'quarantine').exists())
+        self.assertFalse((member.directory / 'state/diverged').exists())
+        self.assertNotIn('diverge', member.log.read_text())
+
+    def check_agreement(self):
+        def at_one_entry():
+            for member in self.members:
+                member.wait()
+            found = [self.contents_of(member) for member in self.members]
+            return len({one['index'] for one in found}) == 1 and found
+        found = wait_until('all have applied the same entries', at_one_entry)
+        for member, one in zip(self.members, found):
+            self.assertEqual(one['digest'], found[0]['digest'])
+            self.assertTrue(one == found[0])
+            self.check_never_diverged(member)
+        return found[0]
+
+
+class Files(Case):
+    def test_the_log_of_a_killed_member_has_the_same_effects(self):
+        member, = self.cluster(old)
+        restart(member, old('wider'))
+        member.run('call', 'set_balance', 7, LARGE)
+        fail_a_timer(member)
+        member.run('call', 'tick')
+        words = member.program.path, 'migrate', '-c', member.address, '--rows-per-second', '1'
+        with subprocess.Popen(words, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as caller:
+            progress = caller.stderr.readline()
+            caller.kill()
+        self.assertRegex(progress, rf'widened: \d+ of {ROWS} rows')
+        before = self.contents_of(member)
+        settle(member)
+        member.kill()
+
+        shutil.copytree(member.directory, self.files / 'log', symlinks=True)
+        (self.files / 'log/state').unlink()
+        new('wider').run('replay', self.files / 'log', self.files / 'replayed', '--index', before['index'])
+        replayed = contents.of_file(self.files / 'replayed/state/data.mdb')
+        self.assertEqual(replayed['digest'], before['digest'])
+        self.assertTrue(replayed == before)
+
+        restart(member, new('wider'), Member.kill)
+        self.assertIn(('layout', 'running'), [(step['kind'], step['state']) for step in member.status()['steps']])
+        member.run('timers', 'cancel', '--command', 'tick')
+        member.run('migrate')
+        self.assertEqual(account(member, 7)['balance'], TRUNCATED)
+        self.assertRegex(member.run('timers'), r'\A.* appoint  \[1, 2\]\n\Z')
+        self.assertEqual(member.run('ls', 'counts'), '')
+        member.close()
+        member.program.run('doctor', member.directory)
+
+    def test_the_old_release_opens_what_the_new_one_has_migrated(self):
+        member, = self.cluster(new)
+        for version in 'first', 'wider', 'dropped':
+            restart(member, new(version))
+            member.run('migrate')
+            before = self.contents_of(member)
+            restart(member, old(version))
+            after = self.contents_of(member)
+            self.assertTrue((after['tables'], after['timers']) == (before['tables'], before['timers']))
+            self.assertEqual(member.run('migrate'), 'There is nothing to do.\n')
+            member.run('call', 'appoint', 3, ADMIN)
+
+
+class MixedVoters(Case):
+    def roll_out(self, version, releases):
+        for member, release in zip(self.members, releases):
+            restart(member, release(version))
+            lead(self.members[0])
+            for number, caller in enumerate(self.members):
+                caller.run('call', 'appoint', 3 * number, ADMIN)
+                caller.run('call', 'appoint_later', 0, 3 * number, 0)
+            self.check_without_copies()
+
+    def check_without_copies(self):
+        found = self.check_agreement()
+        self.assertEqual([member.status()['snapshots_installed'] for member in self.members], [0, 0, 0])
+        return found
+
+    def check_life(self, *releases):
+        leader, other, _ = self.cluster(*releases)
+        self.roll_out('wider', releases)
+        for number, caller in enumerate(self.members):
+            attempt(caller, 'call', 'set_balance', number, LARGE)  # only a new member reports the loss
+            self.assertEqual(account(caller, number)['balance'], TRUNCATED)
+        fail_a_timer(leader)
+        self.assertEqual(len(self.check_without_copies()['timers']), 1)
+        other.run('migrate')
+        leader.run('call', 'set_balance', 7, LARGE)
+        self.assertEqual(account(other, 7)['balance'], LARGE)
+        self.assertEqual(len(self.check_without_copies()['tables']['accounts.by_city']), ROWS)
+
+        self.roll_out('dropped', releases)
+        leader.run('migrate')
+        self.assertEqual(self.check_without_copies()['tables']['accounts.by_rank'], [])
+
+        for member in leader, other:
+            for words in ('timers', 'cancel', '--command', 'appoint'), ('migrate', '--rebuild', 'accounts.by_name'):
+                refused = new('first').attempt(*words, '-c', member.address)
+                self.assertEqual(refused.returncode, 1, refused.stdout)
+                self.assertIn('1.2', refused.stderr)
+        self.assertEqual(len(self.check_without_copies()['timers']), 1)
+
+    def test_the_old_release_leads(self):
+        self.check_life(old, new, new)
+
+    def test_the_new_release_leads(self):
+        self.check_life(new, old, old)
+
+
+class NewEntries(Case):
+    def new_work(self, member):
+        """Does what release 1.1 would do differently or not at all, and yields after each part."""
+        attempt(member, 'call', 'set_balance', 7, LARGE)
+        yield
+        fail_a_timer(member)
+        yield
+        member.run('migrate')
+        yield
+        member.run('migrate', '--rebuild', 'accounts.by_name')
+        yield
+        self.assertEqual(member.run('timers', 'cancel', '--command', 'appoint'), 'Cancelled 1 timer.\n')
+        yield
+
+    def with_old_learner(self):
+        leader, = self.cluster(new)
+        restart(leader, new('wider'))
+        learner = self.add(old('wider'), '--join', leader.address, '--learner')
+        learner.wait()
+        settle(learner)
+        return leader, learner
+
+    def test_an_old_learner_agrees_and_can_become_a_voter(self):
+        leader, learner = self.with_old_learner()
+        for _ in self.new_work(leader):
+            self.check_agreement()
+        self.assertGreater(learner.status()['snapshots_installed'], 0)
+        leader.run('promote', '--yes', learner.address)
+        lead(learner)
+        leader.run('call', 'appoint', 3, ADMIN)
+        self.check_agreement()
+
+    def test_an_old_learner_stops_before_a_move_and_goes_on_after_its_upgrade(self):
+        leader, learner = self.with_old_learner()
+        restart(leader, new('moved'))
+        leader.run('migrate')
+        wait_until('the learner says why it cannot go on', lambda: 'customers' in learner.log.read_text())
+        self.check_never_diverged(learner)
+        restart(learner, new('moved'), Member.kill)
+        self.assertEqual(len(self.check_agreement()['tables']['customers']), ROWS)
+
+    def test_a_voter_that_is_rolled_back_agrees(self):
+        leader, _, third = self.cluster(new, new, new)
+        for member in self.members:
+            restart(member, new('wider'))
+        lead(leader)
+        copies = 0
+        for _ in self.new_work(leader):
+            third.wait()
+            restart(third, old('wider'), Member.kill)
+            self.check_agreement()
+            copies += third.status()['snapshots_installed']
+            restart(third, new('wider'))
+        self.assertGreater(copies, 0)
+        self.assertEqual(account(third, 7)['balance'], 7)
+        self.check_agreement()
+
+
+if __name__ == '__main__':
+    unittest.main(argv=sys.argv[:1] + sys.argv[3:])
