@@ -239,7 +239,10 @@ TEST_CASE("one layout changes a nested structure and widens a number, and no cal
   REQUIRE_OK(db.call(0, deposit, 5));
   CHECK_SAYS(db.call(0, deposit, large), "took effect, but the number 4294967301 in the row 1 of accounts");
   db.upgrade(bank<accounts>());
+  db.close(2);
   CHECK(model::error_as<model::NotReady>(db.call(0, deposit, large).error()));
+  REQUIRE_OK(db.open(bank<old_accounts>(), 2));  // this program would not have refused that call
+  REQUIRE_OK(db.open(bank<accounts>(), 2));
   REQUIRE_OK(db.migrate(0));
   REQUIRE_OK(db.call(0, deposit, large));
   REQUIRE_OK(db.settle());

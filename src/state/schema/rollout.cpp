@@ -5,6 +5,7 @@
 
 #include <fmt/format.h>
 
+#include "base/declarations.hpp"
 #include "base/log_sink.hpp"
 #include "encoding/meaning.hpp"
 #include "encoding/type_tree.hpp"
@@ -25,6 +26,26 @@ std::set<const TypeTree*> widened_by_all(const Programs& voters, const detail::T
   return integers;
 }
 
+bool is_repaired(const detail::WriteTxnState& command, std::string_view table, const StoredTable* stored) {
+  if (stored == nullptr || !stored->step) return false;
+  return stored->step->kind == StepKind::rebuild ||
+         command.catalog().schema->notes().retired.contains(index_table(table, stored->step->name));
+}
+
+/// A member that was rolled back may have entries left whose effect depends on a layout that has not begun. The repair of an index
+/// goes on depending on it, because it stores the keys of converted rows.
+void require_layouts(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored,
+                     const TableParts& layouts, bool is_used_by_step) {
+  const Programs& voters = *command.program().voters;
+  for (const auto& [name, layout] : layouts) {
+    if (name != table || voters.own().has_layout(table, layout) || (stored != nullptr && stored->offers(layout)))
+      continue;
+    if (is_used_by_step || (voters.are_all_known() && voters.all_have_layout(table, layout)))
+      command.refuse_entry(
+          fmt::format("uses the table {} with its layout {}, which this program lacks", table, layout));
+  }
+}
+
 }  // namespace
 
 void require_same_writes(detail::WriteTxnState& command, std::string_view table, const StoredTable* stored) {
@@ -41,6 +62,11 @@ void require_same_writes(detail::WriteTxnState& command, std::string_view table,
     command.came_too_early();
     command.set_misuse(early);  // a command that went on without the table would have another effect than was meant
     throw detail::Rejected(early.errc(), early.message());
+  }
+  for (const ProgramNotes& voter : voters.known()) {
+    if (!voter.losing.empty())
+      require_layouts(command, table, stored, voter.losing, is_repaired(command, table, stored));
+    if (command.is_strict()) require_layouts(command, table, stored, voter.widening, false);
   }
   for (const auto& [name, layout] : voters.own().losing) {
     if (name == table && is_pending(layout) && voters.is_stranger() && !voters.all_have_layout(table, layout))
