@@ -63,7 +63,7 @@ class Dev(unittest.TestCase):
 
     def test_a_misspelled_test_is_refused_beside_a_right_one(self):
         select = f'"{ROOT}/tests/support/selection.py" names "{BUILD}"'
-        self.assertEqual(self.shell(f'{select} log sim -core_sim').stdout.split(), ['member_sim', 'log'])
+        self.assertEqual(self.shell(f'{select} log sim -core_sim').stdout.split(), ['member_sim', 'lifecycle', 'log'])
         refused = self.shell(f'{select} log stat')
         self.assertEqual((refused.returncode, refused.stdout), (1, ''))
         self.assertIn('Did you mean state?', refused.stderr)
