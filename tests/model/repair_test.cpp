@@ -212,6 +212,8 @@ TEST_CASE("a command never falls back to an older version because an index is go
   Life db(selling(items(by_price())), 3);
   SUBCASE("its drop waits for a version that does not need it") {
     CHECK(db.call(0, sell) == 2);
+    db.upgrade(selling(items(unsigned_prices, model::dropped(by_price()))));
+    CHECK_SAYS(db.migrate(0), "needs it");  // before the lossy layout, or the next program could not start
     const Commands dropping = selling(items(model::dropped(by_price())));
     db.upgrade(dropping);
     CHECK_SAYS(db.migrate(0), "the newest version of the command 'sell' needs it");

@@ -14,6 +14,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/meanings.hpp"
 #include "state/schema/pieces.hpp"
+#include "state/schema/plan.hpp"
 #include "state/schema/sequence.hpp"
 #include "state/txn/table_access.hpp"
 
@@ -192,7 +193,7 @@ Result<void> split_index_name(const Catalog& catalog, StepRequest& request) {
 }
 
 /// Without what its newest version needs, a command would fall back to an older one.
-Result<void> check_drop(const Commands& commands, const StepRequest& drop) {
+Result<void> check_drop(const Commands& commands, const Status::Step& drop) {
   for (const auto& [command, needs] : detail::Declarations::of(commands).needs) {
     const Commands::Versions& versions = commands.all().at(command);
     const auto newest = needs.find(versions.rbegin()->first);
@@ -203,7 +204,7 @@ Result<void> check_drop(const Commands& commands, const StepRequest& drop) {
           Errc::command_failed,
           fmt::format("the step to {} was not begun, because the newest version of the command '{}' needs it. Add a "
                       "version that does not. To build an index again, use `flotilla migrate --rebuild`",
-                      Status::Step{drop.kind, drop.table, drop.name}.description(), command));
+                      drop.description(), command));
     }
   }
   return {};
@@ -239,8 +240,13 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
     if (!runs) return fail(Errc::unknown_command, "the program of this member does not declare that step");
     request.only_continues = true;
   }
-  if (only_removes(request.kind) && !request.only_continues) {
-    if (auto unused = check_drop(commands, request); !unused) return fail(unused.error());
+  // Nothing is discarded if a later drop would be refused.
+  const bool is_layout = !request.only_continues && request.kind == StepKind::layout;
+  if (is_layout ? find_format(*table, request.name)->is_lossy : only_removes(request.kind) && !request.only_continues) {
+    for (const Status::Step& step : plan_steps(program, catalog)) {
+      if (!only_removes(step.kind) || step.state == Status::Step::State::running) continue;
+      if (auto unused = check_drop(commands, step); !unused) return fail(unused.error());
+    }
   }
   const StepDetails details = details_of(program, request);
   StepCall entry{only_removes(request.kind) ? schema_removal_command : schema_command,
