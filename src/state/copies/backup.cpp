@@ -92,36 +92,41 @@ Result<SnapshotHash> hash_of(
   return read_data(file, backup, progress, hash).map([&] { return hasher.hash(); });
 }
 
-/// Adds the last page to a copy, and makes the file durable.
+Result<Content> read_copy(files::File& file, const std::filesystem::path& path, const MetaPage& meta,
+                          const Copied& copied, const files::Cancelled& cancelled) {
+  files::CancellableFile checked(file, cancelled);
+  auto content = read_content(checked, meta);
+  if (!content && content.error() == Errc::damaged && hash_of(file, {.bytes = copied.bytes}) != copied.hash) {
+    return fail(Errc::io_error, fmt::format("the disk returns other bytes than were written to {}, so that copy was "
+                                            "discarded. Use another disk",
+                                            path.string()));
+  }
+  return content;
+}
+
+/// Adds the last page to a copy, and makes the file durable. LMDB does not open it, because its calls have no deadline.
 Result<void> seal(files::FileSystem& files, const std::filesystem::path& path, const ClusterId& cluster_id,
                   const Copied& copied, const files::Cancelled& cancelled) {
-  const auto applied = read_applied(path);
-  if (!applied) return fail(applied.error());
   const auto file = files.open(path, files::FileSystem::Mode::open);
   if (!file) return fail(file.error());
   const auto meta = read_meta_page(**file);
   if (!meta) return fail(meta.error());
-  const Backup backup{cluster_id, applied->index, applied->term, applied->time, copied.bytes, copied.hash};
+  const auto content = read_copy(**file, path, *meta, copied, cancelled);  // a restore would be too late for that
+  if (!content) return fail(content.error());
+  const Applied& applied = content->applied;
+  const Backup backup{cluster_id, applied.index, applied.term, applied.time, copied.bytes, copied.hash};
   const std::string last_page = encode_last_page(backup, meta->page_bytes());
   if (auto written = (*file)->write_at(copied.bytes, last_page); !written) return written;
   if (auto synced = (*file)->sync(); !synced) return synced;
-  auto verified = verify_copy(**file, path, *meta, copied, cancelled);  // a restore would be too late for that
   files::release_cache(**file, copied.bytes);
-  return verified;
+  return {};
 }
 
 }  // namespace
 
 Result<void> verify_copy(files::File& file, const std::filesystem::path& path, const MetaPage& meta,
                          const Copied& copied, const files::Cancelled& cancelled) {
-  files::CancellableFile checked(file, cancelled);
-  const auto content = read_content(checked, meta);
-  if (!content && content.error() == Errc::damaged && hash_of(file, {.bytes = copied.bytes}) != copied.hash) {
-    return fail(Errc::io_error, fmt::format("the disk returns other bytes than were written to {}, so that copy was "
-                                            "discarded. Use another disk",
-                                            path.string()));
-  }
-  return content.map([](const Content&) {});
+  return read_copy(file, path, meta, copied, cancelled).map([](const Content&) {});
 }
 
 std::filesystem::path unfinished_name(const std::filesystem::path& path) {
