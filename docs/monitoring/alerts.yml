@@ -111,7 +111,42 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: The archive of {{ $labels.instance }} is not up to date.
-          description: Commands go on, but its journal gets a gap if this lasts. `flotilla status` has the reason.
+          description: Commands go on, but its journal gets a gap once its spool is full. `flotilla status` has the reason.
+      - alert: FlotillaJournalUnrestorable
+        expr: flotilla_journal_unrestorable == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The archive of {{ $labels.instance }} has no backup for its newest entries.
+          description: A restore cannot reach them. `flotilla status` says whether backups fail.
+      - alert: FlotillaJournalGap
+        expr: flotilla_journal_missing_entries > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The journal of {{ $labels.instance }} has a gap that no member has filled.
+          description: Run `flotilla verify` to see what can be restored.
+      - alert: FlotillaConsumerLags
+        expr: max by (job, consumer) (flotilla_consumer_behind_seconds) > 3600
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The consumer {{ $labels.consumer }} has acknowledged nothing for over an hour.
+          description: Check its reader, which must also acknowledge empty pages.
+      - alert: FlotillaConsumerHoldsFiles
+        expr: max by (job, consumer) (flotilla_consumer_holds_expired_files) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The consumer {{ $labels.consumer }} keeps expired files in the archive.
+          description: Start its reader or remove it, before the archive fills its disk.
+      - alert: FlotillaConsumerLostEvents
+        expr: max by (job, consumer) (flotilla_consumer_failing) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The consumer {{ $labels.consumer }} has lost events, and cannot go on.
+          description: Run `flotilla status` for the cause and the remedy.
       - alert: FlotillaSlowDisk
         expr: >-
           rate(flotilla_stage_seconds_sum{stage="log_sync"}[5m])

@@ -3,8 +3,8 @@
 #include <fmt/format.h>
 
 #include "base/log_sink.hpp"
+#include "datadir/journal_run.hpp"
 #include "datadir/layout.hpp"
-#include "journal/journal.hpp"
 
 namespace flotilla::datadir {
 
@@ -50,7 +50,8 @@ void DataDir::forget_former_members() {
 Result<void> DataDir::close(const std::optional<Error>& fault) {
   if (!fault) protect_log();
   Result<void> synced = sync_acknowledged();
-  if (synced && journal() != nullptr) finish_journal();
+  // After the last checkpoint, no start applies these entries again.
+  const bool is_journaled = journal() == nullptr || (synced && finish_journal(*journal(), identity().cluster_id));
   if (auto checked = fault ? Result<void>() : check_files(); !checked) synced = std::move(checked);
   if (lost_log_) opened_.log.reset();  // gives the space of removed segments back, which a full disk needs
   if (!save_lost_files()) {
@@ -59,8 +60,10 @@ Result<void> DataDir::close(const std::optional<Error>& fault) {
                                  "read its last messages, and run `flotilla doctor {0}`",
                                  path_.string()));
     if (!fault && synced) synced = fail(lost);  // otherwise, the cause is already known
-  } else if (!lost_log_) {
+  } else if (!lost_log_ && is_journaled) {
     take_last_checkpoint(fault);
+    if (journal() != nullptr && synced && !fault && !store().fenced())
+      finish_backup(*journal(), identity().cluster_id, store());
   }
   store().close();
   return synced;
@@ -110,14 +113,6 @@ void DataDir::protect_log() {
   log().applied(applied.term, {applied.index, applied.digest});
   const log::Log::Write nothing{std::nullopt, {}, log().recovered().commit_index};
   static_cast<void>(log().append({&nothing, 1}));
-}
-
-/// After the last checkpoint, no start applies these entries again.
-void DataDir::finish_journal() {
-  const auto written = journal()->write(identity().cluster_id, journal()->backlog().seal());
-  if (written) return;
-  log_line(log_sink_, LogLevel::warning, "the newest entries are not in the archive, so its journal may get a gap: {}",
-           written.error().message());
 }
 
 void DataDir::take_last_checkpoint(const std::optional<Error>& fault) {

@@ -127,7 +127,6 @@ class DataDir {
   Result<void> check_files();
   Result<void> sync_acknowledged();
   void protect_log();
-  void finish_journal();
   void take_last_checkpoint(const std::optional<Error>& fault);
 
   files::FileSystem* files_;

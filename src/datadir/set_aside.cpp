@@ -8,6 +8,7 @@
 
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
+#include "journal/spool.hpp"
 
 namespace flotilla::datadir {
 namespace {
@@ -43,7 +44,8 @@ Result<void> set_aside(const std::filesystem::path& data_dir, const Confirm& con
   std::vector<std::string> paths{log_path(data_dir), state_path(data_dir), skipped_path(data_dir), trace_path(data_dir),
                                  former_members_path(data_dir)};
   for (const std::string& name : *names) {
-    if (name.starts_with("state.") || name == "rolled_back") paths.push_back(data_dir / name);
+    if (name.starts_with("state.") || name == "rolled_back" || name == journal::spool_name)
+      paths.push_back(data_dir / name);
   }
   paths.push_back(identity_path(data_dir));
   const std::filesystem::path folder = data_dir / "damaged.tmp";

@@ -11,6 +11,7 @@
 #include "datadir/conversion.hpp"
 #include "datadir/interruption.hpp"
 #include "datadir/journal_mark.hpp"
+#include "datadir/journal_run.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/other_databases.hpp"
 #include "datadir/plan.hpp"
@@ -98,6 +99,9 @@ Result<void> clear_unfinished(const Surroundings& surroundings, const Options& o
   if (!exists) return fail(exists.error());
   if (*exists) {
     if (auto removed = remove_files(files, log_path(options.data_dir)); !removed) return removed;
+  }
+  if (!options.journal_dir.empty()) {
+    if (auto removed = files::remove_if_exists(files, options.data_dir / journal::spool_name); !removed) return removed;
   }
   return state::Directory::remove(options.data_dir, files);
 }
@@ -385,18 +389,11 @@ Result<void> set_safeguards(const Surroundings& surroundings, const Options& opt
 }
 
 /// Must come before the replay, which yields the records that the last run has not written.
-void begin_journal(files::FileSystem& files, const Options& options, Opened& started) {
-  if (options.journal_dir.empty()) return;
-  started.journal =
-      std::make_shared<journal::Journal>(files, options, started.identity.node_id, started.log->last_index());
-  started.store->record_effects(started.journal->backlog());
-}
-
-/// An archive that fails does not prevent the start. The running member tries again, and reports it.
-void write_journal(const Opened& started, bool all) {
-  if (!started.journal) return;
-  journal::Backlog& backlog = started.journal->backlog();
-  static_cast<void>(started.journal->write(started.identity.cluster_id, all ? backlog.seal() : backlog.state().sealed));
+Result<void> begin_journal(const Surroundings& surroundings, const Options& options, Opened& started) {
+  if (options.journal_dir.empty() && !awaits_archive(surroundings.files, options, *started.store)) return {};
+  return attach_journal(surroundings, options, started.identity, *started.store, *started.log).map([&](auto journal) {
+    started.journal = std::move(journal);
+  });
 }
 
 Result<Opened> start_member(const Surroundings& surroundings, const Options& options, const Commands& commands) {
@@ -429,7 +426,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   started->expected_by = std::move(*expected_by);
   started->former_members = std::move(*former_members);
   if (auto set = set_safeguards(surroundings, options, *started); !set) return fail(set.error());
-  begin_journal(files, options, *started);
+  if (auto begun = begin_journal(surroundings, options, *started); !begun) return fail(begun.error());
   // The replay can take checkpoints, and it can add consumers.
   if (auto kept = check_journal_goes_on(files, options, *started->store); !kept) return fail(kept.error());
   const auto fenced = fence_wrong_data(files, options, *started);
@@ -439,8 +436,7 @@ Result<Opened> start_member(const Surroundings& surroundings, const Options& opt
   Index last = recovered.known_committed();
   const Index checked = started->store->applied_index();
   for (;;) {
-    const auto done =
-        replay(options, *started->store, *started->log, last, [&](bool all) { write_journal(*started, all); });
+    const auto done = replay(options, *started->store, *started->log, last, spooling_to(started->journal.get()));
     const bool needs_copy = !done && (done.error() == Errc::diverged || done.error() == Errc::unknown_command);
     if (!done && !needs_copy) return fail(done.error());
     if (started->store->was_removed(started->identity.node_id)) return fail(removed(options.data_dir));

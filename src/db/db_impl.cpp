@@ -128,9 +128,12 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   auto probes = options.answer_probes_while_opening ? db::listen_for_probes(options, secrets) : nullptr;
   const auto open_member = [&] {
     return db::on_replay_thread([&] {
-      return member::Member::open(
-          {.files = *pinned, .random = random_bits(), .session = random_bits() | 1, .traces_commands = true}, options,
-          commands);
+      return member::Member::open({.files = *pinned,
+                                   .random = random_bits(),
+                                   .session = random_bits() | 1,
+                                   .traces_commands = true,
+                                   .archive = &files::posix_file_system()},
+                                  options, commands);
     });
   };
   auto member = open_member();
@@ -171,6 +174,11 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                             .log_sink = options.log_sink},
                            failed, std::move(secrets));
   threads_ = std::make_unique<Threads>(failed, *port_);
+  const auto for_archive = [&](std::optional<db::ThreadExecutor>& executor) -> Executor& {
+    return options.journal_dir.empty() ? threads_->journal : executor.emplace(threads_->journal_pool);
+  };
+  Executor& archive = for_archive(threads_->archive);
+  Executor& history = for_archive(threads_->history);
   jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = std::max(options.service_threads, 2U)});
   journal_jobs_ = std::make_unique<db::JobQueue>(db::JobQueue::Settings{.reads_max = 4});
   event_reads_ = std::make_shared<db::EventReads>(*this);
@@ -183,7 +191,7 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                                     [this](Stream stream) { db::serve_client(*this, std::move(stream), true); });
   limit_client_memory(*streams_, options.client_memory_bytes_max);
   Result<void> started = fail(Errc::stopped, "the member could not be started");
-  port_->run_and_wait([this, &started] {
+  port_->run_and_wait([&] {
     if (db::must_stay_local(member_->options())) port_->mux().keep_local();
     started = member_->start({.loop = port_->loop(),
                               .log = threads_->log,
@@ -193,6 +201,8 @@ Result<void> DbImpl::run(std::shared_ptr<net::SecretFile> secrets) {
                               .checkpoint = threads_->checkpoint,
                               .feed = threads_->feed,
                               .journal = threads_->journal,
+                              .archive = archive,
+                              .history = history,
                               .check = threads_->check,
                               .transport = port_->transport(),
                               .mux = port_->mux(),
@@ -394,6 +404,8 @@ Result<void> DbImpl::close() {
     threads_->log.stop();
     threads_->feed.stop();
     threads_->journal.stop();
+    if (threads_->archive) threads_->archive->stop();
+    if (threads_->history) threads_->history->stop();
     threads_->check.stop();
   }
   if (port_) port_->stop();

@@ -80,7 +80,9 @@ class DbImpl {
   /// For work that reads the archive, which may hang.
   db::JobQueue& journal_jobs() { return *journal_jobs_; }
   db::EventReads& event_reads() { return *event_reads_; }
-  journal::Journal* journal() const { return member_->storage().journal(); }
+  /// nullptr without an archive.
+  journal::Journal* journal() const { return options().journal_dir.empty() ? nullptr : member_->storage().journal(); }
+  auto nodes() const { return member_->storage().store().nodes(); }
   ClusterId cluster_id() const { return member_->cluster_id(); }
   /// Runs `task` on the loop thread after `delay`, unless the database is closed before.
   void later(Duration delay, Task task);
@@ -99,6 +101,7 @@ class DbImpl {
     db::ThreadPool work_pool, bulk_pool, snapshot_pool, checkpoint_pool, feed_pool, journal_pool, check_pool;
     db::ThreadExecutor log{work_pool}, apply{work_pool}, bulk{bulk_pool}, snapshot{snapshot_pool},
         checkpoint{checkpoint_pool}, feed{feed_pool}, journal{journal_pool}, check{check_pool};
+    std::optional<db::ThreadExecutor> archive, history;  ///< only with an archive
   };
   DbImpl(std::unique_ptr<files::FileSystem> files, std::unique_ptr<member::Member> member, const Commands& commands)
       : commands_(commands.describe()),

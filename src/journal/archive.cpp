@@ -12,6 +12,8 @@
 namespace flotilla::journal {
 namespace {
 
+constexpr std::string_view fetched_suffix = ".fetched";
+
 /// Reads the numbers at the beginning of a name. A name counts only if these numbers lead to it again.
 std::array<std::uint64_t, 3> numbers_of(std::string_view name, int first_base = 10) {
   std::array<std::uint64_t, 3> numbers{};
@@ -37,9 +39,14 @@ void add_file(Chain& chain, const std::string& name) {
 }  // namespace
 
 Chain Chain::make(const std::string& archive, const ClusterId& cluster, NodeId member, std::uint64_t number,
-                  Index begin) {
-  return {fmt::format("{}/{}/{:016x}-{:04}-{}", archive, cluster.text(), member.value, number, begin.value), member,
-          number, begin};
+                  Index begin, bool is_fetched) {
+  return {fmt::format("{}/{}/{:016x}-{:04}-{}{}", archive, cluster.text(), member.value, number, begin.value,
+                      is_fetched ? fetched_suffix : ""),
+          member,
+          number,
+          begin,
+          cluster,
+          is_fetched};
 }
 
 std::string Chain::volume_path(const Item& volume) const {
@@ -59,6 +66,36 @@ const Item* Chain::find(Index index) const {
   return volume != volumes.end() && volume->before < index && usable(index) == index ? &*volume : nullptr;
 }
 
+std::optional<Location> Chain::locate(Index position, Index last) const {
+  const Item* const item = position < last ? find(position.next()) : nullptr;
+  if (item == nullptr) return std::nullopt;
+  return Location{volume_path(*item), *item, usable(std::min(last, item->last))};
+}
+
+Index Chain::first_held() const {
+  return std::min(volumes.empty() ? no_end : volumes.front().before, backups.empty() ? no_end : backups.front().last);
+}
+
+Index Chain::last_held() const {
+  return std::max(volumes.empty() ? Index() : volumes.back().last, backups.empty() ? Index() : backups.back().last);
+}
+
+Item Chain::usable_end() const {
+  Item end = volumes.empty() ? Item() : volumes.back();
+  if (!backups.empty() && end.last < backups.back().last) end = backups.back();
+  end.last = usable(end.last);
+  return end;
+}
+
+std::optional<Fork> Chain::fork_from(const Chain& previous) const {
+  if (lineage.empty() || std::ranges::count(previous.lineage, lineage.back()) > 0) return std::nullopt;
+  // A replay may have changed only entries that were not archived yet.
+  const Fork& fork = lineage.back();
+  const bool has_left = fork.kind == Fork::Kind::old_copy ||
+                        (fork.kind == Fork::Kind::changed_replay && begin < previous.usable_end().last);
+  return has_left ? std::optional(fork) : std::nullopt;
+}
+
 Result<std::vector<ClusterId>> list_clusters(files::FileSystem& files, const std::string& archive) {
   return files.list(archive).map([](const std::vector<std::string>& names) {
     std::vector<ClusterId> clusters;
@@ -69,37 +106,50 @@ Result<std::vector<ClusterId>> list_clusters(files::FileSystem& files, const std
   });
 }
 
-Result<std::vector<Chain>> list_chains(files::FileSystem& files, const std::string& archive, const ClusterId& cluster) {
+Result<std::vector<Chain>> list_folders(files::FileSystem& files, const std::string& archive,
+                                        const ClusterId& cluster) {
   const auto folders = files.list(archive + "/" + cluster.text());
   if (!folders) return fail(folders.error());
   std::vector<Chain> chains;
   for (const std::string& folder : *folders) {
     const auto [member, number, begin] = numbers_of(folder, 16);
-    Chain chain = Chain::make(archive, cluster, NodeId{member}, number, Index{begin});
-    if (!chain.path.ends_with("/" + folder)) continue;
-    const auto names = files.list(chain.path);
-    if (!names && names.error() == Errc::not_found) continue;  // its member has just removed it
-    if (!names) return fail(names.error());
-    for (const std::string& name : *names) add_file(chain, name);
-    std::ranges::sort(chain.volumes, {}, &Item::last);
-    std::ranges::sort(chain.backups, {}, &Item::last);
-    chains.push_back(std::move(chain));
+    Chain chain = Chain::make(archive, cluster, NodeId{member}, number, Index{begin}, folder.ends_with(fetched_suffix));
+    if (chain.path.ends_with("/" + folder)) chains.push_back(std::move(chain));
   }
   std::ranges::sort(chains, {}, [](const Chain& chain) { return std::tuple(chain.member, chain.number, chain.begin); });
   return chains;
 }
 
+Result<void> list_files(files::FileSystem& files, Chain& chain) {
+  const auto names = files.list(chain.path);
+  if (!names) return fail(names.error());
+  for (const std::string& name : *names) add_file(chain, name);
+  for (auto* const items : {&chain.volumes, &chain.backups}) {
+    if (!std::ranges::is_sorted(*items, {}, &Item::last)) std::ranges::sort(*items, {}, &Item::last);
+  }
+  if (!std::binary_search(names->begin(), names->end(), lineage_name)) return {};
+  const auto lineage = read_lineage(files, chain.path);
+  if (!lineage && !is_lasting(lineage.error())) return fail(lineage.error());
+  chain.lineage = lineage.value_or(Lineage());
+  return {};
+}
+
+Result<std::vector<Chain>> list_chains(files::FileSystem& files, const std::string& archive, const ClusterId& cluster) {
+  auto chains = list_folders(files, archive, cluster);
+  if (!chains) return chains;
+  for (Chain& chain : *chains) {
+    // Its member may have just removed it.
+    if (auto listed = list_files(files, chain); !listed && listed.error() != Errc::not_found)
+      return fail(listed.error());
+  }
+  return chains;
+}
+
 Result<Volume> read_volume(files::FileSystem& files, const std::string& path, const Item& item) {
-  auto bytes = files::read_file(files, path);
-  if (!bytes) return fail(bytes.error());
-  auto volume = decode_volume(SharedBytes(std::move(*bytes)));
+  auto volume = read_volume(files, path);
   if (volume && (volume->before.index != item.before || volume->last.index != item.last || volume->time != item.time))
-    volume = fail(Errc::damaged, "it has other entries than its name says");
-  if (volume) return volume;
-  return fail(volume.error().errc(),
-              fmt::format("{} {}: {}", path, volume.error() == Errc::damaged ? "is damaged" : "cannot be read",
-                          volume.error().message()),
-              volume.error());
+    return fail(Errc::damaged, path + " is damaged: it has other entries than its name says");
+  return volume;
 }
 
 Result<state::Backup> read_backup(files::FileSystem& files, const std::string& path, const Item& item,

@@ -63,7 +63,7 @@ void Backlog::push(Waiting waiting) {
     state_.lost_through = std::max(state_.lost_through, lost.volume.last.index);
     if (lost.wrong_after) waiting_.front().wrong_after = lost.wrong_after;
   }
-  waiting_.front().break_before = "they had to wait for the archive, and exceeded Options::journal_memory_bytes_max";
+  waiting_.front().break_before = "they had to wait for the disk, and exceeded Options::journal_memory_bytes_max";
 }
 
 void Backlog::seal_newest() {

@@ -1,4 +1,4 @@
-// The records that wait in memory for the archive. The apply thread never waits for them: beyond the limit, the older half is lost.
+// The records that wait in memory for the spool. The apply thread never waits for them: beyond the limit, the older half is lost.
 #pragma once
 
 #include <cstddef>

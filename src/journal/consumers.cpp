@@ -1,7 +1,12 @@
 #include "journal/consumers.hpp"
 
+#include <algorithm>
+#include <chrono>
 #include <utility>
 
+#include <fmt/format.h>
+
+#include "flotilla/cause.hpp"
 #include "state/txn/database.hpp"
 #include "state/values/consumer_rows.hpp"
 
@@ -12,8 +17,22 @@ bool has_had_consumers(const state::Store& store) {
   return database && database->catalog()->contains(state::consumers_table);
 }
 
+std::optional<Error> why_stranded(std::string_view name, Index position, LogTime acknowledged, const Lineage& lineage) {
+  for (const Fork& fork : lineage) {
+    if (fork.kind != Fork::Kind::changed_replay || position <= fork.index) continue;
+    if (acknowledged > LogTime(std::chrono::microseconds(fork.time))) continue;
+    return Error(
+        Errc::wrong_cluster,
+        fmt::format("the consumer {} cannot go on, because it has received events after entry {} that "
+                    "accept_changed_replay has changed. Remove it, create it again, and rebuild the receiver's copy",
+                    name, fork.index.value),
+        detail::Cause::another_branch);
+  }
+  return std::nullopt;
+}
+
 // A ReadTxn would make a follower believe that it has readers.
-std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& store) {
+std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& store, const Lineage& lineage) {
   if (store.fenced()) return std::nullopt;
   std::vector<Status::Consumer> all;
   const auto database = store.database();
@@ -23,8 +42,13 @@ std::optional<std::vector<Status::Consumer>> consumers_of(const state::Store& st
   state::buffer::MergedPairs pairs;
   const auto txn = database->read_applied(pairs);
   const auto add = [&](const KeyValue& pair) {
-    if (const auto row = state::decode_consumer(pair.second))
-      all.push_back({std::string(pair.first), Index{row->position}});
+    const auto row = state::decode_consumer(pair.second);
+    if (!row) return true;
+    const LogTime now = std::max(row->acknowledged, LogTime(std::chrono::microseconds(store.applied_time())));
+    all.push_back({.name = std::string(pair.first),
+                   .position = Index{row->position},
+                   .behind = std::chrono::duration_cast<std::chrono::milliseconds>(now - row->acknowledged),
+                   .failure = why_stranded(pair.first, Index{row->position}, row->acknowledged, lineage)});
     return true;
   };
   return txn && pairs.each(table->second.dbi, {}, add) == 0 ? std::optional(std::move(all)) : std::nullopt;

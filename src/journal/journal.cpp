@@ -1,306 +1,233 @@
 #include "journal/journal.hpp"
 
 #include <algorithm>
-#include <filesystem>
+#include <chrono>
 #include <utility>
 
-#include <fmt/format.h>
-
 #include "base/log_sink.hpp"
-#include "state/copies/backup.hpp"
 
 namespace flotilla::journal {
 namespace {
 
-/// More would delay the next volume.
-constexpr unsigned removals_max = 256;
-constexpr std::size_t probes_max = 16;
+// How long one call of the archive's file system may take.
+constexpr std::chrono::seconds writing_patience{60};
+constexpr std::chrono::seconds reading_patience{2};
+constexpr std::chrono::seconds closing_patience{5};
+/// Retention gets its turn after so many.
+constexpr unsigned parcels_per_round = 32;
 
-Result<void> make_folder(files::FileSystem& files, const std::filesystem::path& path) {
-  auto made = files.make_directory(path);
-  if (!made && made.error() == Errc::not_found && path.has_relative_path())
-    made = make_folder(files, path.parent_path()).and_then([&] { return files.make_directory(path); });
-  return made.and_then([&] { return files.sync_directory(path.parent_path()); });
-}
-
-Result<std::uint64_t> size_of(files::FileSystem& files, const std::string& path) {
-  return files.open(path, files::FileSystem::Mode::read).and_then([](const auto& file) { return file->size(); });
-}
-
-std::uint64_t bytes_after(const std::deque<Item>& items, Index index = {}) {
-  std::uint64_t bytes = 0;
-  for (auto item = items.rbegin(); item != items.rend() && item->last > index; ++item) bytes += item->bytes;
-  return bytes;
-}
-
-/// The entry after which the volumes follow each other without a hole.
-Index after_last_hole(const std::deque<Item>& volumes) {
-  Index reached;
-  Index hole;
-  for (const Item& volume : volumes) {
-    if (volume.before > reached) hole = volume.before;
-    reached = volume.last;
-  }
-  return hole;
+std::unique_ptr<files::DeadlineFileSystem> with_deadline(files::FileSystem* files, std::chrono::seconds patience) {
+  return files == nullptr ? nullptr : std::make_unique<files::DeadlineFileSystem>(*files, patience);
 }
 
 }  // namespace
 
-Journal::Journal(files::FileSystem& files, Options options, NodeId member, Index log_end)
+Journal::Journal(files::FileSystem& files, Options options, const Start& start)
     : files_(files),
       options_(std::move(options)),
-      member_(member),
+      start_(start),
+      writing_(with_deadline(start.archive, writing_patience)),
+      reading_(with_deadline(start.archive, reading_patience)),
+      lineage_(files, options_.data_dir),
       backlog_(options_.journal_memory_bytes_max),
-      log_end_(log_end) {}
+      spool_(files, options_),
+      archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied),
+      reader_({reading_ ? *reading_ : files, files, options_, lineage_}, archiver_),
+      passed_(start.applied.index) {}
 
-Result<void> Journal::write(const ClusterId& cluster, std::uint64_t newest) {
-  Result<void> done = notice_losses(cluster);
-  while (const auto waiting = done ? backlog_.oldest(newest) : std::nullopt) {
-    if (!is_loaded_) done = load(cluster);
-    if (done) done = write_one(*waiting);
-    if (done) backlog_.written(waiting->number);
+Result<std::unique_ptr<Journal>> Journal::open(files::FileSystem& files, const Options& options, const Start& start) {
+  std::unique_ptr<Journal> journal(new Journal(files, options, start));
+  if (const auto loaded = journal->lineage_.load(); !loaded) {
+    if (loaded.error() != Errc::damaged) return fail(loaded.error());
+    log_line(options.log_sink, LogLevel::warning, "{}. The journal goes on without it", loaded.error().message());
   }
-  if (done) done = name_backup();
-  if (!done && done.error() != Errc::disk_full) is_loaded_ = false;  // the archive may be another one when it is back
-  const std::lock_guard lock(mutex_);
-  status_.failure = done ? std::nullopt : std::optional(done.error());
+  if (const auto loaded = journal->spool_.load(start.applied); !loaded) return fail(loaded.error());
+  return journal;
+}
+
+void Journal::hurry() {
+  is_closing_ = true;
+  if (writing_) writing_->limit(closing_patience);
+  if (reading_) reading_->limit(reading_patience);
+}
+
+void Journal::expect(const std::vector<DigestAt>& marks, const ClusterId& cluster, std::uint64_t time) {
+  expected_.assign(marks.begin(), marks.end());
+  expected_fork_ = {Fork::Kind::changed_replay, cluster, start_.applied.index, time};
+}
+
+Result<void> Journal::inherit(files::FileSystem& files, const std::filesystem::path& data_dir) {
+  Options options;
+  options.data_dir = data_dir;
+  Spool source(files, options);
+  static_cast<void>(source.load(start_.applied));  // the data matters more
+  Result<void> done = files_.make_directory(options_.data_dir / spool_name);
+  for (std::uint64_t sequence = 0; done;) {
+    std::optional<Parcel> parcel = source.next(sequence).value_or(std::nullopt);  // an unreadable file leaves a gap
+    if (!parcel) break;
+    sequence = parcel->sequence;
+    const Index last = std::min(parcel->trusted, start_.applied.index);
+    if (last <= parcel->volume.before.index) continue;
+    parcel->volume = parcel->volume.cut_after(last);
+    done = spool_.add(std::move(*parcel));
+  }
   return done;
 }
 
-/// Other programs clean directories up. Each call looks for the outer backups and a few volumes, because there can be millions.
-Result<void> Journal::notice_losses(const ClusterId& cluster) {
-  const Chain* const chain = own();
-  if (chain == nullptr) return {};
-  std::vector<std::string> paths;
-  if (!chain->backups.empty())
-    paths = {chain->backup_path(chain->backups.back()), chain->backup_path(chain->backups.front())};
-  for (std::size_t left = std::min(probes_max, chain->volumes.size()); left > 0; --left)
-    paths.push_back(chain->volume_path(chain->volumes[probes_++ % chain->volumes.size()]));
-  const auto is_gone = [&](const std::string& path) { return !files_.exists(path).value_or(true); };
-  const auto gone = std::ranges::find_if(paths, is_gone);
-  if (gone == paths.end()) return {};
-  return load(cluster).map([&] {
-    if (is_gone(*gone)) report_gap(fmt::format("files of the archive have disappeared, such as {}", *gone));
+Result<void> Journal::note_fork(const Backlog::Waiting& waiting) {
+  if (waiting.is_warning) {  // the other members have not accepted its changed replay
+    expected_.clear();
+    return lineage_.remove_if(
+        [&](const Fork& fork) { return fork == expected_fork_ && fork.index >= waiting.wrong_after; });
+  }
+  bool has_changed = false;
+  waiting.volume.each([&](Index index, const state::EffectRecord& record, std::string_view) {
+    while (!expected_.empty() && expected_.front().index < index) expected_.pop_front();
+    if (expected_.empty() || expected_.front().index != index) return !expected_.empty();
+    has_changed = expected_.front().digest != record.digest;
+    if (!has_changed) expected_fork_.index = index;
+    return !has_changed;
   });
+  return has_changed ? lineage_.add(expected_fork_).map([&] { expected_.clear(); }) : Result<void>();
 }
 
-void Journal::report_gap(std::string text) {
-  log_line(options_.log_sink, LogLevel::warning, "{}. The journal goes on, with a new backup if it needs one", text);
-  const std::lock_guard lock(mutex_);
-  ++status_.gaps;
-  status_.last_gap = std::move(text);
-}
-
-/// Also syncs the names, because the process that made them may have been killed before it did.
-Result<void> Journal::measure(Chain& chain) const {
-  for (auto* const items : {&chain.volumes, &chain.backups}) {
-    for (Item& item : *items) {
-      const auto bytes = size_of(files_, items == &chain.volumes ? chain.volume_path(item) : chain.backup_path(item));
-      if (!bytes) return fail(bytes.error());
-      item.bytes = *bytes;
+/// Requires: passing_mutex_.
+template <class Take>
+Result<void> Journal::pass_on(Take take) {
+  while (const auto waiting = backlog_.oldest(durable_)) {
+    Result<void> done = note_fork(*waiting);
+    if (done && waiting->wrong_after) {
+      spool_.distrust_after(*waiting->wrong_after);
+      done = take({Parcel::Kind::mark, {.agreed = *waiting->wrong_after}, {}, waiting->number});
     }
+    if (done && !waiting->is_warning)
+      done = take({Parcel::Kind::own, waiting->volume, start_.log_end, waiting->number, waiting->break_before});
+    if (!done) return done;
+    if (!waiting->is_warning) passed_ = waiting->volume.last.index;
+    backlog_.written(waiting->number);
   }
-  return files_.sync_directory(chain.path);
-}
-
-Result<void> Journal::load(const ClusterId& cluster) {
-  const std::filesystem::path folder = options_.journal_dir / cluster.text();
-  auto chains =
-      make_folder(files_, folder).and_then([&] { return list_chains(files_, options_.journal_dir, cluster); });
-  if (!chains) return fail(chains.error());
-  // This fails above a mount point that the member may not read, whose name is durable anyway.
-  static_cast<void>(files_.sync_directory(folder.parent_path().parent_path()));
-  std::stable_partition(chains->begin(), chains->end(), [&](const Chain& chain) { return chain.member != member_; });
-  std::uint64_t bytes = 0;
-  for (Chain& chain : *chains) {
-    if (auto measured = chain.member == member_ ? measure(chain) : Result<void>(); !measured) return measured;
-    bytes += bytes_after(chain.volumes) + bytes_after(chain.backups);
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    cluster_ = cluster;
-    chains_ = std::move(*chains);
-    whole_after_ = own() == nullptr ? Index() : after_last_hole(own()->volumes);
-    status_.bytes = bytes;
-  }
-  end_.reset();
-  if (const Chain* const chain = own(); chain != nullptr && !chain->volumes.empty()) {
-    const auto last = read_volume(files_, chain->volume_path(chain->volumes.back()), chain->volumes.back());
-    if (!last && last.error() != Errc::damaged && last.error() != Errc::version_unsupported) return fail(last.error());
-    if (!last) log_line(options_.log_sink, LogLevel::warning, "{}", last.error().message());
-    if (last && !chain->wrong_after && last->last.index <= log_end_) end_ = last->last;
-    if (last) agreed_ = last->agreed;
-    bytes_since_backup_ = bytes_after(chain->volumes, chain->backups.empty() ? Index() : chain->backups.back().last);
-  }
-  is_loaded_ = true;
   return {};
 }
 
-Result<void> Journal::write_one(const Backlog::Waiting& waiting) {
-  if (auto warned = waiting.wrong_after ? warn(*waiting.wrong_after) : Result<void>(); !warned || waiting.is_warning)
-    return warned;
-  const Volume& volume = waiting.volume;
-  // A start applies entries again that the archive has.
-  if (end_ && volume.last.index < end_->index) return {};
-  if (!end_ || !volume.passes(*end_)) {
-    if (auto warned = end_ && volume.before.index <= end_->index ? warn({}) : Result<void>(); !warned) return warned;
-    if (auto begun = begin_chain(volume, waiting.break_before); !begun) return begun;
-  }
-  {
-    const std::lock_guard lock(mutex_);
-    is_continued_ = true;
-  }
-  if (volume.last == end_) return {};
-  log_end_ = std::max(log_end_, volume.last.index);
-  Item item{volume.before.index, volume.last.index, volume.time};
-  const auto bytes = write_volume(files_, own()->volume_path(item), volume);
-  if (!bytes) return fail(bytes.error());
-  item.bytes = *bytes;
-  end_ = volume.last;
-  has_begun_ = true;
-  agreed_ = std::max(agreed_, volume.agreed);
-  bytes_since_backup_ += item.bytes;
+Result<void> Journal::spool(std::uint64_t newest) {
+  durable_ = std::max(durable_.load(), newest);
+  const std::unique_lock passing(passing_mutex_, std::try_to_lock);
+  if (!passing) return fail(Errc::in_use, "the spool has failed, so the records go directly to the archive");
+  Result<void> done = pass_on([&](const Parcel& parcel) { return spool_.add(parcel); });
   const std::lock_guard lock(mutex_);
-  own()->volumes.push_back(item);
-  status_.bytes += item.bytes;
-  return {};
+  spool_failure_ = done ? std::nullopt : std::optional(done.error());
+  return done;
 }
 
-Result<void> Journal::warn(Index last_right) {
-  last_right = std::max(last_right, agreed_);
-  if (!end_ || end_->index <= last_right) return {};
-  if (auto written = files::write_file_durably(files_, own()->warning_path(last_right), ""); !written) return written;
-  end_.reset();
-  const std::lock_guard lock(mutex_);
-  own()->wrong_after = last_right;
-  return {};
+Result<void> Journal::spool_fetched(Volume volume) {
+  const Span span{volume.before.index, volume.last.index};
+  volume.agreed = span.last;
+  return spool_.add({Parcel::Kind::fetched, std::move(volume)}).map([&] { note_found(span); });
 }
 
-Result<void> Journal::begin_chain(const Volume& first, std::string_view why) {
-  const Chain* const previous = own();
-  const Index begin = first.before.index;
-  // The last attempt may have made the folder, but no volume.
-  if (previous != nullptr && previous->volumes.empty() && previous->backups.empty() && previous->begin == begin)
-    return make_folder(files_, previous->path);
-  Chain chain =
-      Chain::make(options_.journal_dir, cluster_, member_, previous == nullptr ? 1 : previous->number + 1, begin);
-  if (auto made = make_folder(files_, chain.path); !made) return made;
-  if (previous != nullptr || !why.empty() || has_begun_) {
-    const Index had = previous == nullptr         ? Index()
-                      : previous->volumes.empty() ? previous->begin
-                                                  : previous->usable(previous->volumes.back().last);
-    report_gap(had < begin
-                   ? fmt::format("the journal of this member lacks the entries {} to {}, because {}", had.value + 1,
-                                 begin.value,
-                                 why.empty() ? "they were not written before a restart, or their files are gone" : why)
-                   : fmt::format(
-                         "the journal of this member begins again after entry {}, because its last file is damaged, or "
-                         "has other data than the member",
-                         begin.value));
+Result<void> Journal::archive(const Parcel& parcel) {
+  return archiver_.take(parcel).map([&] { archived_ = std::max(archived_.load(), parcel.number); });
+}
+
+Result<bool> Journal::copy_spooled() {
+  for (unsigned count = 0; count < (is_closing_ ? 1 : parcels_per_round); ++count) {
+    const Index agreed = backlog_.readable();  // first, because a later agreement may concern another database
+    auto next = spool_.next();
+    if (!next) return fail(next.error());
+    std::optional<Parcel>& parcel = *next;
+    if (!parcel) return false;
+    if (parcel->kind == Parcel::Kind::own && parcel->trusted >= parcel->volume.before.index)
+      parcel->volume.agreed = std::max(parcel->volume.agreed, std::min(agreed, parcel->trusted));
+    Result<void> done = archive(*parcel);
+    if (done) done = spool_.archived(parcel->sequence, consumed_);
+    if (!done) return fail(done.error());
   }
-  end_.reset();
-  agreed_ = {};
-  const std::lock_guard lock(mutex_);
-  chains_.push_back(std::move(chain));
-  whole_after_ = {};
-  return {};
+  return spool_.state().bytes > 0;
 }
 
-std::optional<std::string> Journal::begin_backup() {
-  if (unnamed_ || !end_) return std::nullopt;
-  if (!is_backup_due(*own(), bytes_since_backup_, options_) && own()->backups.back().last >= whole_after_)
-    return std::nullopt;
-  // A crash leaves these. If they stay, the backup says so.
-  for (const Chain& chain : chains_) {
-    if (chain.member != member_) continue;
-    static_cast<void>(files::remove_if_exists(files_, chain.path + "/backup.tmp"));
-    static_cast<void>(files::remove_if_exists(files_, state::unfinished_name(chain.path + "/backup.tmp")));
+Result<bool> Journal::copy(const ClusterId& cluster) {
+  if (!has_archive()) return false;
+  const Result<bool> has_more = archiver_.begin_round(cluster).and_then([&] { return copy_spooled(); });
+  Result<void> done = has_more.map([](bool) {});
+  std::unique_lock lock(mutex_);
+  const bool bypasses_spool = done && spool_failure_;
+  lock.unlock();
+  if (bypasses_spool) {  // the archive matters most when the disk of the data fails
+    const std::lock_guard passing(passing_mutex_);
+    if (spool_.state().bytes == 0) done = pass_on([&](const Parcel& parcel) { return archive(parcel); });
   }
-  unnamed_ = {own()->path + "/backup.tmp"};
-  return unnamed_->path;
+  static_cast<void>(spool_.release(consumed_));  // the next round tries again
+  return archiver_.end_round(done, !has_more.value_or(true)).map([&] { return *has_more; });
 }
 
-void Journal::backup_ended(const Result<void>& result) {
-  if (!unnamed_) return;
-  const auto backup = result.and_then([&] { return state::read_backup(files_, unnamed_->path); });
-  if (backup) {
-    unnamed_->item = {{}, backup->index, backup->time, size_of(files_, unnamed_->path).value_or(backup->bytes)};
-  } else {
-    unnamed_.reset();
+Result<void> Journal::write(const ClusterId& cluster, std::uint64_t newest, const files::Cancelled& cancelled) {
+  static_cast<void>(spool(newest));  // copy() also works without the spool
+  for (;;) {
+    const Result<bool> has_more = copy(cluster);
+    if (!has_more.value_or(false)) return has_more.map([](bool) {});
+    if (cancelled && cancelled()) return fail(Errc::timeout, "the archive is too slow");
   }
-  const std::lock_guard lock(mutex_);
-  backup_failure_.reset();
-  if (!backup) backup_failure_.emplace(backup.error().code(), "no backup was made: " + backup.error().message());
-}
-
-/// A backup that is ahead of the volumes may have entries that a power loss undoes, or that come after a gap.
-Result<void> Journal::name_backup() {
-  if (!unnamed_ || !unnamed_->item) return {};
-  const Item item = *unnamed_->item;
-  const bool belongs = end_ && files::directory_of(unnamed_->path) == own()->path && item.last >= own()->begin &&
-                       (own()->backups.empty() || own()->backups.back().last < item.last);
-  if (belongs && end_->index < item.last) return {};
-  const std::string path = std::move(unnamed_->path);
-  unnamed_.reset();
-  if (!belongs) return files::remove_if_exists(files_, path);
-  if (auto named = files_.rename(path, own()->backup_path(item)); !named) return named;
-  if (auto synced = files_.sync_directory(own()->path); !synced) return synced;
-  bytes_since_backup_ = 0;
-  is_loaded_ = false;  // to learn what other members have left in the archive
-  const std::lock_guard lock(mutex_);
-  own()->backups.push_back(item);
-  status_.bytes += item.bytes;
-  return {};
-}
-
-void Journal::prune(std::uint64_t time, Index consumed, const std::set<NodeId>& removed) {
-  if (!end_) return;
-  for (unsigned removals = 0; removals < removals_max; ++removals) {
-    std::vector<Chain*> kept;
-    for (Chain& chain : chains_) {
-      if (chain.member == member_ || removed.contains(chain.member)) kept.push_back(&chain);
-    }
-    const auto expiry = find_expiry({kept, status_.bytes, time, consumed}, options_);
-    if (!expiry || std::ranges::none_of(kept, [&](Chain* chain) { return remove_oldest(*chain, *expiry); })) return;
-  }
-}
-
-/// Backups go first, and each removal is durable before the next. So no crash leaves what looks like a lost file.
-bool Journal::remove_oldest(Chain& chain, const Expiry& expiry) {
-  const bool is_backup = !chain.backups.empty() && chain.backups.front().is_older_than(expiry.base);
-  std::deque<Item>& items = is_backup ? chain.backups : chain.volumes;
-  const bool is_folder = chain.backups.empty() && chain.volumes.empty();
-  const bool is_volume = !items.empty() && items.front().is_older_than(expiry.base) &&
-                         items.front().last <= expiry.through && (&chain != own() || items.size() > 1);
-  if (!is_backup && !is_volume && !is_folder) return false;
-  const std::string path = is_folder   ? chain.path
-                           : is_backup ? chain.backup_path(items.front())
-                                       : chain.volume_path(items.front());
-  const auto gone = files_.remove(path).and_then([&] { return files_.sync_directory(files::directory_of(path)); });
-  const std::lock_guard lock(mutex_);
-  removal_failure_ = gone || gone.error() == Errc::not_found ? std::nullopt : std::optional(gone.error());
-  if (removal_failure_) return false;
-  if (is_folder) {
-    chains_.erase(chains_.begin() + (&chain - chains_.data()));
-  } else {
-    status_.bytes -= items.front().bytes;
-    items.pop_front();
-  }
-  return true;
 }
 
 Status::Journal Journal::report() const {
+  Status::Journal status = archiver_.report();
+  status.spool_bytes = spool_.state().bytes;
   const std::lock_guard lock(mutex_);
-  Status::Journal status = status_;
-  if (!status.failure) status.failure = backup_failure_ ? backup_failure_ : removal_failure_;
-  if (chains_.empty() || chains_.back().member != member_ || chains_.back().volumes.empty()) return status;
-  const Chain& chain = chains_.back();
-  status.last_index = chain.usable(chain.volumes.back().last);
-  const auto first = std::ranges::lower_bound(chain.backups, whole_after_, {}, &Item::last);
-  if (first == chain.backups.end() || first->last > status.last_index) return status;
-  status.first_index = first->last;
-  status.backup_index = chain.backups.back().last;
+  if (!status.failure) status.failure = spool_failure_;
   return status;
+}
+
+Index Journal::lost_through() const {
+  return std::max(backlog_.state().lost_through, spool_.state().lost_through);
+}
+
+/// A volume arrives at its next place before it leaves the previous one, so this order misses none.
+Result<std::optional<Found>> Journal::read(Index position) const {
+  if (position >= backlog_.state().agreed) return std::nullopt;
+  const auto unmarked = [] {
+    return fail(Errc::io_error, "its archive has not noted yet that its database was replaced");
+  };
+  Index readable = backlog_.readable();
+  if (position >= readable) return unmarked();
+  const std::optional<Volume> waiting = backlog_.find(position.next());
+  auto local = waiting ? std::optional(Found{*waiting, waiting->last.index}) : spool_.read(position);
+  if (!local) return local;
+  std::optional<Found>& found = *local;
+  if (!found) readable = std::min(readable, spool_.state().marked);
+  if (position >= readable) return unmarked();
+  Result<Found> any = found ? std::move(*found) : reader_.read(position, missing_everywhere_);
+  if (!any) return fail(any.error());
+  any->through = std::min(any->through, readable);
+  note_found({position, any->through});
+  return std::move(*any);
+}
+
+Result<std::optional<std::uint64_t>> Journal::digest_at(Index index) const {
+  if (index > backlog_.state().agreed) return std::nullopt;
+  auto found = read(index);
+  if (index && !found.value_or(std::nullopt)) {
+    auto earlier = read(index.previous());
+    if (earlier || found) found = std::move(earlier);
+  }
+  return found.map([&](const std::optional<Found>& one) {
+    const auto stamp = one ? one->volume.stamp_at(index) : std::nullopt;
+    return stamp ? std::optional(stamp->digest) : std::nullopt;
+  });
+}
+
+Coverage Journal::cover(const std::vector<Index>& positions) const {
+  const Index last = std::min(backlog_.readable(), passed_.load());
+  return reader_.cover(spool_.spans(), positions, last);
+}
+
+void Journal::note_missing_everywhere(Index index) {
+  const std::lock_guard lock(mutex_);
+  missing_everywhere_ = std::max(missing_everywhere_.load(), index);
+}
+
+void Journal::note_found(const Span& span) const {
+  Index missing = missing_everywhere_;
+  if (missing && span.continues(missing.previous())) missing_everywhere_.compare_exchange_strong(missing, Index());
 }
 
 }  // namespace flotilla::journal

@@ -1,99 +1,113 @@
-// The journal of one member: it takes the volumes from the backlog to the archive, and finds them again for consumers.
-// docs/design.md, "The journal"
+// The journal of one member. Its records pass from the backlog in memory through the spool into the archive, and consumers
+// read all three. docs/design.md, "The journal"
 #pragma once
 
+#include <atomic>
 #include <cstdint>
+#include <deque>
+#include <memory>
 #include <mutex>
 #include <optional>
-#include <set>
-#include <string>
-#include <string_view>
 #include <vector>
 
+#include "files/deadline_file.hpp"
 #include "flotilla/options.hpp"
 #include "flotilla/status.hpp"
-#include "journal/archive.hpp"
+#include "journal/archiver.hpp"
 #include "journal/backlog.hpp"
-#include "journal/retention.hpp"
+#include "journal/reader.hpp"
+#include "journal/spool.hpp"
 
 namespace flotilla::journal {
 
-/// Thread: any, but only one at a time calls the functions that are not const. No lock is held while the archive is used.
+/// Thread: any, but only one at a time calls spool(), and only one copies or changes the archiver.
 class Journal {
  public:
-  /// Does not touch the archive, which may hang. `log_end` is the last entry that the log has at this start.
-  Journal(files::FileSystem& files, Options options, NodeId member, Index log_end);
-
-  /// Thread: any.
-  Backlog& backlog() { return backlog_; }
-
-  /// Writes the sealed volumes up to this number. After an error, the next call tries again. Requires: the log is durable up to their end.
-  Result<void> write(const ClusterId& cluster, std::uint64_t newest);
-
-  /// Returns where a backup should be written now, if one is due. backup_ended() must then follow.
-  std::optional<std::string> begin_backup();
-  /// The backup gets its name from the first write() that reaches its entry.
-  void backup_ended(const Result<void>& result);
-
-  /// Removes some of the files that have expired: its own, and those of `removed` members. See Holdings for the rest.
-  void prune(std::uint64_t time, Index consumed, const std::set<NodeId>& removed);
-
-  /// Has all but how far the journal is behind.
-  Status::Journal report() const;
-
-  // reading.cpp
-
-  struct Found {
-    Volume volume;
-    Index through;  ///< later records of it must not be used
+  struct Start {
+    NodeId member = {};
+    DigestAt applied = {};
+    Index log_end = {};
+    files::FileSystem* archive = nullptr;  ///< if set, the archive is there, and its calls get deadlines
   };
-  /// Returns the record after `position`, with its neighbors; nullopt if it may not be read yet. `damaged` means that this member will
-  /// never have it, and any other error that it may. `timeout` means that it is still opening its archive.
+  /// Does not touch the archive, which may hang. Without Options::journal_dir, the records stay in the spool.
+  static Result<std::unique_ptr<Journal>> open(files::FileSystem& files, const Options& options, const Start& start);
+
+  const Options& options() const { return options_; }
+  Backlog& backlog() { return backlog_; }
+  Archiver& archiver() { return archiver_; }
+  OwnLineage& lineage() { return lineage_; }
+  bool has_archive() const { return !options_.journal_dir.empty(); }
+  files::FileSystem& archive_files() { return writing_ ? *writing_ : files_; }
+  /// The member closes, so it no longer waits long for the archive.
+  void hurry();
+
+  /// Records a fork if a replay yields other digests than these, which a log has that ends at `time`.
+  void expect(const std::vector<DigestAt>& marks, const ClusterId& cluster, std::uint64_t time);
+  /// Takes over what the member in `data_dir` has not archived, up to where this journal begins.
+  Result<void> inherit(files::FileSystem& files, const std::filesystem::path& data_dir);
+
+  /// Makes the sealed volumes up to this number durable. Requires: the log is durable up to their end.
+  Result<void> spool(std::uint64_t newest);
+  /// Adds confirmed records of another member.
+  Result<void> spool_fetched(Volume volume);
+  bool has_room() const { return spool_.state().has_room; }
+  /// The spool keeps some archived entries after this one, so that consumers that keep up need no archive.
+  void keep_after(Index consumed) { consumed_ = consumed; }
+
+  /// Takes a few parcels to the archive, and returns whether more wait. After an error, the next call tries again.
+  Result<bool> copy(const ClusterId& cluster);
+  /// The number of the newest volume of the backlog that has reached the archive.
+  std::uint64_t archived() const { return archived_; }
+  /// Spools, and then copies until nothing waits or it is `cancelled`.
+  Result<void> write(const ClusterId& cluster, std::uint64_t newest, const files::Cancelled& cancelled = {});
+
+  /// Has all that does not depend on time or on cover().
+  Status::Journal report() const;
+  /// The newest entry that neither memory nor the spool had room for.
+  Index lost_through() const;
+
+  using Found = journal::Found;
+  /// Returns the record after `position`, with its neighbors; nullopt if it may not be read yet. `damaged` means that this
+  /// member lacks it, and any other error that it may have it. `timeout` means that it is still opening its archive.
   Result<std::optional<Found>> read(Index position) const;
-  /// The newest entry that a consumer has sought in vain at all members. Thread: any.
-  Index missing_everywhere() const;
+  /// Like read(), but returns the digest after this entry.
+  Result<std::optional<std::uint64_t>> digest_at(Index index) const;
+  /// May list the archive.
+  Coverage cover(const std::vector<Index>& positions) const;
+  /// The newest entry that was sought in vain at all members.
+  Index missing_everywhere() const { return missing_everywhere_; }
   void note_missing_everywhere(Index index);
 
  private:
-  struct Unnamed {
-    std::string path;
-    std::optional<Item> item = {};  ///< set once it is written
-  };
-  Result<void> load(const ClusterId& cluster);
-  Result<void> measure(Chain& chain) const;
-  Result<void> notice_losses(const ClusterId& cluster);
-  void report_gap(std::string text);
-  Result<void> write_one(const Backlog::Waiting& waiting);
-  Result<void> warn(Index last_right);
-  Result<void> begin_chain(const Volume& first, std::string_view why);
-  Result<void> name_backup();
-  bool remove_oldest(Chain& chain, const Expiry& expiry);
-  /// The newest chain of this member; nullptr if there is none.
-  Chain* own() { return chains_.empty() || chains_.back().member != member_ ? nullptr : &chains_.back(); }
-  Result<std::optional<Found>> read_before(const ClusterId& cluster, const DigestAt& origin, Index position) const;
+  Journal(files::FileSystem& files, Options options, const Start& start);
+  template <class Take>
+  Result<void> pass_on(Take take);
+  Result<void> note_fork(const Backlog::Waiting& waiting);
+  Result<void> archive(const Parcel& parcel);
+  Result<bool> copy_spooled();
+  void note_found(const Span& span) const;
 
   files::FileSystem& files_;
   const Options options_;
-  const NodeId member_;
+  const Start start_;
+  const std::unique_ptr<files::DeadlineFileSystem> writing_;
+  const std::unique_ptr<files::DeadlineFileSystem> reading_;
+  OwnLineage lineage_;
   Backlog backlog_;
-  Index log_end_;  ///< a chain that ends later has another history than this member
-  bool is_loaded_ = false;
-  bool has_begun_ = false;       ///< this run has written a volume
-  std::optional<DigestAt> end_;  ///< of own(), if that can go on
-  Index agreed_;                 ///< of its last volume
-  std::uint64_t bytes_since_backup_ = 0;
-  std::size_t probes_ = 0;
-  std::optional<Unnamed> unnamed_;
+  Spool spool_;
+  Archiver archiver_;
+  Reader reader_;
+  std::atomic<std::uint64_t> durable_ = 0;  ///< the log has the volumes up to this number
+  std::atomic<std::uint64_t> archived_ = 0;
+  std::atomic<Index> passed_;  ///< the last entry that has left the backlog
+  std::atomic<Index> consumed_ = no_end;
+  mutable std::atomic<Index> missing_everywhere_;
+  std::atomic<bool> is_closing_ = false;
+  std::mutex passing_mutex_;  ///< is held while volumes leave the backlog, and guards the next two
+  std::deque<DigestAt> expected_;
+  Fork expected_fork_;
   mutable std::mutex mutex_;
-  // Changed under mutex_:
-  ClusterId cluster_;
-  std::vector<Chain> chains_;  ///< of this cluster; those of this member come last
-  Status::Journal status_;
-  Index whole_after_;  ///< own() lacks no volume after this entry
-  Index missing_everywhere_;
-  bool is_continued_ = false;  ///< own() is known to have the history of the present database
-  std::optional<Error> backup_failure_;
-  std::optional<Error> removal_failure_;
+  std::optional<Error> spool_failure_;  ///< guarded by mutex_
 };
 
 }  // namespace flotilla::journal

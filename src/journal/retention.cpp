@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
+#include <utility>
 #include <vector>
 
 namespace flotilla::journal {
@@ -23,23 +25,40 @@ bool is_backup_due(const Chain& chain, std::uint64_t bytes_since, const Options&
          chain.volumes.back().time >= newest.time + log_time_of(options.journal_backup_interval);
 }
 
+std::uint64_t expired_until(std::span<const Chain> chains, std::uint64_t time, const Options& options) {
+  const std::uint64_t age_max = log_time_of(options.journal_age_max);
+  if (age_max == 0) return 0;
+  std::vector<const Chain*> newest_first;
+  for (const Chain& chain : chains) newest_first.push_back(&chain);
+  std::ranges::sort(newest_first, std::greater(), [](const Chain* chain) { return chain->usable_end().time; });
+  std::uint64_t reached = time;
+  std::uint64_t leap = 0;
+  for (const Chain* chain : newest_first) {
+    for (auto volume = chain->volumes.rbegin(); volume != chain->volumes.rend() && time - reached < age_max + leap;
+         ++volume) {
+      if (volume->time < reached) leap = std::max(leap, std::exchange(reached, volume->time) - volume->time);
+    }
+  }
+  return time - std::min(time, age_max + leap);
+}
+
 std::optional<Expiry> find_expiry(const Holdings& holdings, const Options& options) {
   std::vector<Item> backups;
-  for (const Chain* chain : holdings.chains) {
-    for (const Item& backup : chain->backups) {
-      if (chain->usable(backup.last) == backup.last) backups.push_back(backup);
+  for (const Chain& chain : holdings.chains) {
+    for (const Item& backup : chain.backups) {
+      // An abandoned branch may have run with a clock that was ahead.
+      if (chain.usable(backup.last) == backup.last && backup.time <= holdings.time) backups.push_back(backup);
     }
   }
   if (backups.empty()) return std::nullopt;
   std::ranges::sort(backups, &Item::is_older_than);
   if (options.journal_bytes_max != 0 && holdings.bytes > options.journal_bytes_max) {
-    const bool has_older = std::ranges::any_of(holdings.chains, [&](const Chain* chain) {
-      return !chain->volumes.empty() && chain->volumes.front().is_older_than(backups.front());
+    const bool has_older = std::ranges::any_of(holdings.chains, [&](const Chain& chain) {
+      return !chain.volumes.empty() && chain.volumes.front().is_older_than(backups.front());
     });
-    return Expiry{backups[has_older || backups.size() == 1 ? 0 : 1], Index{UINT64_MAX}};
+    return Expiry{backups[has_older || backups.size() == 1 ? 0 : 1], no_end};
   }
-  const std::uint64_t age_max = log_time_of(options.journal_age_max);
-  std::erase_if(backups, [&](const Item& backup) { return age_max == 0 || backup.time + age_max > holdings.time; });
+  std::erase_if(backups, [&](const Item& backup) { return holdings.expired == 0 || backup.time > holdings.expired; });
   return backups.empty() ? std::nullopt : std::optional(Expiry{backups.back(), holdings.consumed});
 }
 

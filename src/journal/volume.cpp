@@ -1,5 +1,7 @@
 #include "journal/volume.hpp"
 
+#include <algorithm>
+#include <new>
 #include <set>
 #include <utility>
 
@@ -70,17 +72,53 @@ bool has_sound_records(const Volume& volume) {
 
 }  // namespace
 
-bool Volume::passes(const DigestAt& mark) const {
-  if (mark.index <= before.index || mark.index >= last.index) return mark == before || mark == last;
-  std::uint64_t digest = 0;
-  each([&](Index index, const state::EffectRecord& record, std::string_view) {
-    digest = record.digest;
-    return index < mark.index;
-  });
-  return digest == mark.digest;
+void append(std::vector<Span>& spans, const Span& span) {
+  if (span.before >= span.last) return;
+  if (spans.empty() || span.before < spans.back().before || span.before > spans.back().last)
+    return spans.push_back(span);
+  spans.back().last = std::max(spans.back().last, span.last);
 }
 
-Result<std::uint64_t> write_volume(files::FileSystem& files, const std::string& path, const Volume& volume) {
+bool match(const std::optional<Stamp>& left, const std::optional<Stamp>& right) {
+  return left && right && left->digest == right->digest &&
+         (left->time == right->time || left->time == 0 || right->time == 0);
+}
+
+bool Volume::passes(const DigestAt& mark) const {
+  return match(stamp_at(mark.index), Stamp{mark.digest});
+}
+
+std::optional<Stamp> Volume::stamp_at(Index index) const {
+  if (index < before.index || index > last.index) return std::nullopt;
+  if (index == before.index && index != last.index) return Stamp{before.digest};
+  const Volume part = cut_after(index);
+  return Stamp{part.last.digest, part.time};
+}
+
+Volume Volume::cut_after(Index index) const {
+  Volume part = *this;
+  if (index >= last.index) return part;
+  std::size_t bytes = 0;
+  each([&](Index at, const state::EffectRecord& record, std::string_view whole) {
+    part.last = {at, record.digest};
+    part.time = record.time;
+    bytes += whole.size();
+    return at < index;
+  });
+  part.records = records.slice(0, bytes);
+  return part;
+}
+
+std::uint64_t disk_bytes(std::uint64_t length) {
+  constexpr std::uint64_t block_bytes = 4096;
+  return std::max(block_bytes, (length + block_bytes - 1) / block_bytes * block_bytes);
+}
+
+bool is_lasting(const Error& error) {
+  return error == Errc::not_found || error == Errc::damaged || error == Errc::version_unsupported;
+}
+
+std::string encode_head(const Volume& volume) {
   std::string fields;
   Encoder(fields)
       .u32(volume_version)
@@ -94,7 +132,18 @@ Result<std::uint64_t> write_volume(files::FileSystem& files, const std::string& 
       .raw(used_schema_rows(volume));
   std::string head;
   Encoder(head).raw(volume_magic).u64(hash_of(fields)).bytes(fields);
-  const std::uint64_t bytes = head.size() + volume.records.size();
+  return head;
+}
+
+Result<std::uint64_t> write_volume(files::FileSystem& files, const std::string& path, const Volume& volume) {
+  const std::string head = encode_head(volume);
+  return write_volume(files, path, head, volume.records.view()).map([&] {
+    return head.size() + volume.records.size();
+  });
+}
+
+Result<void> write_volume(files::FileSystem& files, const std::string& path, std::string_view head,
+                          std::string_view records) {
   const std::string directory = files::directory_of(path);
   const std::string temporary = directory + "/volume.tmp";
   const auto file = files::remove_if_exists(files, temporary).and_then([&] {
@@ -102,12 +151,28 @@ Result<std::uint64_t> write_volume(files::FileSystem& files, const std::string& 
   });
   if (!file) return fail(file.error());
   Result<void> done = (*file)->write_at(0, head);
-  if (done && !volume.records.empty()) done = (*file)->write_at(head.size(), volume.records.view());
+  if (done && !records.empty()) done = (*file)->write_at(head.size(), records);
   if (done) done = (*file)->sync();
   if (done) done = files.rename(temporary, path);
   if (done) done = files.sync_directory(directory);
-  if (done) files::release_cache(**file, bytes);
-  return done.map([&] { return bytes; });
+  return done;
+}
+
+Result<Volume> read_volume(files::FileSystem& files, const std::string& path) try {
+  constexpr std::uint64_t file_bytes_max = std::uint64_t{5} << 30;  // the length of a record has 32 bits
+  const auto file = files.open(path, files::FileSystem::Mode::read);
+  const auto size = file ? (*file)->size() : fail(file.error());
+  if (!size) return fail(size.error());
+  auto bytes = (*file)->read_at(0, *size <= file_bytes_max ? *size : 0);
+  if (!bytes) return fail(bytes.error());
+  auto volume = decode_volume(SharedBytes(std::move(*bytes)));
+  if (volume) return volume;
+  return fail(volume.error().errc(),
+              fmt::format("{} {}: {}", path, volume.error() == Errc::damaged ? "is damaged" : "cannot be read",
+                          volume.error().message()),
+              volume.error());
+} catch (const std::bad_alloc&) {
+  return fail(Errc::disk_full, "there is no memory to read " + path);
 }
 
 Result<Volume> decode_volume(const SharedBytes& file) {

@@ -58,6 +58,7 @@ void open_services(const Context& context, const Receivers& to) {
                                                    .confirm_timeout = context.options.election_timeout},
                       consensus_events(context.platform.loop, to));
   peers.services.open(peers.forwarding, common, forwarding_events(to));
+  to.storage.gap_filling().open_service();
   const auto join = [&context, to](const MemberInfo& member, const net::Hello& from) {
     if (from.cluster_id && !context.data_dir.store().was_removed(member.id)) context.peers.consensus->heard_from(from);
     return to.leading.join_requests().answer(member, from);

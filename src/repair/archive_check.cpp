@@ -17,13 +17,24 @@ class ArchiveCheck {
  public:
   ArchiveCheck(files::FileSystem& files, const ClusterId& cluster) : files_(files), cluster_(cluster) {}
 
-  ArchiveReport run(const std::vector<journal::Chain>& chains) {
-    for (const journal::Chain& chain : chains) {
+  /// `chains` has all files, also those of other branches.
+  ArchiveReport run(const std::vector<journal::Chain>& chains, const journal::Branch& branch) {
+    for (const journal::Branch::Rival& rival : branch.rivals) {
+      if (rival.is_abandoned) report_.abandoned.push_back(rival);
+      if (!rival.is_abandoned)
+        report_.problems.push_back(fmt::format("{} than {}", rival.text(), branch.chains.front().path));
+    }
+    for (const journal::Chain& chain : branch.chains) {
+      live_[chain.path] = chain.usable_end().last;
       for (const journal::Item& volume : chain.volumes) digests_[chain.usable(volume.last)];
       for (const journal::Item& backup : chain.backups) digests_[backup.last];
     }
     for (const journal::Chain& chain : chains) {
       find_missing(chain);
+      note(journal::read_lineage(files_, chain.path).map([](const journal::Lineage&) {}));
+      for (const journal::Fork& fork : chain.lineage) {
+        if (std::ranges::count(report_.forks, fork) == 0) report_.forks.push_back(fork);
+      }
       for (const journal::Item& backup : chain.backups) note(check_backup(chain, backup));
       for (const journal::Item& volume : chain.volumes) note(check_volume(chain, volume));
     }
@@ -61,7 +72,7 @@ class ArchiveCheck {
 
   void compare(const journal::Chain& chain, const std::string& path, const DigestAt& mark) {
     const auto known = digests_.find(mark.index);
-    if (known == digests_.end() || chain.usable(mark.index) != mark.index) return;
+    if (known == digests_.end() || mark.index > live_[chain.path]) return;
     Witness& first = known->second;
     if (first.chain == nullptr) first = {mark.digest, &chain};
     if (first.digest == mark.digest || !differing_.emplace(&chain, first.chain).second) return;
@@ -70,7 +81,8 @@ class ArchiveCheck {
   }
 
   Result<void> check_backup(const journal::Chain& chain, const journal::Item& item) {
-    if (chain.usable(item.last) != item.last) return {};
+    const bool is_live = item.last <= live_[chain.path];
+    if (!is_live && chain.usable(item.last) != item.last) return {};
     const std::string path = chain.backup_path(item);
     const auto backup = read_backup(files_, path, item, cluster_);
     if (!backup) return fail(backup.error());
@@ -79,20 +91,22 @@ class ArchiveCheck {
     compare(chain, path, {item.last, content->applied.digest});
     ++report_.backups;
     report_.bytes += backup->bytes;
+    if (!is_live) return {};
     report_.newest = std::max(report_.newest, item.last);
     backups_.push_back(item);
     return {};
   }
 
   Result<void> check_volume(const journal::Chain& chain, const journal::Item& item) {
-    report_.newest = std::max(report_.newest, chain.usable(item.last));
+    const Index live = live_[chain.path];
+    report_.newest = std::max(report_.newest, std::min(live, item.last));
     const std::string path = chain.volume_path(item);
     const auto volume = read_volume(files_, path, item);
     if (!volume) return fail(volume.error());
     compare(chain, path, volume->before);
     journal::Item usable{item.before, item.before};
     volume->each([&](Index index, const state::EffectRecord& record, std::string_view) {
-      if (chain.usable(index) != index) return false;
+      if (index > live) return false;
       compare(chain, path, {index, record.digest});
       usable = {item.before, index, record.time};
       return true;
@@ -121,7 +135,8 @@ class ArchiveCheck {
   files::FileSystem& files_;
   const ClusterId cluster_;
   ArchiveReport report_;
-  std::map<Index, Witness> digests_;  ///< at the ends of all files
+  std::map<std::string, Index> live_;  ///< how far each folder belongs to the newest branch
+  std::map<Index, Witness> digests_;   ///< at the ends of all files
   std::set<std::pair<const journal::Chain*, const journal::Chain*>> differing_;
   // The sound ones:
   std::vector<journal::Item> backups_;
@@ -131,8 +146,10 @@ class ArchiveCheck {
 }  // namespace
 
 Result<ArchiveReport> check_archive(files::FileSystem& files, const std::string& archive, const ClusterId& cluster) {
+  const auto branch = journal::live_branch(files, archive, cluster);
+  if (!branch) return fail(branch.error());
   return journal::list_chains(files, archive, cluster).map([&](const auto& chains) {
-    return ArchiveCheck(files, cluster).run(chains);
+    return ArchiveCheck(files, cluster).run(chains, *branch);
   });
 }
 

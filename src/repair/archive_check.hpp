@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "journal/archive.hpp"
+#include "journal/branch.hpp"
 
 namespace flotilla::repair {
 
@@ -17,10 +17,12 @@ struct ArchiveReport {
   };
   std::vector<Span> spans;            ///< in order, with gaps between them
   std::vector<std::string> problems;  ///< each names a file or a folder
-  Index newest;                       ///< that any file has
+  Index newest;                       ///< that any file of the newest branch has
   std::uint64_t backups = 0;
   std::uint64_t volumes = 0;
   std::uint64_t bytes = 0;
+  journal::Lineage forks = {};
+  std::vector<journal::Branch::Rival> abandoned = {};
 };
 
 [[nodiscard]] Result<ArchiveReport> check_archive(files::FileSystem& files, const std::string& archive,

@@ -7,7 +7,10 @@
 
 #include <fmt/format.h>
 
-#include "journal/archive.hpp"
+#include "journal/branch.hpp"
+#include "journal/consumers.hpp"
+#include "journal/spool.hpp"
+#include "raft/quorum.hpp"
 #include "repair/restore.hpp"
 #include "state/store.hpp"
 #include "state/values/digest.hpp"
@@ -22,23 +25,17 @@ constexpr std::size_t restore_buffer_bytes = 64U << 20;
 
 class Rebuilding {
  public:
-  Rebuilding(files::FileSystem& files, const ArchiveRestore& wanted, std::vector<Chain> chains)
-      : files_(files), wanted_(wanted), chains_(std::move(chains)) {
-    // A member whose data was wrong may have ended before it noticed that. The others have then come further.
-    std::ranges::stable_sort(
-        chains_, [](const Chain& left, const Chain& right) { return end_of(right).is_older_than(end_of(left)); });
-    for (const Chain& chain : chains_) {
-      if (!chain.wrong_after && newest_.is_older_than(end_of(chain))) newest_ = end_of(chain);
-    }
-    for (const Chain& chain : chains_) {
-      if (chain.wrong_after && newest_.last < end_of(chain).last) newest_ = end_of(chain);
-    }
-    goal_ = {
-        {}, wanted.index.value_or(wanted.time ? Index{UINT64_MAX} : newest_.last), wanted.time.value_or(UINT64_MAX)};
+  Rebuilding(files::FileSystem& files, const ArchiveRestore& wanted, journal::Branch branch)
+      : files_(files),
+        wanted_(wanted),
+        branch_(std::move(branch)),
+        newest_(chains_.empty() ? Item() : chains_.front().usable_end()) {
+    goal_ = {{}, wanted.index.value_or(wanted.time ? journal::no_end : newest_.last), wanted.time.value_or(UINT64_MAX)};
+    if (branch_.is_abandoned) goal_.last = std::min(goal_.last, newest_.last);
   }
 
-  Result<RestoredMoment> run(const std::filesystem::path& directory) {
-    if (std::ranges::none_of(chains_, [&](const Chain& chain) { return reaches_goal(chain); })) {
+  Result<RestoredMoment> run(const std::filesystem::path& data_dir, const std::filesystem::path& directory) {
+    if (newest_.last < goal_.last && newest_.time < goal_.time) {
       return fail(
           Errc::not_found,
           fmt::format("the archive ends before that moment, with entry {}. Either no command came later, or its "
@@ -63,6 +60,8 @@ class Rebuilding {
           next_volume(applied).and_then([&](const journal::Volume& volume) { return redo(**store, volume); });
       if (!redone) return fail(redone.error());
     }
+    if (auto sure = account_for(applied); !sure) return fail(sure.error());
+    if (auto recorded = record_origin(data_dir, **store); !recorded) return fail(recorded.error());
     const RestoredMoment moment{{applied.index, applied.digest}, applied.time, backup->index};
     if (auto taken = (*store)->checkpoint(); !taken) return fail(taken.error());
     state::Checkpoint checkpoint = (*store)->last_checkpoint();
@@ -72,14 +71,58 @@ class Rebuilding {
   }
 
  private:
-  static Item end_of(const Chain& chain) {
-    Item end = chain.volumes.empty() ? Item() : chain.volumes.back();
-    if (!chain.backups.empty() && end.last < chain.backups.back().last) end = chain.backups.back();
-    end.last = chain.usable(end.last);
-    return end;
+  /// A member learns of an agreement only later, so the files of a majority count too.
+  bool is_confirmed(Index index, const raft::Configuration& members) const {
+    const auto has_it = [&](NodeId id) -> std::optional<bool> {
+      return std::ranges::any_of(chains_, [&](const Chain& chain) {
+        return chain.member == id && chain.begin <= index && index <= chain.usable_end().last;
+      });
+    };
+    return branch_.confirmed_through(index) == index || raft::quorum_vote(members, has_it) == raft::VoteResult::won;
   }
-  bool reaches_goal(const Chain& chain) const {
-    return end_of(chain).last >= goal_.last || end_of(chain).time >= goal_.time;
+
+  /// Names each choice that the result rests on, and refuses one for which the archive gives no reason.
+  Result<void> account_for(const state::Applied& applied) const {
+    const auto warn = [&](std::string text) { wanted_.on_unusable({Errc::diverged, std::move(text)}); };
+    const bool is_sure = is_confirmed(applied.index, applied.configuration);
+    for (const journal::Branch::Rival& rival : branch_.rivals) {
+      if (rival.first > applied.index) continue;
+      if (!rival.is_abandoned && !is_sure && !is_confirmed(rival.first, applied.configuration)) {
+        return fail(Errc::diverged,
+                    fmt::format("{} than {}, and no majority has confirmed either side. Nothing was restored. Restore "
+                                "entry {}, or move the folder of the wrong side out of the archive",
+                                rival.text(), chain_->path, rival.first.value - 1));
+      }
+      warn(rival.text() + ", which this restore does not follow");
+    }
+    if (branch_.is_abandoned) {
+      warn(
+          fmt::format("that moment belongs to a branch that the database has since abandoned. The archive has it up to "
+                      "entry {}, and cannot tell whether more followed",
+                      newest_.last.value));
+    }
+    if (!is_sure) {
+      warn(fmt::format(
+          "this archive does not show that a majority has confirmed the effects after entry {}. To be sure, "
+          "restore that entry, or copy the archives of the other members into this one",
+          branch_.confirmed_through(applied.index).value));
+    }
+    return {};
+  }
+
+  Result<void> record_origin(const std::filesystem::path& data_dir, const state::Store& store) const {
+    const state::Applied& applied = store.applied();
+    journal::Lineage lineage;
+    for (const Chain& chain : chains_) {
+      if (chain.lineage.size() > lineage.size() && (&chain == &chains_.front() || !chain.wrong_after))
+        lineage = chain.lineage;
+    }
+    std::erase_if(lineage, [&](const journal::Fork& fork) { return fork.index > applied.index; });
+    lineage.push_back({journal::Fork::Kind::restore, wanted_.cluster, applied.index, applied.time});
+    // See datadir::awaits_archive().
+    const auto made =
+        journal::has_had_consumers(store) ? files_.make_directory(data_dir / journal::spool_name) : Result<void>();
+    return made.and_then([&] { return journal::write_lineage(files_, data_dir, lineage); });
   }
 
   Result<state::Backup> unpack_newest(const std::filesystem::path& directory) {
@@ -111,12 +154,11 @@ class Rebuilding {
   Result<journal::Volume> next_volume(const state::Applied& applied) {
     const Index next = applied.index.next();
     std::vector<const Chain*> order;
-    for (const Chain& chain : chains_)
-      order.insert(&chain == chain_ && reaches_goal(chain) ? order.begin() : order.end(), &chain);
+    for (const Chain& chain : chains_) order.insert(&chain == chain_ ? order.begin() : order.end(), &chain);
     for (const Chain* const chain : order) {
       const Item* const item = chain->find(next);
       if (item == nullptr) {
-        if (chain == chain_ && next <= end_of(*chain).last)
+        if (chain == chain_ && next <= chain->usable_end().last)
           wanted_.on_unusable(
               {Errc::damaged, fmt::format("the file with entry {} is missing in {}", next.value, chain->path)});
         continue;
@@ -165,8 +207,9 @@ class Rebuilding {
 
   files::FileSystem& files_;
   const ArchiveRestore& wanted_;
-  std::vector<Chain> chains_;
-  Item newest_;
+  const journal::Branch branch_;
+  const std::vector<Chain>& chains_ = branch_.chains;
+  const Item newest_;
   Item goal_;
   const Chain* chain_ = nullptr;  ///< of the last file
 };
@@ -175,12 +218,14 @@ class Rebuilding {
 
 Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings, const ArchiveRestore& wanted,
                                       const std::filesystem::path& data_dir) {
-  auto chains = journal::list_chains(surroundings.files, wanted.archive, wanted.cluster);
-  if (!chains) return fail(chains.error());
-  Rebuilding rebuilding(surroundings.files, wanted, std::move(*chains));
+  auto branch = journal::live_branch(surroundings.files, wanted.archive, wanted.cluster, wanted.time);
+  if (!branch) return fail(branch.error());
+  Rebuilding rebuilding(surroundings.files, wanted, std::move(*branch));
   RestoredMoment moment;
   const auto make_database = [&](const std::filesystem::path& directory) {
-    return rebuilding.run(directory).map([&](const RestoredMoment& reached) { return (moment = reached).time; });
+    return rebuilding.run(data_dir, directory).map([&](const RestoredMoment& reached) {
+      return (moment = reached).time;
+    });
   };
   // Members that restore the same entry form one cluster, from whichever files they have begun.
   const auto origin = [&] {

@@ -19,6 +19,7 @@ struct ArchiveRestore {
   std::optional<Index> index = {};
   std::optional<std::uint64_t> time = {};
   /// Gets each file that cannot be used. The restore goes on only if another one has the same entries.
+  /// Also gets `diverged` for other branches, and for entries that no majority is known to have confirmed.
   std::function<void(const Error&)> on_unusable = [](const Error&) {};
   std::size_t map_bytes = Options().map_size;  ///< at least
 };
@@ -30,7 +31,8 @@ struct RestoredMoment {
 };
 
 /// Like restore(). It computes the digest of each entry anew, and compares it with the recorded one. Further errors: not_found, if the
-/// moment is outside of the archive; damaged, if a file on the way to it is missing or damaged.
+/// moment is outside of the archive; damaged, if a file on the way to it is missing or damaged; diverged, if
+/// members differ before it, and no majority has confirmed either side.
 [[nodiscard]] Result<RestoredMoment> restore_moment(const datadir::Surroundings& surroundings,
                                                     const ArchiveRestore& wanted,
                                                     const std::filesystem::path& data_dir);

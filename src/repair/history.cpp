@@ -10,9 +10,12 @@
 #include "base/log_sink.hpp"
 #include "datadir/directory_lock.hpp"
 #include "datadir/interruption.hpp"
+#include "datadir/journal_mark.hpp"
+#include "datadir/journal_run.hpp"
 #include "datadir/layout.hpp"
 #include "datadir/plan.hpp"
 #include "datadir/replay.hpp"
+#include "journal/journal.hpp"
 #include "log/recovery.hpp"
 #include "repair/restore.hpp"
 #include "state/checkpoints/directory.hpp"
@@ -325,8 +328,30 @@ Result<std::unique_ptr<state::Store>> History::replay(const std::filesystem::pat
   const auto last = last_wanted((*store)->applied());
   if (!last) return fail(last.error());
   if (auto set = set_skipped(**store, *last); !set) return fail(set.error());
-  if (auto applied = apply(**store, *last); !applied) return fail(applied.error());
+  Result<void> done = sync ? begin_branch(**store) : Result<void>();
+  if (done) done = apply(**store, *last, journal_.get());
+  if (done && sync) done = end_branch((*store)->applied());
+  if (!done) return fail(done.error());
   return store;
+}
+
+Result<void> History::begin_branch(state::Store& store) {
+  files::FileSystem& files = files::posix_file_system();
+  const journal::Lineage inherited = journal::read_lineage(files_, options_.member_dir).value_or(journal::Lineage());
+  if (auto written = journal::write_lineage(files, options_.new_dir, inherited); !written) return written;
+  if (!files_.exists(datadir::journal_mark_path(options_.member_dir)).value_or(false)) return {};
+  Options options = start_options(options_);
+  options.data_dir = options_.new_dir;
+  return datadir::attach_journal({files}, options, identity_, store, *log_).and_then([&](auto journal) {
+    journal_ = std::move(journal);
+    return journal_->inherit(files_, options_.member_dir);
+  });
+}
+
+Result<void> History::end_branch(const state::Applied& applied) {
+  if (auto spooled = journal_ ? journal_->spool(journal_->backlog().seal()) : Result<void>(); !spooled) return spooled;
+  return journal::record_fork(files::posix_file_system(), options_.new_dir,
+                              {journal::Fork::Kind::replay, identity_.cluster_id, applied.index, applied.time});
 }
 
 /// Makes the same entries fail as on the member, and warns of one that may end this process too.
@@ -343,8 +368,8 @@ Result<void> History::set_skipped(state::Store& store, Index last) {
   return {};
 }
 
-Result<void> History::apply(state::Store& store, Index last) {
-  auto applied = datadir::replay(start_options(options_), store, *log_, last);
+Result<void> History::apply(state::Store& store, Index last, journal::Journal* journal) {
+  auto applied = datadir::replay(start_options(options_), store, *log_, last, datadir::spooling_to(journal));
   if (!applied && applied.error() == Errc::diverged && !identity_.cluster_id && !options_.backup.empty()) {
     return fail(Errc::diverged, fmt::format("the log does not continue the backup {}. That probably belongs to another "
                                             "cluster. Otherwise, this program has changed a command",

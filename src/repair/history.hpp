@@ -39,7 +39,8 @@ class History {
   Result<raft::Entry> entry(Index index);
   /// Returns some entries, beginning with this one. Requires: the log has it.
   Result<std::vector<raft::Entry>> entries(Index from);
-  /// Makes the database in `directory` as ReplayOptions says. `sync`: its checkpoints are durable.
+  /// Makes the database in `directory` as ReplayOptions says. `sync`: its checkpoints are durable, and
+  /// ReplayOptions::new_dir gets a lineage and the part of the journal that the archive may lack.
   Result<std::unique_ptr<state::Store>> replay(const std::filesystem::path& directory, const Commands& commands,
                                                bool sync);
   /// Checks that the newest commands in `store` had the same effect as when they first ran. For that, it applies more
@@ -61,13 +62,16 @@ class History {
   Result<void> check_continues(Index index, Term term, std::string_view base);
   Result<Index> last_wanted(const state::Applied& base);
   Result<void> set_skipped(state::Store& store, Index last);
-  Result<void> apply(state::Store& store, Index last);
+  Result<void> begin_branch(state::Store& store);
+  Result<void> end_branch(const state::Applied& applied);
+  Result<void> apply(state::Store& store, Index last, journal::Journal* journal = nullptr);
 
   const ReplayOptions options_;
   datadir::ReadOnlyFiles files_;
   std::optional<datadir::DirectoryLock> lock_;
   datadir::Identity identity_;  ///< empty if its file is lost
   std::unique_ptr<log::Log> log_;
+  std::shared_ptr<journal::Journal> journal_;         ///< of the new directory, if the member had one
   std::optional<raft::Configuration> configuration_;  ///< the newest one in the log
   Index wanted_;                                      ///< the last entry that the options allow
   std::uint64_t wanted_time_ = 0;                     ///< log time of the last entry that last_time allows

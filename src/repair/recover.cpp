@@ -15,6 +15,7 @@
 #include "datadir/layout.hpp"
 #include "datadir/lock_holder.hpp"
 #include "flotilla/cause.hpp"
+#include "journal/lineage.hpp"
 #include "log/synced_position.hpp"
 #include "raft/quorum.hpp"
 #include "repair/fork.hpp"
@@ -393,6 +394,8 @@ Result<void> recover(const datadir::Surroundings& surroundings, const std::vecto
     if (auto renamed = datadir::write_identity(files, datadir::identity_path(found.directory), identity); !renamed)
       return renamed;
   }
+  const journal::Fork fork{journal::Fork::Kind::recover, identity.cluster_id, found.last->index, found.last->time};
+  if (auto recorded = journal::record_fork(files, found.directory, fork); !recorded) return recorded;
   if (auto made = datadir::make_only_voter(surroundings, found.directory, identity, found.last->time); !made)
     return made;
   const std::string decision = fmt::format(

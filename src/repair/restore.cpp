@@ -7,6 +7,8 @@
 
 #include "datadir/directory_lock.hpp"
 #include "datadir/layout.hpp"
+#include "journal/lineage.hpp"
+#include "journal/spool.hpp"
 #include "state/checkpoints/directory.hpp"
 #include "state/copies/snapshot.hpp"
 
@@ -18,7 +20,7 @@ bool is_own(std::string_view name) {
   if (name.ends_with(".tmp")) name.remove_suffix(4);
   const bool is_database = name.starts_with("state.") && name.find_first_not_of("0123456789", 6) == name.npos;
   return is_database || name == datadir::state_name || name == "state.link" || name == datadir::log_name ||
-         name == datadir::identity_name;
+         name == datadir::identity_name || name == journal::lineage_name || name == journal::spool_name;
 }
 
 /// Checks that the directory is missing or empty, or holds only what an interruption of the same verb has left.
@@ -78,6 +80,12 @@ Result<void> unpack(files::FileSystem& files, const std::filesystem::path& file,
                                                 : finished.error());
 }
 
+Result<void> record_restore(files::FileSystem& files, const std::filesystem::path& data_dir,
+                            const state::Backup& backup) {
+  return journal::write_lineage(files, data_dir,
+                                {{journal::Fork::Kind::restore, backup.cluster_id, backup.index, backup.time}});
+}
+
 Result<void> make_cluster(const datadir::Surroundings& surroundings, const std::filesystem::path& data_dir,
                           std::string_view verb, const MakeDatabase& make_database,
                           const std::function<std::uint64_t()>& origin) {
@@ -103,7 +111,9 @@ Result<state::Backup> restore(const datadir::Surroundings& surroundings, const s
   auto backup = state::read_backup(surroundings.files, file);
   if (!backup) return backup;
   const auto make_database = [&](const std::filesystem::path& directory) -> Result<std::uint64_t> {
-    return unpack(surroundings.files, file, *backup, directory, progress).map([&] { return backup->time; });
+    return unpack(surroundings.files, file, *backup, directory, progress)
+        .and_then([&] { return record_restore(surroundings.files, data_dir, *backup); })
+        .map([&] { return backup->time; });
   };
   if (auto made = make_cluster(surroundings, data_dir, "restore", make_database, [&] { return backup->hash.high; });
       !made)

@@ -29,6 +29,10 @@ namespace flotilla::repair {
                                   const state::Backup& backup, const std::filesystem::path& directory,
                                   const state::OnRead& progress);
 
+/// Writes the lineage of a directory that is made from this backup.
+[[nodiscard]] Result<void> record_restore(files::FileSystem& files, const std::filesystem::path& data_dir,
+                                          const state::Backup& backup);
+
 /// Creates a database in the empty `directory`, with a checkpoint that is marked as installed. Returns its log time.
 using MakeDatabase = std::function<Result<std::uint64_t>(const std::filesystem::path& directory)>;
 

@@ -77,6 +77,7 @@ Result<void> restore_earlier(const datadir::Surroundings& surroundings, const st
     return unpack(files, file, backup, directory, progress)
         .and_then([&] { return move_own_times(files, directory, map_bytes, reset); })
         .and_then([&] { return move_table_times(files, directory, map_bytes, reset); })
+        .and_then([&] { return record_restore(files, data_dir, backup); })
         .map([&] { return backup.time - reset.span; });
   });
 }

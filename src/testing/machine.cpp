@@ -45,6 +45,8 @@ Result<void> Machine::start(const Commands& commands) {
   threads.snapshot_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   threads.checkpoint_loop.set_post_delay(std::max(options_.apply_delay, options_.bulk_delay));
   threads.journal_loop.set_post_delay(options_.disk_delay);
+  threads.archive_loop.set_post_delay(options_.disk_delay);
+  threads.history_loop.set_post_delay(options_.disk_delay);
   threads.check_loop.set_post_delay(options_.disk_delay);
   if (options_.apply_time > Duration::zero()) scheduler_.set_event_time(&threads.apply_loop, options_.apply_time);
   const auto started = running->member->start({.loop = threads.loop,
@@ -55,6 +57,8 @@ Result<void> Machine::start(const Commands& commands) {
                                                .checkpoint = threads.checkpoint_loop,
                                                .feed = threads.feed_loop,
                                                .journal = threads.journal_loop,
+                                               .archive = threads.archive_loop,
+                                               .history = threads.history_loop,
                                                .check = threads.check_loop,
                                                .transport = running->transport,
                                                .mux = running->mux,
@@ -75,6 +79,8 @@ void Machine::stop_threads() {
   running_->threads->checkpoint_loop.stop();
   running_->threads->feed_loop.stop();
   running_->threads->journal_loop.stop();
+  running_->threads->archive_loop.stop();
+  running_->threads->history_loop.stop();
   running_->threads->check_loop.stop();
 }
 
@@ -110,6 +116,8 @@ void Machine::finish_close(const std::function<void()>& closed) {
   running_->threads->log_loop.finish();
   running_->threads->feed_loop.finish();
   running_->threads->journal_loop.finish();
+  running_->threads->archive_loop.finish();
+  running_->threads->history_loop.finish();
   running_->threads->check_loop.finish();
   running_->threads->loop.stop();
   end(true);
@@ -136,6 +144,7 @@ void Machine::pause(Duration until) {
   pause_checkpoints(until);
   pause_feed(until);
   pause_journal(until);
+  pause_archive(until);
   scheduler_.pause(&running_->threads->check_loop, until);
 }
 

@@ -94,6 +94,10 @@ class Machine {
   void pause_checkpoints(Duration until) { scheduler_.pause(&running_->threads->checkpoint_loop, until); }
   void pause_feed(Duration until) { scheduler_.pause(&running_->threads->feed_loop, until); }
   void pause_journal(Duration until) { scheduler_.pause(&running_->threads->journal_loop, until); }
+  void pause_archive(Duration until) {
+    scheduler_.pause(&running_->threads->archive_loop, until);
+    scheduler_.pause(&running_->threads->history_loop, until);
+  }
   /// Makes the next task of the apply thread take until then.
   void prolong_apply(Duration until) { scheduler_.prolong(&running_->threads->apply_loop, until); }
 
@@ -121,6 +125,8 @@ class Machine {
           checkpoint_loop(scheduler),
           feed_loop(scheduler),
           journal_loop(scheduler),
+          archive_loop(scheduler),
+          history_loop(scheduler),
           check_loop(scheduler) {}
     SimLoop loop;
     SimLoop log_loop;
@@ -130,6 +136,8 @@ class Machine {
     SimLoop checkpoint_loop;
     SimLoop feed_loop;
     SimLoop journal_loop;
+    SimLoop archive_loop;
+    SimLoop history_loop;
     SimLoop check_loop;
   };
   struct Running {

@@ -348,9 +348,8 @@ class Away(ConsumerCase):
         self.write(self.served, 'b')
         self.http(410, 'GET', '/consumers/reader/events')
         self.assertIn('Nothing was skipped', self.refused(1, 'follow', 'reader'))
-        elsewhere.rename(old)
         self.wait_for_status('degraded.*the consumer reader cannot go on')
-        self.restart(self.served, application())
+        elsewhere.rename(old)
         self.assertEqual(keys_of(self.follow()), ['a', 'b'])
 
 

@@ -6,6 +6,7 @@ usage: verbs_test.py PROGRAM
 import datetime
 import json
 import re
+import shutil
 import sys
 import unittest
 
@@ -237,6 +238,7 @@ class Verbs(ArchiveCase):
             self.put(members, key)
             member.close()
             self.vacant(member.archive.name)
+            shutil.rmtree(member.directory / 'journal_spool')
             member.start(self.program)
             member.wait()
         _, goal, _ = self.put(members, *'cde')
@@ -253,6 +255,18 @@ class Verbs(ArchiveCase):
             self.assertEqual([key.decode() for table, key in feed.state(member)[1] if table == b't'], list('abcdz'))
         self.ask(members[0], 'compare')
 
+    def test_the_status_names_a_forgotten_consumer_and_a_removal_warns_of_the_last_copy(self):
+        member, = self.cluster(self.program, ['data'], *QUICK, '--set', 'journal_backup_interval=1s',
+                               '--set', 'journal_age_max=1ms')
+        self.ask(member, 'consumer', 'create', 'forgotten')
+        wait_until('the status names it', lambda: self.put([member], 'a') and
+                   'consumer forgotten keeps expired files' in ' '.join(self.ask(member, 'status').split()))
+        self.assertIn('_holds_expired_files{consumer="forgotten"} 1', member.http('GET', '/metrics')[1])
+        other = self.member('other', '--join', member.address, '--learner')
+        said = ' '.join(self.ask(member, 'replace', member.address, other.address, '--yes').split())
+        self.assertIn('all unread events of the consumer forgotten', said)
+        self.assertIn(f'only the archive of {member.address}', said)
+
     def test_commands_go_on_while_the_archive_is_unwritable_and_the_member_catches_up(self):
         member, = self.cluster(self.program, ['data'], *QUICK)
 
@@ -262,7 +276,6 @@ class Verbs(ArchiveCase):
         def status():
             return ' '.join(self.program.attempt('status', '-c', member.address).stdout.split())
         self.put([member], 'a')
-        # The member would make a directory that is missing, so a link changes its target in one step.
         member.close()
         disk = member.archive.rename(self.files / 'disk')
         (self.files / 'file').touch()

@@ -289,7 +289,6 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
   options.segment_bytes = 64u << 10;
   options.map_size = 64u << 20;
   options.trailing_entries = 20;
-  options.journal_dir = data_dir.parent_path() / "archive";
   options.journal_interval = std::chrono::milliseconds(seed % 2 == 0 ? 5 : 10'000);
   options.journal_bytes_max = 100u << 10;
   options.checkpoint_log_bytes = 20u << 10;
@@ -298,6 +297,8 @@ Result<void> run_db(const std::filesystem::path& data_dir, std::uint64_t seed) {
   options.election_timeout = std::chrono::milliseconds(20);
   options.log_sink = [](flotilla::LogLevel, std::string_view) {};
   for (int opened = 0; opened < 3; ++opened) {
+    // The second run has an outage of the archive, so its journal stays in the spool.
+    options.journal_dir = (opened == 1 ? "/dev/null" : data_dir.parent_path()) / "archive";
     options.write_buffer_bytes = flotilla::test::random_buffer_bytes(3 * seed + opened);
     auto db = flotilla::DB::open(options, commands());
     if (!db) return fail(db.error());

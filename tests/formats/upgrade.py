@@ -13,6 +13,7 @@ import threading
 
 sys.dont_write_bytecode = True
 import contents
+import history
 import tokens
 import workload
 from program import PATIENCE, Member, Program, free_ports, require, wait_until
@@ -320,6 +321,7 @@ def follow_chain(cluster, programs, back, directory):
             check_restore_for_1_0(old, programs[-1], directory)
         elif ['--overlap' in program.attempt('token', '--help').stdout for program in (old, new)] == [False, True]:
             tokens.check_beside_1_1(old, new, directory / 'tokens')
+            history.check_beside_1_1(old, new, directory / 'history')
     return count
 
 

@@ -6,6 +6,7 @@ import re
 import shutil
 import subprocess
 import sys
+import time
 
 sys.dont_write_bytecode = True
 program, sources = sys.argv[1], pathlib.Path(sys.argv[2])
@@ -14,8 +15,14 @@ from cluster import Cluster
 
 monitoring = sources / 'docs/monitoring'
 files = [monitoring / name for name in ('alerts.yml', 'grafana.json')]
-with Cluster(program, 1) as cluster:
-    status, answer = cluster.members[0].request('GET', '/metrics')
+cluster = Cluster(program, 1)
+cluster.members[0].command += ['--journal', cluster.directory + '/archive']
+with cluster:
+    assert cluster.members[0].request('PUT', '/consumers/reader')[0] == 204
+    status, answer = 200, b''
+    while status == 200 and b'"reader"' not in answer:
+        time.sleep(0.05)
+        status, answer = cluster.members[0].request('GET', '/metrics')
 assert status == 200, answer
 
 known = set(re.findall(r'^(flotilla_\w+)', answer.decode(), re.MULTILINE))

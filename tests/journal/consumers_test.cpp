@@ -3,6 +3,8 @@
 #include <future>
 
 #include "flotilla/client.hpp"
+#include "flotilla/replay.hpp"
+#include "repair/archive_restore.hpp"
 #include "support/copy_killed.hpp"
 #include "support/db_fixture.hpp"
 
@@ -154,6 +156,98 @@ TEST_CASE("the checkpoints of a replay do not overtake the journal") {
   CHECK(drain(model::Consumer(db, "all")).value().size() == 400);
 }
 
+TEST_CASE("after a return to an old copy, only the positions of the shared history count") {
+  const TempDir directory;
+  Options options = journaled_options(directory);
+  DB db = DB::open(options, mailing_commands()).value();
+  const model::Consumer mailer(db, "mailer");
+  REQUIRE(mailer.create({.topics = {"mail"}}));
+  const std::string shared = mailer.read().value().position;
+  REQUIRE(db.close());
+  copy_killed(options.data_dir, directory / "copy");
+  db = DB::open(options, mailing_commands()).value();
+  db.command("order", {"abandoned"}).get().value();
+  const std::string abandoned = mailer.read().value().position;
+  REQUIRE(db.close());
+  options.data_dir = directory / "copy";
+  db = DB::open(options, mailing_commands()).value();
+  for (const std::string_view order : {"1", "2", "3"}) {
+    CHECK(code_of(mailer.read({.after = abandoned})) == Errc::wrong_cluster);
+    CHECK(code_of(mailer.acknowledge(abandoned)) == Errc::wrong_cluster);
+    db.command("order", {order}).get().value();
+  }
+  CHECK(mailer.acknowledge(shared));
+  CHECK(mailer.acknowledge(shared.substr(0, shared.rfind('-'))));  // as release 1.1 made them
+  CHECK(drain(mailer).value() == Texts{"1", "2", "3"});
+}
+
+TEST_CASE("a changed replay stops the consumers that have had the old effects, on each member that gets its data") {
+  Cluster cluster(2, with_archive, mailing_commands());
+  for (const char* const name : {"early", "late"})
+    REQUIRE(model::Consumer(cluster[0], name).create({.topics = {"mail"}}));
+  for (const std::size_t member : {0, 1})
+    REQUIRE((cluster[member].barrier().get() && take_first_checkpoint(cluster[member])));
+  cluster[0].command_until_known("order", {"old"}).value();
+  drain(model::Consumer(cluster[1], "early")).value();
+  for (const std::size_t member : {0, 1}) {
+    std::filesystem::path& data_dir = cluster.options(member).data_dir;
+    const std::filesystem::path running = std::exchange(data_dir, data_dir.string() + ".killed");
+    copy_killed(running, data_dir);
+  }
+  cluster.stop(1);
+  cluster.stop(0);
+  Commands changed = mailing_commands();
+  changed.add("order", [](WriteTxn& txn, const Args&) {
+    txn.notify("mail", "new");
+    return Bytes();
+  });
+  cluster.options(0).accept_changed_replay = true;
+  for (const std::size_t member : {0, 1}) cluster.start(member, changed);
+  for (const std::size_t member : {1, 0})
+    CHECK(code_of(drain(model::Consumer(cluster[member], "early"))) == Errc::wrong_cluster);
+  CHECK(drain(model::Consumer(cluster[1], "late")).value() == Texts{"new"});
+  const model::Consumer early(cluster[1], "early");
+  CHECK((early.remove() && early.create() && drain(early)));
+}
+
+TEST_CASE("a short run ends restorable, and a look at the restored data costs its consumers nothing") {
+  const TempDir directory;
+  Options options = journaled_options(directory);
+  DB db = DB::open(options, mailing_commands()).value();
+  const model::Consumer mailer(db, "mailer");
+  REQUIRE(mailer.create({.topics = {"mail"}}));
+  db.command("order", {"1"}).get().value();
+  const ClusterId cluster = db.status().cluster_id;
+  REQUIRE(db.close());
+  options.data_dir = directory / "restored";
+  REQUIRE(repair::restore_moment({files::posix_file_system()},
+                                 {.archive = options.journal_dir, .cluster = cluster, .map_bytes = options.map_size},
+                                 options.data_dir));
+  DB::open(test_options(options.data_dir), mailing_commands()).value().command("order", {"2"}).get().value();
+  db = DB::open(options, mailing_commands()).value();
+  CHECK(drain(mailer).value() == Texts{"1", "2"});
+}
+
+TEST_CASE("a replay keeps the events that the archive lacks") {
+  const TempDir directory;
+  Options options = journaled_options(directory);
+  options.journal_dir = "/dev/null/archive";
+  options.journal_interval = 1h;
+  DB db = DB::open(options, mailing_commands()).value();
+  const model::Consumer mailer(db, "mailer");
+  REQUIRE(mailer.create({.topics = {"mail"}}));
+  db.command("order", {"spooled"}).get().value();
+  REQUIRE(db.checkpoint().get());
+  db.command("order", {"logged"}).get().value();
+  copy_killed(options.data_dir, directory / "killed");
+  options.data_dir = directory / "new";
+  with_archive(options);
+  REQUIRE(replay({.member_dir = directory / "killed", .new_dir = options.data_dir, .map_size = options.map_size},
+                 mailing_commands()));
+  db = DB::open(options, mailing_commands()).value();
+  CHECK(drain(mailer).value() == Texts{"spooled", "logged"});
+}
+
 TEST_CASE("a member with a gap, or without a journal, gets the events from another one") {
   Cluster cluster(
       3,
@@ -162,7 +256,7 @@ TEST_CASE("a member with a gap, or without a journal, gets the events from anoth
         if (options.data_dir.filename() != "2") with_archive(options);
       },
       mailing_commands());
-  for (const char* const name : {"one", "two", "late"})
+  for (const char* const name : {"one", "two", "three", "late"})
     REQUIRE(model::Consumer(cluster[0], name).create({.topics = {"mail"}}));
   CHECK(code_of(model::Consumer(cluster[2], "none").create()) == Errc::invalid_argument);
   cluster.stop(1);
@@ -179,11 +273,25 @@ TEST_CASE("a member with a gap, or without a journal, gets the events from anoth
   Client client = Client::open({.addresses = {cluster.options(2).listen}, .only_these = true}).value();
   CHECK(drain(model::Consumer(client, "two")).value() == expected);
 
-  // Events are lost only once every member has said that it lacks them.
+  // Once the gap is filled, the member that had the only copy can go.
+  const Index unread{model::list_consumers(cluster[1]).value().at(0).index};
+  eventually([&] { return cluster[1].status().journal.value_or(Status::Journal()).events_after <= unread; });
   cluster.stop(0);
+  CHECK(drain(model::Consumer(cluster[1], "three")).value() == expected);
+
+  // Events are lost only once every member has said that it lacks them.
+  const auto start_without_history = [&](std::size_t member) {
+    std::filesystem::remove_all(cluster.options(member).journal_dir);
+    std::filesystem::remove_all(cluster.options(member).data_dir / "journal_spool");
+    cluster.start(member);
+  };
+  cluster.stop(1);
+  start_without_history(1);
   CHECK(code_of(model::Consumer(cluster[1], "late").read()) == Errc::io_error);
-  std::filesystem::remove_all(cluster.options(0).journal_dir);
-  cluster.start(0);
+  eventually([&] { return !cluster[1].status().consumers.empty(); });
+  CHECK_FALSE(cluster[1].status().consumers.at(0).failure);
+  start_without_history(0);
+  eventually([&] { return cluster[1].status().consumers.at(0).failure.has_value(); });
   CHECK(code_of(drain(model::Consumer(cluster[1], "late"))) == Errc::damaged);
 }
 

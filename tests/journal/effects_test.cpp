@@ -83,8 +83,8 @@ TEST_CASE("a backup gets its name only once the volumes reach it") {
   source.work.apply(5);
   REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));
   source.work.apply(5);
-  source.journal->backup_ended(
-      source.work.store->backup(source.journal->begin_backup().value_or(""), Journaled::cluster, 0));
+  source.journal->archiver().backup_ended(
+      source.work.store->backup(source.journal->archiver().begin_backup().value_or(""), Journaled::cluster, 0));
   REQUIRE(source.journal->write(Journaled::cluster, 0));
   CHECK(source.chains().at(0).backups.empty());
   source.write();
@@ -93,12 +93,14 @@ TEST_CASE("a backup gets its name only once the volumes reach it") {
 
 TEST_CASE("an older copy of a database does not take the archive's future for its own") {
   Journaled source;
-  source.work.apply(50);
+  source.work.apply(20);
+  source.work.apply(30);
   source.journal->backlog().confirm(Index{50});
   source.write();
   source.work = RandomWork(source.directory / "older");
   source.work.apply(20);
   source.start(NodeId{7});
+  source.work.clock_ahead = 1;
   source.work.apply(5);
   source.write();
   CHECK(source.journal->report().last_index == Index{25});
@@ -113,6 +115,13 @@ TEST_CASE("one batch above the limit of the backlog makes no gap") {
   source.work.apply(1);
   source.write();
   CHECK(source.journal->report().gaps == 0);
+}
+
+TEST_CASE("records that the disk does not take in time are given up, and the gap is named") {
+  Journaled source({.journal_memory_bytes_max = 4096});
+  for (unsigned batch = 0; batch < 10; ++batch) source.work.apply(10);
+  source.write();
+  CHECK(source.journal->report().last_gap.find("journal_memory_bytes_max") != std::string::npos);
 }
 
 TEST_CASE("a member that is found wrong marks its files at once, also if it never gets a copy") {

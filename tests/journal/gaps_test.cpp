@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 void with_journal(MemberOptions& options) {
   options.journal_dir = options.data_dir / "archive";  // there, it loses power with the member
   options.checkpoint_interval = 50ms;
-  options.journal_memory_bytes_max = 128U << 10;
+  options.journal_spool_bytes_max = 512U << 10;
 }
 
 Status::Journal journal_of(const SimMember& member) {
@@ -54,7 +54,7 @@ TEST_CASE("power losses, kills, closes and compactions leave no gap in a journal
             .problems.empty());
 }
 
-TEST_CASE("a power loss beside a slow archive leaves no gap, because checkpoints wait for it") {
+TEST_CASE("a power loss beside a slow spool leaves no gap, because checkpoints wait for it") {
   Members members(with_journal);
   SimMember& member = *members.leader();
   members.scheduler.run_for(3s);
@@ -70,7 +70,9 @@ TEST_CASE("a power loss beside a slow archive leaves no gap, because checkpoints
 
 TEST_CASE("a first volume outlasts a power loss, together with its folders") {
   files::MemoryFileSystem disk;
-  journal::Journal journal(disk, {.journal_dir = "/mnt/archive"}, NodeId{1}, {});
+  const auto opened =
+      journal::Journal::open(disk, {.data_dir = "/", .journal_dir = "/mnt/archive"}, {NodeId{1}}).value();
+  journal::Journal& journal = *opened;
   journal.backlog().replaced({Index{5}, 1}, 1);
   REQUIRE(journal.write({1, 2}, journal.backlog().seal()));
   disk.crash([] { return false; });
@@ -94,7 +96,7 @@ TEST_CASE("an archive that hangs stops neither commands nor checkpoints, and the
   SimMember& member = *members.leader();
   for (const std::chrono::seconds time : {4s, 40s}) {
     const Index before = member.status().applied_index;
-    member.pause_journal(members.scheduler.now() + time + 100ms);
+    member.pause_archive(members.scheduler.now() + time + 100ms);
     members.write(member, time);
     CHECK(member.status().checkpoint_index - before > 45 * static_cast<std::uint64_t>(time.count()));
     CHECK(journal_of(member).failure.has_value());
@@ -104,12 +106,13 @@ TEST_CASE("an archive that hangs stops neither commands nor checkpoints, and the
     CHECK_FALSE(journal_of(member).failure.has_value());
     CHECK(journal_of(member).behind == 0s);
     CHECK(journal_of(member).gaps == (time == 4s ? 0 : 1));
-    CHECK((journal_of(member).first_index > before) == (time != 4s));
+    CHECK((journal_of(member).backup_index > before) == (time != 4s));
+    CHECK(journal_of(member).first_index <= before);  // the others have filled the gap
   }
-  CHECK(journal_of(member).last_gap.find("journal_memory_bytes_max") != std::string::npos);
+  CHECK(journal_of(member).last_gap.find("journal_spool_bytes_max") != std::string::npos);
 }
 
-TEST_CASE("a member that gets a snapshot names the gap, and begins again with a backup") {
+TEST_CASE("a member that gets a snapshot names the gap, fills it, and begins again with a backup") {
   Members members([](MemberOptions& options) {
     with_journal(options);
     short_log(options);
@@ -124,6 +127,44 @@ TEST_CASE("a member that gets a snapshot names the gap, and begins again with a 
   CHECK(journal_of(member).gaps == gaps + 1);
   CHECK(journal_of(member).last_gap.find("received a copy") != std::string::npos);
   CHECK(journal_of(member).backup_index == member.status().applied_index);
+  CHECK(journal_of(member).missing_entries == 0);
+  const auto report =
+      repair::check_archive(member.disk_files(), member.options().journal_dir, member.status().cluster_id);
+  CHECK(report.value().spans.size() == 1);
+}
+
+TEST_CASE("the requests for records have the bytes of PROTOCOL.md") {
+  Members members(with_journal);
+  testing::SimLoop loop(members.scheduler);
+  testing::SimTransport transport(members.network, loop, "10.0.0.9");
+  const SimMember& member = *members.all[0];
+  std::string answer;
+  net::Link link(
+      loop, transport, {.tag = 0x06, .address = member.address(), .local = {member.status().cluster_id, NodeId{9}, 1}},
+      {.up = [](const net::Hello&) {},
+       .frame = [&](const net::ReceivedFrame& frame) { answer = std::to_string(frame.type).append(frame.body.view()); },
+       .down = [&](const Error&) { answer = "closed"; }});
+  members.scheduler.run_for(1s);
+  const auto ask = [&](const std::string& body) {
+    REQUIRE(link.send(net::to_frame(1, body)));
+    members.scheduler.run_for(1s);
+    return answer;
+  };
+  CHECK(ask(std::string(8, '\0')).starts_with("2FLOTJRNL"));
+  CHECK(ask(std::string(8, '\xff')).starts_with("2flotilla lineage 1\n"));
+  CHECK(ask(std::string(8, '\1')) == "4");
+  CHECK(ask("short") == "closed");
+}
+
+TEST_CASE("a close makes the backup that the run has not finished") {
+  Members members(with_journal);
+  SimMember& member = members.add({});
+  member.pause_backups(members.scheduler.now() + 1min);
+  members.write(member, 100ms);
+  const ClusterId cluster = member.status().cluster_id;
+  member.close();
+  members.scheduler.run_for(3s);
+  CHECK(repair::check_archive(member.disk_files(), member.options().journal_dir, cluster).value().backups == 1);
 }
 
 TEST_CASE("a member notices that files of its archive have gone, and makes a new backup") {
@@ -161,7 +202,7 @@ TEST_CASE("no consumer gets what a member has applied wrongly, and its files are
   CHECK(consumed_digest(member, wrong) == 0);
   members.write(*members.leader(), 10s);
   REQUIRE_FALSE(member.status().fenced);
-  CHECK(consumed_digest(member, wrong) == 0);
+  CHECK(consumed_digest(member, wrong) == consumed_digest(*members.leader(), wrong));
   CHECK(consumed_digest(*members.leader(), wrong) != 0);
   CHECK(chains_of(member).front().wrong_after == Index{wrong.value - 1});
 }

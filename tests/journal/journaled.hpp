@@ -16,26 +16,51 @@ struct Journaled {
 
   explicit Journaled(Options wanted = {}, std::size_t buffer_bytes = 0)
       : options(std::move(wanted)), work(directory / "state", buffer_bytes) {
+    options.data_dir = directory / "data";
     options.journal_dir = directory / "archive";
     options.log_sink = [](LogLevel, std::string_view) {};
     start(NodeId{7});
   }
   void start(NodeId member) {
-    journal = std::make_unique<journal::Journal>(files::posix_file_system(), options, member, applied());
+    std::filesystem::create_directory(options.data_dir);
+    journal = journal::Journal::open(files::posix_file_system(), options, {member, newest(), applied()}).value();
     work.store->record_effects(journal->backlog());
   }
   Index applied() const { return work.store->applied_index(); }
+  DigestAt newest() const { return {applied(), work.store->applied().digest}; }
+  /// Applies, confirms and writes entries.
+  DigestAt advance(unsigned entries) {
+    work.apply(entries);
+    journal->backlog().confirm(applied());
+    write();
+    return newest();
+  }
+  /// The entry at which a consumer stops that reads from the beginning.
+  Index readable_through() const {
+    DigestAt position;
+    while (const auto found = journal->read(position.index).value_or(std::nullopt)) {
+      REQUIRE(found->volume.passes(position));
+      position = found->volume.cut_after(found->through).last;
+    }
+    return position.index;
+  }
   void write() const {
     REQUIRE(journal->write(cluster, journal->backlog().seal()));
-    if (const auto path = journal->begin_backup()) journal->backup_ended(work.store->backup(*path, cluster, 0));
+    if (const auto path = journal->archiver().begin_backup())
+      journal->archiver().backup_ended(work.store->backup(*path, cluster, 0));
     REQUIRE(journal->write(cluster, 0));
   }
-  Result<repair::RestoredMoment> restore(Index index) const {
+  Result<repair::RestoredMoment> restore(std::optional<Index> index, std::optional<std::uint64_t> time = {}) const {
+    warnings.clear();
     std::filesystem::remove_all(directory / "restored");
-    return repair::restore_moment(
-        {.files = files::posix_file_system(), .prepare_ahead = false},
-        {.archive = options.journal_dir, .cluster = cluster, .index = index, .map_bytes = 64U << 20},
-        directory / "restored");
+    return repair::restore_moment({.files = files::posix_file_system(), .prepare_ahead = false},
+                                  {.archive = options.journal_dir,
+                                   .cluster = cluster,
+                                   .index = index,
+                                   .time = time,
+                                   .on_unusable = [this](const Error& why) { warnings += why.message(); },
+                                   .map_bytes = 64U << 20},
+                                  directory / "restored");
   }
   repair::ArchiveReport check() const {
     return repair::check_archive(files::posix_file_system(), options.journal_dir, cluster).value();
@@ -48,6 +73,7 @@ struct Journaled {
   Options options;
   std::unique_ptr<journal::Journal> journal;
   RandomWork work;
+  mutable std::string warnings;  ///< of the last restore
 };
 
 }  // namespace flotilla::test

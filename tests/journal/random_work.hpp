@@ -12,7 +12,8 @@
 
 namespace flotilla::test {
 
-inline Result<Bytes> random_work(WriteTxn& txn, const Args& /*args*/) {
+inline Result<Bytes> random_work(WriteTxn& txn, const Args& args) {
+  if (args.size() == 2) txn.table("stray").put(args[0], args[1]);
   for (std::uint64_t left = txn.random() % 12; left > 0; --left) {
     const std::string name = "table" + std::to_string(txn.random() % 100 == 0 ? txn.random() % 30 : 0);
     const std::string key = std::to_string(txn.random() % 2000);
@@ -55,7 +56,7 @@ class RandomWork {
         store->due_timers(applied.time, {}, [](auto, auto) { return false; }).value().commands;
     std::vector<raft::Entry> entries;
     for (std::uint64_t index = applied.index.value + 1; entries.size() < count; ++index) {
-      raft::Entry entry{Term{1 + index / 100}, Index{index}, raft::EntryType::command, 10'000 * index};
+      raft::Entry entry{Term{1 + index / 100}, Index{index}, raft::EntryType::command, clock_ahead + 10'000 * index};
       const NodeId member{1 + index / 200};
       const std::string id = "request " + std::to_string(random_.next() % 300);
       if (index % 200 == 1) {
@@ -69,7 +70,7 @@ class RandomWork {
         timers.pop_back();
       } else {
         entry.payload = state::encode_command(
-            {}, 0, "work", {},
+            {}, 0, "work", std::vector<std::string_view>(misapplies ? 2 : 0, "x"),
             index % 2 == 0 ? state::RequestName{id, 1'000'000, entry.time + 1'500'000} : state::RequestName());
         entry.revision = index / 70 % 2;
       }
@@ -80,6 +81,8 @@ class RandomWork {
   }
 
   std::unique_ptr<state::Store> store;
+  std::uint64_t clock_ahead = 0;
+  bool misapplies = false;
 
  private:
   Random random_{5};

@@ -11,7 +11,7 @@ void run_for(Journaled& source, unsigned seconds, Index consumed = Index{UINT64_
   for (unsigned half = 0; half < 2 * seconds; ++half) {
     source.work.apply(50);
     source.write();
-    source.journal->prune(source.work.store->applied_time(), consumed, removed);
+    source.journal->archiver().prune(source.work.store->applied_time(), consumed, removed);
   }
   source.journal->backlog().confirm(source.applied());
   CHECK(source.check().problems.empty());
@@ -24,8 +24,20 @@ TEST_CASE("the archive reaches back as far as its age allows, and to the slowest
   CHECK_FALSE(source.restore(Index{450}));
   CHECK(source.journal->read(Index{120}));
   CHECK_FALSE(source.journal->read(Index{90}));
+  CHECK(source.journal->archiver().held_before() > Index{120});
   run_for(source, 1);
+  CHECK_FALSE(source.journal->archiver().held_before());
   CHECK_FALSE(source.journal->read(Index{450}));
+}
+
+TEST_CASE("a leap of the clock lets nothing expire, and later files expire as usual") {
+  Journaled source({.journal_backup_interval = 1s, .journal_age_max = 4s});
+  run_for(source, 3);
+  source.work.clock_ahead = 240h / 1us;
+  run_for(source, 1);
+  CHECK(source.restore(Index{50}));
+  run_for(source, 5);
+  CHECK_FALSE(source.restore(Index{300}));
 }
 
 TEST_CASE("a limit on the size overrules consumers, but keeps the newest moment") {
@@ -44,7 +56,7 @@ TEST_CASE("the files of another member expire only once it is removed") {
   Journaled source({.journal_backup_interval = 1s, .journal_age_max = 1s});
   run_for(source, 1);
   source.start(NodeId{8});
-  run_for(source, 3);
+  run_for(source, 3, Index{UINT64_MAX}, {NodeId{6}});
   CHECK(source.chains().size() == 2);
   run_for(source, 1, source.applied(), {NodeId{7}});
   CHECK(source.chains().size() == 1);

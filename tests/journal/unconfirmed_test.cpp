@@ -17,9 +17,7 @@ struct Unconfirmed : Journaled {
   /// The entry at which a consumer stops, once a later one is confirmed.
   Index consume() const {
     journal->backlog().confirm(Index{1000});
-    Index position;
-    while (const auto found = journal->read(position).value_or(std::nullopt)) position = found->through;
-    return position;
+    return readable_through();
   }
 };
 
@@ -55,12 +53,15 @@ TEST_CASE("consumers get only the confirmed records of a chain that has ended wi
 
 TEST_CASE("after a start, the end of the chain waits until the database has the same digest") {
   Unconfirmed source;
+  source.work = RandomWork(source.directory / "checkpoint");
+  source.work.apply(20);
   source.start(NodeId{7});
-  source.journal->backlog().committed({.before = {Index{30}, 1}, .last = {Index{30}, 1}, .records = ""});
+  source.journal->backlog().committed({.before = source.newest(), .last = source.newest(), .records = ""});
   REQUIRE(source.journal->write(Journaled::cluster, source.journal->backlog().seal()));
-  CHECK(source.consume() == Index{30});
-  const auto early = source.journal->read(Index{30});
+  CHECK(source.consume() == Index{20});
+  const auto early = source.journal->read(Index{20});
   CHECK((!early && early.error() == Errc::timeout));
+  source.work.apply(30);
   source.work.apply(5);
   source.write();
   CHECK(source.consume() == Index{55});

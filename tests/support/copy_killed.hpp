@@ -23,6 +23,9 @@ inline void copy_killed(const std::filesystem::path& from, const std::filesystem
     const std::filesystem::path copy = to / entry.path().filename();
     if (entry.is_directory() && !entry.is_symlink()) {
       copy_killed(entry.path(), copy);
+    } else if (from.filename() == "journal_spool") {
+      std::error_code archived;  // its files leave at any time
+      std::filesystem::copy(entry.path(), copy, archived);
     } else {
       std::filesystem::copy(entry.path(), copy, std::filesystem::copy_options::copy_symlinks);
     }

@@ -26,12 +26,11 @@ class Exposition {
     text_ += fmt::format("{0}_sum{{stage=\"{1}\"}} {2}\n{0}_count{{stage=\"{1}\"}} {3}\n", name, stage,
                          seconds(measured.sum), measured.count);
   }
-  void consumers(const Status& status) {
-    constexpr std::string_view name = "flotilla_consumer_behind_entries";
-    if (!status.consumers.empty()) head(name, "gauge", "Entries after the last one that a consumer has acknowledged.");
+  template <class Value>
+  void consumers(const Status& status, std::string_view name, std::string_view help, Value value_of) {
+    if (!status.consumers.empty()) head(name, "gauge", help);
     for (const Status::Consumer& one : status.consumers)
-      text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name),
-                           std::max(status.applied_index, one.position) - one.position);
+      text_ += fmt::format("{}{{consumer={}}} {}\n", name, json(one.name), static_cast<std::uint64_t>(value_of(one)));
   }
   std::string take() { return std::move(text_); }
 
@@ -96,7 +95,22 @@ std::string prometheus(const Status& status, const Metrics& metrics) {
   out.gauge("flotilla_journal_behind_entries", "Applied entries that are not in the archive.", journal.entries_behind);
   out.gauge("flotilla_journal_bytes", "Size of this member's files in the archive.", journal.bytes);
   out.counter("flotilla_journal_gaps_total", "Gaps in the journal of this member.", journal.gaps);
-  out.consumers(status);
+  out.gauge("flotilla_journal_missing_entries", "Entries in gaps that no other member has filled.",
+            journal.missing_entries);
+  out.gauge("flotilla_journal_spool_bytes", "The part of the journal that waits in the data directory.",
+            journal.spool_bytes);
+  out.gauge("flotilla_journal_unrestorable", "Whether no backup leads to the newest entry of the archive.",
+            status.journal && !journal.first_index);
+  out.consumers(status, "flotilla_consumer_behind_entries",
+                "Entries after the last one that a consumer has acknowledged.",
+                [&](const auto& one) { return std::max(status.applied_index, one.position) - one.position; });
+  out.consumers(status, "flotilla_consumer_behind_seconds", "Log time since a consumer's last acknowledgement.",
+                [](const auto& one) { return one.behind / std::chrono::seconds(1); });
+  out.consumers(status, "flotilla_consumer_holds_expired_files",
+                "Whether a consumer keeps expired files in the archive.",
+                [](const auto& one) { return one.holds_expired_files; });
+  out.consumers(status, "flotilla_consumer_failing", "Whether a consumer has lost events, and cannot go on.",
+                [](const auto& one) { return one.failure.has_value(); });
   out.gauge("flotilla_log_damaged", "Whether the log has a damaged part that is not dropped yet.",
             status.damaged_log.has_value());
   out.counter("flotilla_checks_total", "Complete background checks of the database and the log.", status.checks_done);

@@ -59,6 +59,7 @@ std::string archive_json(const ClusterId& cluster, const repair::ArchiveReport& 
                  {"volumes", json(report.volumes)},
                  {"bytes", json(report.bytes)},
                  {"spans", list(report.spans, span)},
+                 {"forks", list(report.forks, [](const journal::Fork& fork) { return json_text(fork.text()); })},
                  {"problems", list(report.problems, json_text)}});
 }
 
@@ -73,6 +74,10 @@ void add_archive_lines(Lines& lines, const ClusterId& cluster, const repair::Arc
     lines.add("restores", "{} to {}", moment_text(first.last, first.time), moment_text(last.last, last.time));
     reached = last.last;
   }
+  for (const journal::Fork& fork : report.forks) lines.add("fork", "{}", fork.text());
+  for (const journal::Branch::Rival& branch : report.abandoned)
+    lines.add("abandoned", "entry {} to {}; --time restores these", branch.first.value,
+              moment_text(branch.end.last, branch.end.time));
   for (const std::string& problem : report.problems) lines.add("problem", "{}", printable(problem));
 }
 

@@ -6,8 +6,10 @@
 
 #include <fmt/format.h>
 
+#include "base/printable.hpp"
 #include "datadir/layout.hpp"
 #include "db/consumers/event_pages.hpp"
+#include "journal/branch.hpp"
 
 namespace flotilla::cli {
 
@@ -35,9 +37,11 @@ Result<ArchiveReader> ArchiveReader::open(const std::string& archive, ClusterId 
     for (const ClusterId& one : *clusters) text += "\n  --cluster-id " + one.text();
     return fail(Errc::invalid_argument, text);
   }
-  auto chains = journal::list_chains(files::posix_file_system(), archive, cluster);
-  if (!chains) return fail(chains.error());
-  return ArchiveReader(cluster, std::move(*chains));
+  auto branch = journal::live_branch(files::posix_file_system(), archive, cluster);
+  if (!branch) return fail(branch.error());
+  for (const journal::Branch::Rival& rival : branch->rivals)
+    fmt::print(stderr, "warning: {}, which is not read\n", printable(rival.text()));
+  return ArchiveReader(cluster, std::move(branch->chains));
 }
 
 ArchiveReader::ArchiveReader(const ClusterId& cluster, std::vector<journal::Chain> chains)

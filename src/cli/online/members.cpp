@@ -13,6 +13,7 @@
 #include "cli/common/connection.hpp"
 #include "cli/common/report.hpp"
 #include "cli/common/table.hpp"
+#include "cli/online/last_copies.hpp"
 #include "cli/online/quorum.hpp"
 #include "client/json.hpp"
 #include "flotilla/patience.hpp"
@@ -297,6 +298,7 @@ int run_remove(const MemberWords& words) {
   } else {
     say(fmt::format("{} does not vote, so the cluster survives as many failures as now.", name_of(info)));
   }
+  for (const std::string& warning : last_copies(*health, *member)) say(warning);
   if (!confirmed("Remove it?", words.yes)) return not_confirmed();
   return finish(words.connection, *health, info.address, Direction::leaves,
                 "It is removed. If it runs, it stops. To join again, it needs an empty directory.",
@@ -337,6 +339,7 @@ int run_replace(const MemberWords& words) {
                         name_of(*successor), name_of(old->info))
           : fmt::format("{} takes the place of {}, and {}.", name_of(*successor), name_of(old->info),
                         successor->voter ? "becomes a voter" : "is a learner too"));
+  for (const std::string& warning : last_copies(*health, *old)) say(warning);
   if (!confirmed("Replace it?", words.yes)) return not_confirmed();
   const auto replace = [&](Client& client, const CallOptions& call) {
     auto done = client.replace(replaced, *successor, call);

@@ -24,6 +24,8 @@ using ConsumerAction = detail::ConsumerRequest::Action;
 
 /// An acknowledgement is an entry too, so a few entries without events are not worth one.
 constexpr std::uint64_t unacknowledged_entries_max = 1024;
+/// Without any, the consumer would seem to lag, and would keep expired files.
+constexpr std::chrono::minutes unacknowledged_time_max{10};
 
 Result<Bytes> all_consumers(const ReadTxn& txn) {
   std::vector<model::ConsumerInfo> all;
@@ -48,8 +50,9 @@ Result<std::vector<std::string>> change_for(detail::DbImpl& db, const detail::Co
   if (request.action != ConsumerAction::acknowledge)
     return fail(Errc::version_unsupported, "this member does not know the request; update it");
   return db::consumer_for(db, caller, request.name)
-      .and_then([&](const auto&) { return db::index_of_position(request.read.after, db.cluster_id()); })
-      .map([&](Index index) { return state::acknowledgement_args(request.name, index); });
+      .and_then([&](const auto&) { return db::parse_position(request.read.after, db.cluster_id()); })
+      .map(
+          [&](const db::EventPosition& position) { return state::acknowledgement_args(request.name, position.index); });
 }
 
 /// Whether the request adds or removes the row that says where a consumer began.
@@ -138,9 +141,14 @@ void detail::ask_consumers(DB& db, const ConsumerRequest& request, const Caller&
     if (!committed) return done(fail(committed.error()));
     if (request.action == ConsumerAction::read || request.action == ConsumerAction::read_here)
       return impl->event_reads().begin(request, caller, *committed, guard_page(*impl, request, caller, done));
-    impl->jobs().submit(
-        {.run = [=](const db::JobTerms&, const db::Job::Room&) { serve_consumer(*impl, request, caller, done); },
-         .fail = [done](const Error& why) { done(fail(why)); }});
+    const auto serve = [=](const Result<Bytes>& checked) {
+      if (!checked) return done(fail(checked.error()));
+      impl->jobs().submit(
+          {.run = [=](const db::JobTerms&, const db::Job::Room&) { serve_consumer(*impl, request, caller, done); },
+           .fail = [done](const Error& why) { done(fail(why)); }});
+    };
+    if (request.action != ConsumerAction::acknowledge) return serve(Bytes());
+    impl->event_reads().begin(request, caller, *committed, serve);
   };
   impl->barrier(caught_up, {});
 }
@@ -182,6 +190,7 @@ Result<void> Consumer::follow(const std::function<Result<void>(const EventPage&)
                               const FollowEvents& options) const {
   ReadEvents next{options.events_max, std::chrono::seconds(options.until_last ? 0 : 1)};
   Index acknowledged;
+  auto acknowledged_at = std::chrono::steady_clock::now();
   bool owes = false;  // the handler has had events that are not acknowledged
   while (!options.stop || !options.stop()) {
     const auto page = read(next);
@@ -189,10 +198,13 @@ Result<void> Consumer::follow(const std::function<Result<void>(const EventPage&)
     if (page) {
       if (auto handled = page->events.empty() ? Result<void>() : handler(*page); !handled) return handled;
       next.after = page->position;
-      if (owes || !page->events.empty() || page->index - acknowledged > unacknowledged_entries_max) {
+      const auto now = std::chrono::steady_clock::now();
+      const bool is_overdue = now - acknowledged_at > unacknowledged_time_max && page->index > acknowledged.next();
+      if (owes || is_overdue || !page->events.empty() || page->index - acknowledged > unacknowledged_entries_max) {
         done = acknowledge(page->position);
         owes = !done;
         acknowledged = page->index;
+        acknowledged_at = now;
       }
     }
     if (done && page->is_last && options.until_last) break;

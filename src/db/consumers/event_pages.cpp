@@ -20,20 +20,23 @@ constexpr std::uint8_t schema_item = 0;
 
 }  // namespace
 
-std::string position_text(const ClusterId& cluster, Index index) {
-  return fmt::format("{}-{}", cluster.text(), index.value);
+std::string position_text(const ClusterId& cluster, const EventPosition& position) {
+  return fmt::format("{}-{}{}", cluster.text(), position.index.value,
+                     position.digest ? fmt::format("-{:016x}", *position.digest) : "");
 }
 
-Result<Index> index_of_position(std::string_view position, const ClusterId& cluster) {
+Result<EventPosition> parse_position(std::string_view position, const ClusterId& cluster) {
   const std::size_t dash = position.find('-');
   const auto found = ClusterId::parse(position.substr(0, dash));
-  Index index;
-  if (dash != std::string_view::npos)
-    std::from_chars(position.data() + dash + 1, position.data() + position.size(), index.value);
-  if (!found || position_text(*found, index) != position)
+  const char* const end = position.data() + position.size();
+  EventPosition parsed;
+  const char* const rest =
+      dash == std::string_view::npos ? end : std::from_chars(position.data() + dash + 1, end, parsed.index.value).ptr;
+  if (rest != end) std::from_chars(rest + 1, end, parsed.digest.emplace(), 16);
+  if (!found || position_text(*found, parsed) != position)
     return fail(Errc::invalid_argument,
                 fmt::format("{} is not a position that a read of a consumer has returned", in_quotes(position)));
-  if (*found == cluster) return index;
+  if (*found == cluster) return parsed;
   return fail(Errc::wrong_cluster,
               fmt::format("the position {} is not one of this cluster, which is {}. After a restore, the receiver may "
                           "have events that the database has lost",
@@ -112,7 +115,9 @@ void EventPageWriter::add_event(Index index, const state::EffectRecord& record, 
   ++events_;
 }
 
-Bytes EventPageWriter::finish(const ClusterId& cluster, bool is_last) {
+Bytes EventPageWriter::finish(const ClusterId& cluster, bool is_last, std::optional<std::uint64_t> digest) {
+  // Clients of release 1.1 take this for a schema row that no event uses.
+  if (digest) Encoder(bytes_).u8(schema_item).u32(sizeof *digest).u64(*digest);
   Memory head(bytes_.data());
   BasicEncoder(head).u64(cluster.high).u64(cluster.low).u64(position_.value).u8(is_last ? 1 : 0);
   return std::move(bytes_);
@@ -125,7 +130,7 @@ flotilla::Result<flotilla::model::EventPage> flotilla::detail::decode_event_page
   Decoder in(*page.memory);
   const ClusterId cluster{in.u64(), in.u64()};
   page.index = Index{in.u64()};
-  page.position = db::position_text(cluster, page.index);
+  db::EventPosition position{page.index};
   page.is_last = in.u8() != 0;
   std::vector<std::string_view> schemas(1);
   bool is_known = true;
@@ -133,6 +138,7 @@ flotilla::Result<flotilla::model::EventPage> flotilla::detail::decode_event_page
     const std::uint8_t kind = in.u8();
     if (kind == db::schema_item) {
       schemas.push_back(in.bytes());
+      if (in.done()) position.digest = Decoder(schemas.back()).u64();
       continue;
     }
     const Event event{Index{in.u64()},
@@ -146,6 +152,7 @@ flotilla::Result<flotilla::model::EventPage> flotilla::detail::decode_event_page
     is_known = schema < schemas.size() && event.operation <= Write::Operation::notify;
     if (is_known) page.events.back().schema = schemas[schema];
   }
+  page.position = db::position_text(cluster, position);
   if (is_known && in.ok()) return page;
   return fail(Errc::version_unsupported, "this program does not understand the member's events; update it");
 }

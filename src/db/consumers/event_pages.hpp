@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -13,9 +14,16 @@
 
 namespace flotilla::db {
 
+struct EventPosition {
+  Index index;
+  std::optional<std::uint64_t> digest = {};  ///< the positions of release 1.1 have none
+
+  friend bool operator==(const EventPosition&, const EventPosition&) = default;
+};
+
 /// Reads an EventPage::position of this cluster. Errors: invalid_argument, wrong_cluster.
-Result<Index> index_of_position(std::string_view position, const ClusterId& cluster);
-std::string position_text(const ClusterId& cluster, Index index);
+Result<EventPosition> parse_position(std::string_view position, const ClusterId& cluster);
+std::string position_text(const ClusterId& cluster, const EventPosition& position);
 
 class EventPageWriter {
  public:
@@ -27,7 +35,7 @@ class EventPageWriter {
   Index position() const { return position_; }
   bool empty() const { return events_ == 0; }
   bool is_full() const;
-  Bytes finish(const ClusterId& cluster, bool is_last);
+  Bytes finish(const ClusterId& cluster, bool is_last, std::optional<std::uint64_t> digest = {});
 
  private:
   bool wants(const state::Deed& deed) const;

@@ -13,7 +13,9 @@
 #include "db/db_impl.hpp"
 #include "db/open/peer_client.hpp"
 #include "db/tokens/consumer_rights.hpp"
+#include "flotilla/cause.hpp"
 #include "flotilla/encoding.hpp"
+#include "journal/consumers.hpp"
 #include "journal/journal.hpp"
 
 namespace flotilla::db {
@@ -28,6 +30,16 @@ constexpr std::chrono::milliseconds event_poll{10};
 constexpr std::chrono::milliseconds event_search_max{250};
 /// For how long a read waits until the members have compared the commands that completed before it.
 constexpr std::chrono::milliseconds agreement_patience{2500};
+constexpr std::size_t recent_positions_max = 256;
+
+Error of_another_branch(std::string_view position) {
+  return {
+      Errc::wrong_cluster,
+      fmt::format("the position {} belongs to a history that this database has left, for example by going back to a "
+                  "copy of its directory. The receiver may have events that the database has lost, so rebuild its copy",
+                  position),
+      detail::Cause::another_branch};
+}
 
 }  // namespace
 
@@ -41,14 +53,17 @@ struct EventReads::Read {
   Index committed;
   Completion done;
   EventClock::time_point begun = EventClock::now();
-  Index position = {};
+  EventPosition position = {};
+  bool is_checked = false;  ///< the position is known to be one of this history
+  const bool only_checks = request.action == detail::ConsumerRequest::Action::acknowledge;
   // While other members are asked:
   std::vector<Address> unasked = {};
   std::string refusals = {};
   bool is_lost = true;  ///< none of them will ever have the entry
 
   bool is_over() const {
-    return EventClock::now() - begun >= (position < committed ? agreement_patience : request.read.wait);
+    return EventClock::now() - begun >=
+           (position.index < committed || !is_checked ? agreement_patience : request.read.wait);
   }
 };
 
@@ -62,7 +77,7 @@ void EventReads::begin(const detail::ConsumerRequest& request, const detail::Cal
   const bool is_too_many = reads_.size() > event_reads_max;
   lock.unlock();
   if (is_too_many) return end(read, fail(Errc::overloaded, "too many reads of consumers wait on this member"));
-  in_job(read, &EventReads::collect);
+  in_job(read, &EventReads::prepare);
 }
 
 void EventReads::in_job(const Shared& read, void (EventReads::*step)(const Shared&)) {
@@ -70,21 +85,86 @@ void EventReads::in_job(const Shared& read, void (EventReads::*step)(const Share
                              .fail = [this, read](const Error& why) { end(read, fail(why)); }});
 }
 
-void EventReads::collect(const Shared& read) {
+std::optional<Error> EventReads::why_stranded(const Read& read, const state::StoredConsumer& consumer) const {
+  journal::Journal* const journal = db_.journal();
+  if (journal == nullptr) return std::nullopt;
+  const Index position{consumer.position};
+  auto stranded = journal::why_stranded(read.request.name, position, consumer.acknowledged, journal->lineage().forks());
+  if (!stranded || journal->backlog().readable() >= position) return stranded;
+  return Error(Errc::timeout, "no majority of the voters has confirmed the changed replay of this member yet");
+}
+
+Result<void> EventReads::set_position(Read& read, const state::StoredConsumer& consumer) const {
+  const std::string& after = read.request.read.after;
+  if (after.empty() && !read.only_checks) {
+    read.position = {Index{consumer.position}};
+    return {};
+  }
+  const auto position = parse_position(after, db_.cluster_id());
+  if (!position) return fail(position.error());
+  read.position = *position;
+  if (position->index <= read.committed) return {};
+  if (position->digest) return fail(of_another_branch(after));
+  return fail(Errc::invalid_argument, fmt::format("the position {} is beyond the end of the log", after));
+}
+
+Result<std::optional<std::uint64_t>> EventReads::digest_at(Index index) {
+  if (db_.journal() == nullptr) return fail(Errc::damaged, "it writes no journal");
+  {
+    const std::lock_guard lock(mutex_);
+    if (const auto known = std::ranges::find(recent_, index, &EventPosition::index); known != recent_.end())
+      return known->digest;
+  }
+  return db_.journal()->digest_at(index);
+}
+
+void EventReads::remember(const EventPosition& position) {
+  const std::lock_guard lock(mutex_);
+  if (!position.digest || std::ranges::count(recent_, position) > 0) return;
+  if (recent_.size() == recent_positions_max) recent_.pop_back();
+  recent_.push_front(position);
+}
+
+/// A reader may take its position to any member, and those of release 1.1 refuse one with a digest.
+EventPosition EventReads::for_all_members(const EventPosition& position) const {
+  const auto nodes = db_.nodes();
+  for (const auto& [member, commands] : nodes->commands) {
+    if (!nodes->removed.contains(member) &&
+        !std::binary_search(commands.begin(), commands.end(), newer_consumers_command))
+      return {position.index};
+  }
+  return position;
+}
+
+/// Returns false if the read ends, waits, or goes to other members instead.
+bool EventReads::check(const Shared& read) {
+  const auto digest = read->position.digest ? digest_at(read->position.index) : std::nullopt;
+  if (digest && *digest == read->position.digest) return read->is_checked = true;
+  if (digest && *digest) {
+    end(read, fail(of_another_branch(read->request.read.after)));
+  } else if ((digest || digest.error() == Errc::timeout) && !read->is_over()) {
+    wait(read);
+  } else {
+    pass_on(read, digest ? Error(Errc::timeout, "no majority has confirmed its data yet") : digest.error());
+  }
+  return false;
+}
+
+void EventReads::prepare(const Shared& read) {
   const auto consumer = consumer_for(db_, read->caller, read->request.name);
   if (!consumer) return end(read, fail(consumer.error()));
-  if (!read->position) {
-    const std::string& after = read->request.read.after;
-    const auto position = after.empty() ? Index{consumer->position} : index_of_position(after, db_.cluster_id());
-    if (!position) return end(read, fail(position.error()));
-    if (!after.empty() && *position > read->committed)
-      return end(read,
-                 fail(Errc::invalid_argument, fmt::format("the position {} is beyond the end of the log", after)));
-    read->position = *position;
+  if (const auto stranded = why_stranded(*read, *consumer)) return end(read, fail(*stranded));
+  if (!read->is_checked) {
+    if (const auto set = set_position(*read, *consumer); !set) return end(read, fail(set.error()));
+    if (!check(read)) return;
   }
+  read->only_checks ? end(read, Bytes()) : collect(read, *consumer);
+}
+
+void EventReads::collect(const Shared& read, const state::StoredConsumer& consumer) {
   const journal::Journal* const journal = db_.journal();
   if (journal == nullptr) return pass_on(read, {Errc::damaged, "it writes no journal"});
-  EventPageWriter page(consumer->interest, read->position, read->request.read.events_max);
+  EventPageWriter page(consumer.interest, read->position.index, read->request.read.events_max);
   bool has_more = true;
   for (const auto until = EventClock::now() + event_search_max;
        has_more && !page.is_full() && EventClock::now() < until;) {
@@ -95,10 +175,13 @@ void EventReads::collect(const Shared& read) {
     if (!found) break;
     const std::optional<journal::Journal::Found>& next = *found;
     has_more = next.has_value();
-    if (next) page.add(next->volume, next->through);
-    read->position = page.position();
+    if (!next) break;
+    if (const auto digest = read->position.digest; digest && !next->volume.passes({page.position(), *digest}))
+      return end(read, fail(of_another_branch(position_text(db_.cluster_id(), read->position))));
+    page.add(next->volume, next->through);
+    read->position = {page.position(), next->volume.cut_after(page.position()).last.digest};
   }
-  const bool is_last = read->position >= read->committed;
+  const bool is_last = read->position.index >= read->committed;
   if (page.empty() && !has_more) {
     if (!read->is_over()) return wait(read);
     if (!is_last && db_.options().durability == Durability::every_commit) {
@@ -106,16 +189,24 @@ void EventReads::collect(const Shared& read) {
                             fmt::format(
                                 "no majority of the voters has confirmed yet that it has the same data after entry {}. "
                                 "If that lasts, see `flotilla status`",
-                                read->position.value)));
+                                read->position.index.value)));
     }
   }
-  end(read, page.finish(db_.cluster_id(), is_last));
+  const auto digest = read->position.digest ? read->position.digest : digest_at(read->position.index);
+  // The entry that has created the consumer may not be confirmed yet.
+  const bool may_wait = db_.options().durability == Durability::every_commit;
+  if (digest && !*digest && may_wait && EventClock::now() - read->begun < agreement_patience) return wait(read);
+  read->position.digest = digest.value_or(std::nullopt);
+  // The member may have learned of a fork meanwhile.
+  if (const auto stranded = why_stranded(*read, consumer)) return end(read, fail(*stranded));
+  remember(read->position);
+  end(read, page.finish(db_.cluster_id(), is_last, for_all_members(read->position).digest));
 }
 
 void EventReads::wait(const Shared& read) {
   db_.later(event_poll, [this, read] {
-    read->is_over() || db_.journal()->backlog().readable() > read->position ? in_job(read, &EventReads::collect)
-                                                                            : wait(read);
+    const Index needed = read->position.index + (read->is_checked ? 1 : 0);
+    read->is_over() || db_.journal()->backlog().readable() >= needed ? in_job(read, &EventReads::prepare) : wait(read);
   });
 }
 
@@ -123,7 +214,8 @@ void EventReads::pass_on(const Shared& read, const Error& own) {
   using Action = detail::ConsumerRequest::Action;
   if (std::exchange(read->request.action, Action::read_here) == Action::read_here) return end(read, fail(own));
   const Status status = db_.status();
-  read->request.read.after = position_text(status.cluster_id, read->position);
+  read->request.read.after = position_text(status.cluster_id, for_all_members(read->position));
+  if (read->only_checks) read->request.read.events_max = 1;
   // A member that is gone takes the whole time, and the caller's deadline must allow for several.
   read->request.read.wait = std::min<std::chrono::milliseconds>(read->request.read.wait, std::chrono::seconds(1));
   read->refusals = "this member: " + own.message();
@@ -144,9 +236,12 @@ void EventReads::pass_on(const Shared& read, const Error& own) {
 
 void EventReads::ask_next(const Shared& read) {
   if (read->unasked.empty()) {
-    const std::string what = fmt::format("the events after entry {} ({})", read->position.value, read->refusals);
+    // Repeating an acknowledgement changes nothing, even if its entry has expired.
+    const auto consumer = consumer_for(db_, read->caller, read->request.name);
+    if (read->only_checks && consumer && read->position.index.value <= consumer->position) return end(read, Bytes());
+    const std::string what = fmt::format("the events after entry {} ({})", read->position.index.value, read->refusals);
     if (!read->is_lost) return end(read, fail(Errc::io_error, "no member can now read " + what));
-    if (db_.journal() != nullptr) db_.journal()->note_missing_everywhere(read->position.next());
+    if (db_.journal() != nullptr) db_.journal()->note_missing_everywhere(read->position.index.next());
     return end(read, fail(Errc::damaged,
                           fmt::format("no member has {}. Nothing was skipped. See \"Lost events\" in docs/consumers.md",
                                       what)));
@@ -165,6 +260,7 @@ void EventReads::ask_next(const Shared& read) {
   const std::shared_ptr<Client> peer = peers_[address];
   lock.unlock();
   const auto answered = [this, read, address](Result<Bytes> page) {
+    if (!page && detail::cause_of(page.error()).has(detail::Cause::another_branch)) return end(read, std::move(page));
     if (!page) {
       read->refusals += fmt::format("; {}: {}", address, page.error().message());
       read->is_lost = read->is_lost && page.error() == Errc::damaged;

@@ -3,11 +3,13 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
+#include <future>
 #include <string>
 #include <string_view>
 
 #include <fmt/format.h>
 
+#include "flotilla/thread.hpp"
 #include "net/wire/address.hpp"
 #include "raft/entry.hpp"
 #include "state/values/skipped.hpp"
@@ -20,6 +22,18 @@ using namespace std::chrono_literals;
 
 constexpr milliseconds never = std::chrono::hours(24 * 365);
 constexpr std::uint64_t unlimited = std::uint64_t{1} << 60;
+
+/// Resolving the path of an archive may hang, and that must not keep the member from starting.
+bool has_archive_inside(const Options& options) {
+  std::packaged_task<bool()> look([archive = options.journal_dir, data = (options.data_dir / "").parent_path()] {
+    return is_inside(archive, data);
+  });
+  std::future<bool> answer = look.get_future();
+  detail::Thread thread("flotilla-file", std::move(look));
+  if (answer.wait_for(2s) == std::future_status::ready) return answer.get();
+  thread.detach();
+  return false;
+}
 
 struct DurationLimit {
   std::string_view name;
@@ -156,7 +170,7 @@ Result<void> check_combinations(const Options& options) {
   if (options.plain_text && !options.secret_file.empty())
     return invalid("Options::secret_file and Options::plain_text are both set: set only one of them");
   if (auto valid = check_cluster(options); !valid) return valid;
-  if (!options.journal_dir.empty() && is_inside(options.journal_dir, (options.data_dir / "").parent_path()))
+  if (!options.journal_dir.empty() && has_archive_inside(options))
     return invalid(
         "Options::journal_dir (--journal) must be outside of the data directory, because it has to outlast that");
   if (options.rejoin_if_damaged && options.cluster.size() < 2 && options.join.empty())

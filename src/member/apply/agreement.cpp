@@ -18,7 +18,7 @@ constexpr std::size_t entries_max = 1024;
 constexpr std::size_t untold_max = 64;
 /// A member is idle if it has applied nothing for this long.
 constexpr Duration idle_time = std::chrono::seconds(1);
-constexpr Duration short_pause = std::chrono::milliseconds(10);
+constexpr Duration eager_pause = std::chrono::milliseconds(10);
 /// A disagreement without a majority is reported only after this time. Usually the digest of another voter arrives
 /// sooner and decides which data is right.
 constexpr Duration contest_patience = std::chrono::seconds(2);
@@ -49,7 +49,7 @@ std::vector<DigestAt> Agreement::tick() {
   FLOTILLA_ASSERT_ON(loop_);
   const Duration now = loop_.now();
   const bool is_idle = now - newest_at_ >= idle_time && now - told_at_ >= idle_time;
-  const bool has_paused = is_eager_ && now - newest_at_ >= short_pause && told_at_ <= newest_at_;
+  const bool has_paused = is_eager_ && now - newest_at_ >= eager_pause && told_at_ <= newest_at_;
   if (newest_.index && (is_idle || has_paused)) {
     told_at_ = now;
     add(core_.id(), newest_);

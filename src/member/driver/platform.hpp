@@ -20,7 +20,9 @@ struct Platform {
   Executor& snapshot;    ///< separate from `bulk`, so that snapshots need not wait for these
   Executor& checkpoint;  ///< separate from `bulk`, so that checkpoints need not wait for copies
   Executor& feed;        ///< runs the handlers of subscriptions
-  Executor& journal;     ///< writes the archive, which may hang
+  Executor& journal;     ///< writes the spool of the journal
+  Executor& archive;     ///< writes the archive, which may hang
+  Executor& history;     ///< reads the journal to fill gaps; separate, because listing an archive takes long
   Executor& check;       ///< separate from `bulk`, so that a transaction of the background check waits for no copy
   net::Transport& transport;
   net::Mux& mux;

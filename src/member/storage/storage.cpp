@@ -13,7 +13,7 @@ Storage::Storage(const Context& context, Replication& replication, Applying& app
                  Snapshots::Installed installed)
     : context_(context),
       driver_(replication.driver()),
-      journaling_(context, applying.agreement(), replication.log_upkeep().syncer()),
+      journaling_(context, driver_.core(), applying.agreement(), replication.log_upkeep().syncer()),
       checkpoints_(
           context.platform.loop, context.platform.apply, context.platform.checkpoint, context.data_dir.store(),
           context.options,

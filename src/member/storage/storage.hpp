@@ -25,6 +25,7 @@ class Storage {
 
   Checkpoints& checkpoints() { return checkpoints_; }
   Compaction& compaction() { return compaction_; }
+  GapFilling& gap_filling() { return journaling_.gap_filling(); }
   Space& space() { return space_; }
   Snapshots& snapshots() { return snapshots_; }
   const Snapshots& snapshots() const { return snapshots_; }

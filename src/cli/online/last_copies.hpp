@@ -1,0 +1,14 @@
+// Finds the history that would leave the cluster together with a member.
+#pragma once
+
+#include <string>
+#include <vector>
+
+#include "flotilla/health.hpp"
+
+namespace flotilla::cli {
+
+/// Returns a warning for each part of the journal that no member but `leaving` is known to have.
+std::vector<std::string> last_copies(const Health& health, const MemberHealth& leaving);
+
+}  // namespace flotilla::cli

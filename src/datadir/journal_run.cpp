@@ -1,0 +1,87 @@
+#include "datadir/journal_run.hpp"
+
+#include <algorithm>
+#include <chrono>
+#include <utility>
+
+#include "base/log_sink.hpp"
+#include "journal/consumers.hpp"
+#include "journal/journal.hpp"
+
+namespace flotilla::datadir {
+namespace {
+
+constexpr std::chrono::seconds last_volumes_patience{5};
+constexpr std::chrono::seconds last_backup_patience{20};
+
+files::Cancelled cancelled_after(std::chrono::seconds span) {
+  return [end = std::chrono::steady_clock::now() + span] { return std::chrono::steady_clock::now() >= end; };
+}
+
+}  // namespace
+
+bool awaits_archive(files::FileSystem& files, const Options& options, const state::Store& store) {
+  const auto consumers = journal::consumers_of(store);
+  return consumers && !consumers->empty() && files.exists(options.data_dir / journal::spool_name).value_or(false) &&
+         !files.exists(journal::archive_note_path(options.data_dir)).value_or(true);
+}
+
+Result<std::shared_ptr<journal::Journal>> attach_journal(const Surroundings& surroundings, const Options& options,
+                                                         const Identity& identity, state::Store& store, log::Log& log) {
+  const state::Applied& applied = store.applied();
+  auto journal = journal::Journal::open(
+      surroundings.files, options,
+      {identity.node_id, {applied.index, applied.digest}, log.last_index(), surroundings.archive});
+  if (!journal) return fail(journal.error());
+  if (options.accept_changed_replay && log.last_index() > applied.index) {
+    const auto last = log.read(log.last_index(), 1);
+    if (!last) return fail(last.error());
+    (*journal)->expect(log.recovered().marks, identity.cluster_id, std::max(applied.time, last->at(0).time));
+  }
+  store.record_effects((*journal)->backlog());
+  return std::move(*journal);
+}
+
+/// A spool that fails does not prevent the start. The running member tries again, and reports it.
+std::function<void(bool)> spooling_to(journal::Journal* journal) {
+  return [journal](bool all) {
+    if (journal == nullptr) return;
+    static_cast<void>(journal->spool(all ? journal->backlog().seal() : journal->backlog().state().sealed));
+  };
+}
+
+bool finish_journal(journal::Journal& journal, const ClusterId& cluster) {
+  journal.hurry();
+  const std::uint64_t newest = journal.backlog().seal();
+  if (const auto written = journal.write(cluster, newest, cancelled_after(last_volumes_patience)); !written) {
+    log_line(journal.options().log_sink, LogLevel::warning,
+             "the newest entries are not in the archive, so they wait in the data directory for the next start: {}",
+             written.error().message());
+  }
+  return journal.backlog().state().gone >= newest;
+}
+
+void finish_backup(journal::Journal& journal, const ClusterId& cluster, state::Store& store) {
+  journal::Archiver& archiver = journal.archiver();
+  if (archiver.view().failure || journal.report().spool_bytes > 0) return;
+  archiver.backup_ended(fail(Error(Errc::shutting_down)));  // one may have been about to begin
+  const files::Cancelled cancelled = cancelled_after(last_backup_patience);
+  if (const auto path = archiver.begin_backup()) {
+    Result<void> done =
+        store.backup(*path, cluster, journal.options().disk_reserve_bytes, cancelled, &journal.archive_files());
+    archiver.backup_ended(done);
+    if (done) done = journal.write(cluster, 0);
+    if (!done) {
+      log_line(journal.options().log_sink, LogLevel::warning, "the archive has not got the backup that it needs: {}",
+               cancelled() ? "that takes longer than a close waits, so keep the database open until it is done"
+                           : done.error().message());
+    }
+  }
+  const auto consumers = journal::consumers_of(store);
+  if (!consumers) return;
+  Index consumed = store.applied_index();
+  for (const Status::Consumer& consumer : *consumers) consumed = std::min(consumed, consumer.position);
+  archiver.prune(store.applied_time(), consumed, {});
+}
+
+}  // namespace flotilla::datadir
