@@ -1,4 +1,5 @@
-// What the journal and the background check cost, and how fast an archive is restored. All members share this process and one disk.
+// What the journal and the background check cost, how fast an archive is restored, and what its outage costs.
+// All members share this process and one disk.
 //
 //   journal FLOTILLA [ROUNDS]
 #include <algorithm>
@@ -57,10 +58,30 @@ double run_members(const std::filesystem::path& directory, unsigned count, std::
   return put_rate(members[0], put_count);
 }
 
+void print_outage() {
+  const bench::RunDirectory directory(std::filesystem::temp_directory_path());
+  const std::filesystem::path archive = directory.path() / "archive";
+  DB db = DB::open({.data_dir = directory.path() / "data", .journal_dir = archive}, standard_commands()).value();
+  const auto journal = [&] { return db.status().journal.value_or(Status::Journal()); };
+  const auto load = [&](std::string_view when) {
+    const double rate = put_rate(db, 2 * put_count);
+    fmt::print("{:19} {:9.0f} puts per second   {:4} MiB of memory   {:4} MiB in the spool\n", when, rate,
+               db.status().memory_bytes >> 20, journal().spool_bytes >> 20);
+  };
+  load("before an outage");
+  std::filesystem::rename(archive, directory.path() / "away");
+  for (unsigned round = 0; round < 4; ++round) load("during it");
+  std::filesystem::rename(directory.path() / "away", archive);
+  const auto begin = Clock::now();
+  while (journal().entries_behind > 0) std::this_thread::sleep_for(std::chrono::milliseconds(10));
+  fmt::print("the archive has caught up after {:.1f} s, with {} gaps\n", 1 / rate_since(begin, 1), journal().gaps);
+}
+
 }  // namespace
 
 int main(int count, char** words) {
   if (count < 2) return fmt::print(stderr, "usage: journal FLOTILLA [ROUNDS]\n"), 64;
+  print_outage();  // first, because the process keeps memory that it has freed
   std::array<std::string, 3> ways{"neither", "journal", "check"};
   for (const unsigned members : {1, 3}) {
     std::map<std::string, std::vector<double>> rates;
