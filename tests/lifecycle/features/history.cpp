@@ -1,0 +1,293 @@
+// A consumer and restores, among outages of archives, crashes, replaced members, old copies and a leap of the clocks. The
+// consumer's copy and each restore must equal the model. This has a cluster of its own, because no other feature's model
+// can go back in time.
+#include "db/consumers/event_pages.hpp"
+#include "journal/journal.hpp"
+#include "lifecycle/archived_cluster.hpp"
+#include "repair/archive_check.hpp"
+#include "repair/archive_restore.hpp"
+#include "state/values/consumer_rows.hpp"
+
+namespace flotilla::lifecycle::history {
+
+using namespace std::chrono_literals;
+namespace fs = std::filesystem;
+
+constexpr unsigned steps_per_episode = 6;
+
+void copy_tree(const fs::path& from, const fs::path& to) {
+  fs::create_directories(to);
+  fs::copy(from, to, fs::copy_options::recursive | fs::copy_options::copy_symlinks | fs::copy_options::skip_existing);
+}
+
+testing::MachineOptions draw_options(World& world) {
+  testing::MachineOptions options;
+  options.election_timeout = 400ms;
+  options.trailing_entries = 2;
+  options.log_cache_bytes = 0;
+  options.disk_delay = 200us;
+  options.checkpoint_interval = world.draw(2) == 0 ? 50ms : 2s;
+  options.journal_interval = world.draw(2) == 0 ? 10ms : 300ms;
+  options.journal_backup_interval = 5s;
+  options.log_sink = [&world](LogLevel level, std::string_view line) {
+    if (level >= LogLevel::warning) world.say(fmt::format("    {}", line));
+  };
+  return options;
+}
+
+class Life {
+ public:
+  explicit Life(World& world) : world_(world), cluster_(world.draw(10'000), draw_options(world)) {
+    subscribe();
+    write();
+  }
+
+  void write() {
+    for (std::size_t left = 1 + world_.draw(6); left > 0; --left) {
+      const std::string key = std::to_string(world_.draw(40));
+      const std::string value = world_.draw(5) == 0 ? "" : fmt::format("{:<2000}", ++values_);
+      const std::uint64_t time = std::stoull(cluster_.call("set", {key, value}));
+      rows_[key] = value;
+      if (value.empty()) rows_.erase(key);
+      moments_.push_back({cluster_.running().status().cluster_id, time, rows_});
+      cluster_.scheduler.run_for(30ms);
+    }
+  }
+
+  void unmount() {
+    for (const auto& member : cluster_.members) member->mount(world_.draw(4) == 0);
+  }
+
+  void stop_one() {
+    cluster_.revive();
+    cluster_.stop(any(), static_cast<Stop>(world_.draw(3)));
+  }
+
+  /// The operator heeds the warnings of `flotilla replace`: the others have the unread events, and the archive is kept.
+  void replace() {
+    cluster_.settle();
+    for (const auto& member : cluster_.members)
+      cluster_.wait_until(member->host() + " has the unread events",
+                          [&] { return member->journal().events_after <= position_.index; });
+    ArchivedMember& member = any();
+    member.kill();
+    copy_tree(member.options().journal_dir, place("retired"));
+    member.erase_disk();
+    copied_ = 0;
+    cluster_.settle();
+  }
+
+  void copy_or_go_back() {
+    cluster_.settle();
+    stop_all();
+    if (copied_ == 0) {
+      for (const auto& member : cluster_.members) {
+        copy_tree(member->options().data_dir, vacant("copy" + member->host()));
+        fs::remove_all(place("copy" + member->host()) / "archive");
+      }
+      copied_ = moments_.size();
+      return cluster_.revive();
+    }
+    world_.count("returns to old copies");
+    for (const auto& member : cluster_.members) install(*member, place("copy" + member->host()));
+    rows_ = moments_.at(copied_ - 1).rows;
+    if (has_leapt_) moments_.resize(copied_);  // the times of both branches may overlap
+    go_on_from_fork();
+  }
+
+  void leap() {
+    if (std::exchange(has_leapt_, true)) return;
+    cluster_.revive();
+    stop_all();
+    for (const auto& member : cluster_.members) member->options().clock_ahead = 240h / 1us;
+    cluster_.revive();
+    write();
+    cluster_.scheduler.run_for(1s);
+    for (const auto& member : cluster_.members) member->options().clock_ahead = 0;
+    if (moments_.back().time > 240h / 1us) world_.count("leaps of the log time");
+  }
+
+  void check_restores() {
+    merge_archives();
+    const auto report =
+        repair::check_archive(files::posix_file_system(), place("merged"), moments_.back().cluster).value();
+    if (!report.problems.empty()) throw Violation("an archive is unsound", report.problems.front());
+    restore(moments_.back());
+    restore(moments_.at(world_.draw(moments_.size())));
+  }
+
+  void restore_cluster() {
+    merge_archives();
+    stop_all();
+    const Moment moment = moments_.at(world_.draw(moments_.size()));
+    for (const auto& member : cluster_.members) {
+      restore(moment);
+      install(*member, place("restored"));
+    }
+    rows_ = moment.rows;
+    copied_ = 0;
+    go_on_from_fork();
+  }
+
+  /// Reads from whichever member has the next records, as a member does on behalf of a consumer.
+  void consume() {
+    cluster_.revive();
+    const Index newest = cluster_.running().status().applied_index;
+    const auto patience = cluster_.scheduler.now() + 1s;
+    cluster_.wait_until("the consumer has caught up", [&] {
+      for (std::size_t first = world_.draw(member_count), at = first; at < first + member_count; ++at) {
+        ArchivedMember& member = *cluster_.members.at(at % member_count);
+        if (cluster_.scheduler.now() > patience) member.mount(true);
+        while (const auto found = member.member().storage().journal()->read(position_.index).value_or(std::nullopt))
+          receive(*found);
+      }
+      return position_.index >= newest;
+    });
+    if (received_ != rows_)
+      throw Violation("a consumer's copy is wrong", fmt::format("it differs at entry {}", newest.value));
+    cluster_.call(consumers_command, state::acknowledgement_args("reader", position_.index));
+  }
+
+ private:
+  using Rows = std::map<std::string, std::string>;
+  struct Moment {
+    ClusterId cluster;
+    std::uint64_t time = 0;
+    Rows rows;
+  };
+
+  ArchivedMember& any() { return *cluster_.members.at(world_.draw(member_count)); }
+  fs::path place(const std::string& name) const { return cluster_.directory / name; }
+  fs::path vacant(const std::string& name) const {
+    fs::remove_all(place(name));
+    return place(name);
+  }
+  void stop_all() {
+    for (const auto& member : cluster_.members) cluster_.stop(*member, world_.draw(2) == 0 ? Stop::close : Stop::kill);
+  }
+
+  void subscribe() {
+    cluster_.call(consumers_command, state::consumer_creation_args("reader", {.tables = {"t"}}));
+    const ReadTxn txn = cluster_.running().member().read().value();
+    position_ = {txn.index(), txn.digest()};
+    received_ = rows_;
+  }
+
+  void receive(const journal::Found& found) {
+    if (!found.volume.passes(position_))
+      throw Violation("a consumer gets another branch", fmt::format("after entry {}", position_.index.value));
+    db::EventPageWriter writer({.tables = {"t"}}, position_.index, 1 + world_.draw(5));
+    writer.add(found.volume, found.through);
+    position_ = found.volume.cut_after(writer.position()).last;
+    const model::EventPage page = detail::decode_event_page(writer.finish({}, false)).value();
+    for (const model::DurableEvent& event : page.events) {
+      received_[std::string(event.key)] = event.value;
+      if (event.operation == Write::Operation::remove) received_.erase(std::string(event.key));
+    }
+  }
+
+  /// The receiver keeps its copy if a member accepts its position, and otherwise begins again.
+  void go_on_from_fork() {
+    cluster_.revive();
+    cluster_.scheduler.run_for(500ms);
+    const bool is_accepted = std::ranges::any_of(cluster_.members, [&](const auto& member) {
+      return member->member().storage().journal()->digest_at(position_.index).value_or(std::nullopt) ==
+             position_.digest;
+    });
+    world_.count(is_accepted ? "positions that outlast a fork" : "positions of abandoned branches");
+    if (is_accepted) consume();
+    cluster_.call(consumers_command, state::consumer_removal_args("reader"));
+    subscribe();
+    cluster_.settle();
+  }
+
+  /// Replaces all but the member's archive.
+  void install(ArchivedMember& member, const fs::path& data) {
+    copy_tree(member.options().journal_dir, vacant("kept"));
+    member.erase_disk();
+    member.plant(place("kept"), member.options().journal_dir);
+    member.plant(data, member.options().data_dir);
+  }
+
+  void merge_archives() {
+    cluster_.settle();
+    fs::create_directories(place("retired"));
+    copy_tree(place("retired"), vacant("merged"));
+    for (const auto& member : cluster_.members) copy_tree(member->options().journal_dir, place("merged"));
+  }
+
+  void restore(const Moment& moment) {
+    constexpr std::size_t map_bytes = 4U << 20;
+    const auto done = repair::restore_moment(
+        {.files = files::posix_file_system(), .random = cluster_.scheduler.random(), .prepare_ahead = false},
+        {.archive = place("merged"), .cluster = moment.cluster, .time = moment.time, .map_bytes = map_bytes},
+        vacant("restored"));
+    if (!done)
+      throw Violation("a moment cannot be restored", fmt::format("{}: {}", moment.time, done.error().message()));
+    const auto store =
+        state::Store::open({.directory = place("restored") / "state", .map_size = map_bytes}, {}).value();
+    const ReadTxn txn = store->read().value();
+    Rows rows;
+    for (const auto [key, value] : txn.table("t").all()) rows.emplace(key, value);
+    if (rows != moment.rows)
+      throw Violation("a restore has wrong rows", fmt::format("it ends with entry {}", txn.index().value));
+    world_.count("restores");
+  }
+
+  World& world_;
+  ArchivedCluster cluster_;
+  Rows rows_;
+  std::vector<Moment> moments_;  ///< of all branches
+  std::size_t copied_ = 0;       ///< how many there were when the directories were copied; 0 without a copy
+  std::uint64_t values_ = 0;
+  bool has_leapt_ = false;
+  // What the consumer's receiver stores:
+  Rows received_;
+  DigestAt position_;
+};
+
+constexpr auto steps = std::to_array<std::pair<const char*, void (Life::*)()>>({
+    {"a consumer catches up", &Life::consume},
+    {"archives are unmounted", &Life::unmount},
+    {"a member with a journal stops", &Life::stop_one},
+    {"a member with a journal stops", &Life::stop_one},
+    {"a member is replaced", &Life::replace},
+    {"directories are copied or put back", &Life::copy_or_go_back},
+    {"directories are copied or put back", &Life::copy_or_go_back},
+    {"the clocks leap", &Life::leap},
+    {"the cluster is restored", &Life::restore_cluster},
+});
+
+class History final : public Feature {
+ public:
+  History() {
+    verbs = {{"episode", 1, [this](World& world) { play_episode(world); }}};
+    expected = {"restores", "returns to old copies", "leaps of the log time", "positions that outlast a fork",
+                "positions of abandoned branches"};
+    for (const auto& step : steps) expected.emplace_back(step.first);
+  }
+
+  void finish(World&) override {
+    if (!life_) return;
+    life_->consume();
+    life_->check_restores();
+  }
+
+ private:
+  void play_episode(World& world) {
+    if (!life_) life_ = std::make_unique<Life>(world);
+    for (unsigned count = 0; count < steps_per_episode; ++count) {
+      const auto& [what, step] = steps.at(world.draw(steps.size()));
+      world.say(what);
+      world.count(what);
+      (*life_.*step)();
+      life_->write();
+    }
+  }
+
+  std::unique_ptr<Life> life_;
+};
+
+const Registered<History> registered("history");
+
+}  // namespace flotilla::lifecycle::history
