@@ -206,6 +206,10 @@ TEST_CASE("a changed replay stops the consumers that have had the old effects, o
   for (const std::size_t member : {1, 0})
     CHECK(code_of(drain(model::Consumer(cluster[member], "early"))) == Errc::wrong_cluster);
   CHECK(drain(model::Consumer(cluster[1], "late")).value() == Texts{"new"});
+  eventually([&] {
+    const std::vector<Status::Consumer> known = cluster[1].status().consumers;
+    return !known.empty() && known[0].failure;
+  });
   const model::Consumer early(cluster[1], "early");
   CHECK((early.remove() && early.create() && drain(early)));
 }
