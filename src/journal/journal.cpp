@@ -32,7 +32,7 @@ Journal::Journal(files::FileSystem& files, Options options, const Start& start)
       backlog_(options_.journal_memory_bytes_max),
       spool_(files, options_),
       archiver_({archive_files(), files, options_, lineage_}, start.member, start.applied),
-      reader_({reading_ ? *reading_ : files, files, options_, lineage_}, archiver_),
+      finder_({reading_ ? *reading_ : files, files, options_, lineage_}, archiver_),
       passed_(start.applied.index) {}
 
 Result<std::unique_ptr<Journal>> Journal::open(files::FileSystem& files, const Options& options, const Start& start) {
@@ -195,7 +195,7 @@ Result<std::optional<Found>> Journal::read(Index position) const {
   std::optional<Found>& found = *local;
   if (!found) readable = std::min(readable, spool_.state().marked);
   if (position >= readable) return unmarked();
-  Result<Found> any = found ? std::move(*found) : reader_.read(position, missing_everywhere_);
+  Result<Found> any = found ? std::move(*found) : finder_.read(position, missing_everywhere_);
   if (!any) return fail(any.error());
   any->through = std::min(any->through, readable);
   note_found({position, any->through});
@@ -217,7 +217,7 @@ Result<std::optional<std::uint64_t>> Journal::digest_at(Index index) const {
 
 Coverage Journal::cover(const std::vector<Index>& positions) const {
   const Index last = std::min(backlog_.readable(), passed_.load());
-  return reader_.cover(spool_.spans(), positions, last);
+  return finder_.cover(spool_.spans(), positions, last);
 }
 
 void Journal::note_missing_everywhere(Index index) {

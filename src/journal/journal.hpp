@@ -15,7 +15,7 @@
 #include "flotilla/status.hpp"
 #include "journal/archiver.hpp"
 #include "journal/backlog.hpp"
-#include "journal/reader.hpp"
+#include "journal/finder.hpp"
 #include "journal/spool.hpp"
 
 namespace flotilla::journal {
@@ -96,7 +96,7 @@ class Journal {
   Backlog backlog_;
   Spool spool_;
   Archiver archiver_;
-  Reader reader_;
+  Finder finder_;
   std::atomic<std::uint64_t> durable_ = 0;  ///< the log has the volumes up to this number
   std::atomic<std::uint64_t> archived_ = 0;
   std::atomic<Index> passed_;  ///< the last entry that has left the backlog

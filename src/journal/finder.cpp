@@ -1,4 +1,4 @@
-#include "journal/reader.hpp"
+#include "journal/finder.hpp"
 
 #include <algorithm>
 #include <iterator>
@@ -62,14 +62,14 @@ std::optional<Found> try_volume(files::FileSystem& files, const std::optional<Lo
 
 }  // namespace
 
-std::shared_ptr<const Reader::Survey> Reader::known_survey(const Archiver::View& view) const {
+std::shared_ptr<const Finder::Survey> Finder::known_survey(const Archiver::View& view) const {
   const std::lock_guard lock(mutex_);
   if (survey_ && survey_->revision < view.revision) survey_.reset();
   return survey_;
 }
 
 /// After a restore or a recovery, earlier entries are in the folder of another cluster.
-std::shared_ptr<const Reader::Survey> Reader::new_survey(const Archiver::View& view) const {
+std::shared_ptr<const Finder::Survey> Finder::new_survey(const Archiver::View& view) const {
   const auto survey = std::make_shared<Survey>(Survey{view.revision});
   const auto or_nothing = [&]<class T>(Result<T> result) {
     if (!result) survey->failure = result.error();
@@ -90,7 +90,7 @@ std::shared_ptr<const Reader::Survey> Reader::new_survey(const Archiver::View& v
   return survey_ = survey;
 }
 
-Result<Found> Reader::read(Index position, Index missing) const {
+Result<Found> Finder::read(Index position, Index missing) const {
   std::optional<Error> error;
   if (auto found = try_volume(parts_.archive, archiver_.locate(position), error)) return std::move(*found);
   const Archiver::View view = archiver_.view();
@@ -117,7 +117,7 @@ Result<Found> Reader::read(Index position, Index missing) const {
   return fail(Errc::damaged, fmt::format("its journal does not have entry {}", position.value + 1));
 }
 
-Coverage Reader::cover(std::vector<Span> spooled, const std::vector<Index>& positions, Index last) const {
+Coverage Finder::cover(std::vector<Span> spooled, const std::vector<Index>& positions, Index last) const {
   Archiver::View view = archiver_.view();
   if (!view.cluster && !view.failure) return {};
   std::vector<Span> held = united(std::move(spooled), view.spans);

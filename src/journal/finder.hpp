@@ -24,9 +24,9 @@ struct Coverage {
 };
 
 /// It lists the archive only for records that the Archiver does not know. Thread: any.
-class Reader {
+class Finder {
  public:
-  Reader(const Archiver::Parts& parts, const Archiver& archiver) : parts_(parts), archiver_(archiver) {}
+  Finder(const Archiver::Parts& parts, const Archiver& archiver) : parts_(parts), archiver_(archiver) {}
 
   /// See Journal::read(). No member has the entry `missing`.
   Result<Found> read(Index position, Index missing) const;
