@@ -7,6 +7,7 @@ import json
 import re
 import sys
 import unittest
+from pathlib import Path
 
 from program_case import wait_until
 from schema_case import USERS, SchemaCase, application
@@ -249,11 +250,16 @@ class Corrections(AdminCase):
         self.begin_slow_step(member)
         self.ask(member, 'put', 'users', 0, user('copied', 'Oslo'))
         self.ask(member, 'put', 'people', 'user999', user('not copied', 'Oslo'))
+        self.assertIn('still copying the rows to people', self.refused(member, 'ls', 'people'))
+        self.assertIn('still copying the rows to people', self.refused(member, 'export', 'people'))
         self.finish_step(member)
         self.ask(member, 'migrate')
         self.assertEqual([self.row(member, 'people', f'user{key}')['email'] for key in (0, 1, 2, 999)],
                          ['copied', 'by the old name', 'by the new name', 'not copied'])
         self.assertIn('is now named people', self.refused(member, 'del', 'users', 1))
+        rows = Path(member.directory).with_suffix('.jsonl')
+        rows.write_text('{"key": "1", "value": "late"}\n')
+        self.assertIn('under another name', self.refused(member, 'import', 'users', rows))
         self.ask(member, 'del', 'people', 'user1')
         self.check_indexes(member)
 
@@ -269,6 +275,7 @@ class Rebuilds(AdminCase):
             return [one['next'] for one in report['problems'] if 'differs from its rows' in one['what']]
         self.assertEqual(wait_until('it is reported', advice),
                          ['No row is lost. Run: flotilla migrate --rebuild users.by_city'])
+        self.assertIn('that is ready', self.refused(member, 'ls', '--index', 'by_city', 'users'))
         self.ask(member, 'migrate', '--rebuild', 'users.by_city', '--rebuild', 'users.by_tag')
         self.assertRegex(self.ask(member, 'ls', '--index', 'by_city', 'users', 'elsewhere'), '^42 ')
         self.assertEqual(advice(), [])

@@ -203,7 +203,7 @@ class Indexes(SchemaCase):
                          ['the index users.by_email lacks a row, or has one twice'])
         self.assertIn('does not compute for the row 43', self.findings(application('indexes'), member)[0])
         self.assertRegex(self.program.attempt('doctor', member.directory).stdout,
-                         'accept_changed_schema .* flotilla migrate --rebuild users.by_email')
+                         'stop all members.*accept_changed_schema.* flotilla migrate --rebuild users.by_email')
         member.options = '--set', 'accept_changed_schema=true'
         member.start(application('indexes'))
         member.wait()

@@ -112,6 +112,7 @@ class TypedRows(SchemaCase):
                     break
                 more = {'next': page['next']}
             self.assertEqual(found, sorted(range(3, USERS, 10), reverse=reverse))
+            self.assertEqual(member.http('GET', f"/tables/users?typed&next={more['next']}")[0], 400)
 
     def test_a_wrong_selection_is_refused(self):
         member = self.filled('indexes')

@@ -93,7 +93,7 @@ asio::awaitable<void> list_rows(Exchange& exchange) {
   co_await send_rows(exchange, rows);
   if (txn->error()) co_return exchange.client.close();  // the answer has begun, so only its end can be missing
   std::string text = rows->take();
-  const std::string next = typed && rows->has_more() ? ",\"next\":" + json(next_token(rows->next_key())) : "";
+  const std::string next = typed && rows->has_more() ? ",\"next\":" + json(next_token(target, rows->next_key())) : "";
   if (!lines) text += fmt::format("],\"more\":{}{}}}\n", rows->has_more(), next);
   co_await exchange.write(std::move(text));
   co_await exchange.end_stream();

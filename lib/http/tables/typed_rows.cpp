@@ -7,6 +7,8 @@
 
 #include <fmt/format.h>
 
+#include "encoding/page_cursors.hpp"
+
 namespace flotilla::http {
 namespace {
 
@@ -18,6 +20,10 @@ std::optional<Bytes> key_of_token(std::string_view token) {
     key += static_cast<char>(byte);
   }
   return token.empty() && !key.empty() ? std::optional(key) : std::nullopt;
+}
+
+encoding::PageCursors cursors_of(const Target& target) {
+  return {target.second, target.value("index").value_or(""), target.flag("reverse")};
 }
 
 void narrow(model::StoredRange& range, const Bytes& low, const std::optional<Bytes>& high) {
@@ -35,8 +41,10 @@ Result<void> narrow_listing(TypedRows& rows, const Target& target, std::string_v
   }
   const auto token = target.value("next");
   if (!token) return {};
-  const auto key = key_of_token(*token);
-  if (!key) return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
+  const auto cursor = key_of_token(*token);
+  if (!cursor) return fail(Errc::invalid_argument, "`next` takes the value that the page before it has returned");
+  const auto key = cursors_of(target).key_of(*cursor);
+  if (!key) return fail(Errc::invalid_argument, cursors_of(target).refusal());
   target.flag("reverse") ? narrow(rows.range, {}, *key + '\0') : narrow(rows.range, *key, std::nullopt);
   return {};
 }
@@ -72,9 +80,10 @@ Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is
   return rows;
 }
 
-std::string next_token(std::string_view key) {
+std::string next_token(const Target& target, std::string_view key) {
   std::string token;
-  for (const char byte : key) token += fmt::format("{:02x}", static_cast<unsigned char>(byte));
+  for (const char byte : cursors_of(target).cursor_of(key))
+    token += fmt::format("{:02x}", static_cast<unsigned char>(byte));
   return token;
 }
 

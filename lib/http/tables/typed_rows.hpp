@@ -19,7 +19,7 @@ Result<model::RecordedTable> typed_table(const ReadTxn& txn, std::string_view na
 /// Returns what the parameters `key`, `index` and `prefix` select. With `is_listing`, also `from`, `to` and `next`.
 Result<TypedRows> select_typed(const ReadTxn& txn, const Target& target, bool is_listing);
 /// The value of `next` for a page that begins with this pair.
-std::string next_token(std::string_view key);
+std::string next_token(const Target& target, std::string_view key);
 
 Reply typed_row_of(const Exchange& exchange, const ReadTxn& txn);
 

@@ -118,10 +118,11 @@ void add_indexes(Lines& lines, const repair::Examination& found) {
   }
   for (const repair::ExaminedIndex& index : found.indexes) {
     if (index.problem.empty()) continue;
-    lines.add("PROBLEM",
-              "{}. Start the member, with the option accept_changed_schema if it refuses, and run: flotilla migrate "
-              "--rebuild {}",
-              printable(index.problem), printable(index.name));
+    lines.add(
+        "PROBLEM",
+        "{}. If the member refuses to start, stop all members, and start them with the same program and the option "
+        "accept_changed_schema. Then run: flotilla migrate --rebuild {}",
+        printable(index.problem), printable(index.name));
   }
 }
 

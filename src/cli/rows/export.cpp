@@ -128,6 +128,10 @@ Result<std::string> export_to(const ExportWords& words, const OpenFile& file) {
   if (!words.all && kinds->find(words.table) == nullptr && std::ranges::count(*names, words.table) == 0)
     return fail(Errc::not_found, fmt::format("there is no table {} that you may read. `flotilla ls` lists them",
                                              in_quotes(words.table)));
+  for (const model::RecordedTable& table : kinds->recorded) {
+    const auto whole = table.select(std::nullopt);
+    if (!whole && (words.all || table.name() == words.table)) return fail(whole.error());
+  }
   auto summary = Export(words, *kinds, file).run(*client);
   if (!summary) return fail(summary.error().errc(), summary.error().message() + "\nThe export is not complete.");
   // The kinds were not read in the same view as the rows.

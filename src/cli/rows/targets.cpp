@@ -6,6 +6,7 @@
 
 #include "base/printable.hpp"
 #include "client/for_verbs.hpp"
+#include "flotilla/model/corrections.hpp"
 #include "flotilla/model/import.hpp"
 
 namespace flotilla::cli {
@@ -49,6 +50,11 @@ Result<ImportTarget> ImportTarget::of(Client& client, const TableKinds& kinds, c
         Errc::invalid_argument,
         fmt::format("the stored schema of {} is not what the program declares. Let `flotilla migrate` finish first",
                     in_quotes(table)));
+  if (!is_recorded && offers(detail::put_row_command(table))) {
+    return fail(Errc::invalid_argument,
+                fmt::format("the program keeps the rows of {} under another name. `flotilla ls` lists the tables",
+                            in_quotes(table)));
+  }
   if (is_recorded && has_duplicates) return fail(Errc::invalid_argument, "a declared table has no duplicates");
   if (is_recorded) return through(typed, "model::import_into() for the table");
   if (has_duplicates || kinds.has_duplicates(table))

@@ -192,7 +192,8 @@ Problem misfit_of(const detail::Declarations& program, std::string_view name, co
         name);
   }
   return fmt::format(
-      "it has the table {0}, which this program does not register. Pass its declaration to Commands::add(). To "
+      "it has the table {0}, which this program does not register. If a newer program has migrated, start that one. "
+      "Otherwise pass its declaration to Commands::add(). To "
       "rename it, give the new table the part model::was(\"{0}\"). To delete it with all its rows, register it as "
       "model::dropped() and migrate",
       name);

@@ -19,8 +19,16 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
   if (!schema) return rows;
   for (const auto& [name, known] : schema->tables()) {
     if (!known->stored.is_guarded() || known->stored.key_type.empty() || (!only.empty() && name != only)) continue;
+    // Tools must take neither a wrong index nor a partial copy for the whole truth.
+    state::StoredTable shown = known->stored;
+    for (std::size_t at = 0; at < shown.indexes.size(); ++at) {
+      if (*known->doubts[at]) shown.indexes[at].phase = state::StoredIndex::Phase::building;
+    }
+    for (const auto& [origin, other] : schema->tables()) {
+      if (other->stored.is_moving() && other->stored.step->name == name) shown.step = other->stored.step;
+    }
     rows.push_back(name);
-    rows.push_back(encode(known->stored));
+    rows.push_back(encode(shown));
   }
   return rows;
 }
@@ -142,6 +150,13 @@ JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view
 }
 
 Result<StoredRange> RecordedTable::select(std::optional<std::string_view> key, std::string_view index) const {
+  if (parts_->stored.is_moving() && parts_->stored.step->name == name()) {
+    return fail(
+        Errc::invalid_argument,
+        fmt::format(
+            "a migration is still copying the rows to {}. Use the table's old name, or let `flotilla migrate` finish",
+            name()));
+  }
   StoredRange range{.table = name()};
   std::optional<state::TypeTree> index_type;
   const state::StoredIndex* const stored = parts_->stored.index(index);

@@ -142,7 +142,9 @@ Difference loss_in(const detail::Declarations& program, const detail::TableDecla
     const detail::TableDeclaration* const target = find_table(program, table.moves_to);
     if (target != nullptr && target->was->new_key) target->was->new_key(pair.first);
   } catch (const std::exception& thrown) {
-    return lost_in_row(thrown);  // no new key would find the row, so it could not even be corrected
+    // No new key would find the row, so this program could not even correct it.
+    return lost_in_row(thrown) +
+           ". If model::was() cannot convert that key, start the previous program here, and remove the row";
   }
   const std::uint32_t tag = detail::take_tag(pair.second);
   auto format =

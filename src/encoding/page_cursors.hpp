@@ -1,0 +1,62 @@
+// Cursors that name the listing which they continue (state/FORMAT.md#page-cursors).
+#pragma once
+
+#include <algorithm>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "base/codec.hpp"
+#include "flotilla/model/declaration.hpp"
+
+namespace flotilla::encoding {
+
+class PageCursors {
+ public:
+  /// `index` is empty for the order of the table's own keys.
+  PageCursors(std::string_view table, std::string_view index, bool is_backward)
+      : listing_(table), end_(filler_bytes, is_backward ? '\0' : '\xff'), is_backward_(is_backward) {
+    if (!index.empty()) listing_.append(".").append(index);
+    Encoder(end_).raw(mark).u32(
+        static_cast<std::uint32_t>(detail::hash_of_name(index, detail::hash_of_name(table)) >> 32));
+  }
+
+  Bytes cursor_of(std::string_view key) const {
+    Bytes cursor(key);
+    return is_backward_ || shift(cursor, -1) ? cursor + end_ : Bytes(key);
+  }
+  /// Returns a mere key as it is, and nullopt for the cursor of another listing.
+  std::optional<Bytes> key_of(std::string_view cursor) const {
+    if (!cursor.ends_with(end_)) {
+      const bool is_marked = cursor.substr(0, cursor.size() - std::min(cursor.size(), hash_bytes)).ends_with(mark);
+      return is_marked ? std::nullopt : std::optional(Bytes(cursor));
+    }
+    Bytes key(cursor.substr(0, cursor.size() - end_.size()));
+    if (!is_backward_) shift(key, 1);
+    return key;
+  }
+  std::string refusal() const {
+    return "this cursor is not one of " + listing_ +
+           ", but of another table, index or direction. Begin again with the first page";
+  }
+
+ private:
+  static constexpr std::string_view mark = "\xc1pg\xc1";
+  static constexpr std::size_t filler_bytes = 4, hash_bytes = 4;
+
+  /// Adds 1 or -1 to a key as if it were a number. Returns false if that overflows.
+  static bool shift(Bytes& key, int step) {
+    for (auto byte = key.rbegin(); byte != key.rend(); ++byte) {
+      *byte = static_cast<char>(*byte + step);
+      if (*byte != (step > 0 ? '\0' : '\xff')) return true;
+    }
+    return false;
+  }
+
+  std::string listing_;
+  Bytes end_;
+  bool is_backward_;
+};
+
+}  // namespace flotilla::encoding
