@@ -1,6 +1,7 @@
 #include "journal/archiver.hpp"
 
 #include <algorithm>
+#include <charconv>
 #include <filesystem>
 #include <utility>
 
@@ -65,8 +66,10 @@ Result<void> Archiver::end_round(Result<void> done, bool is_complete) {
   // If the archive has lost its newest files, an idle member must not wait for a command to begin again.
   if (done && is_complete && newest_ && (!end_ || end_->index < newest_->volume.last.index)) done = take(*newest_);
   if (done) done = name_backup();
-  if (done && end_ && !is_noted_)
-    is_noted_ = files::write_file_durably(local_, archive_note_path(options_.data_dir), own_prefix()).has_value();
+  if (done && end_ && !is_noted_) {
+    const std::string note = fmt::format("{}\n{}", own_prefix(), own().number);
+    is_noted_ = files::write_file_durably(local_, archive_note_path(options_.data_dir), note).has_value();
+  }
   if (!done && done.error() != Errc::disk_full) is_loaded_ = false;  // the archive may be another one when it is back
   const std::lock_guard lock(mutex_);
   view_.failure = done ? std::nullopt : std::optional(done.error());
@@ -81,7 +84,7 @@ std::string Archiver::own_prefix() const {
 Result<std::vector<Chain>> Archiver::list_own() {
   const auto note = files::read_file(local_, archive_note_path(options_.data_dir));
   if (!note && !is_lasting(note.error())) return fail(note.error());
-  is_noted_ = note && *note == own_prefix();
+  is_noted_ = note && note->substr(0, note->rfind('\n')) == own_prefix();
   const std::filesystem::path folder = options_.journal_dir / cluster_.text();
   if (!is_noted_) {
     if (auto made = make_folder(files_, folder, true); !made) return fail(made.error());
@@ -258,13 +261,18 @@ Result<void> Archiver::begin_chain(const Parcel& parcel) {
   }
   end_.reset();
   agreed_ = {};
+  is_noted_ = false;
   const std::lock_guard lock(mutex_);
   chains_.push_back(std::move(chain));
   return {};
 }
 
+/// Numbers go on in a new archive. If the old one is merged into it later, a higher number there would abandon the newer chain.
 Chain Archiver::next_chain(Index begin, bool is_fetched) const {
+  const std::string note = files::read_file(local_, archive_note_path(options_.data_dir)).value_or("");
   std::uint64_t number = 0;
+  if (const std::size_t line = note.rfind('\n'); line != std::string::npos)
+    std::from_chars(note.data() + line + 1, note.data() + note.size(), number);
   for (const Chain& chain : chains_) number = std::max(number, chain.member == member_ ? chain.number : 0);
   return Chain::make(options_.journal_dir, cluster_, member_, number + 1, begin, is_fetched);
 }

@@ -98,6 +98,40 @@ class Verbs(ArchiveCase):
         self.assertEqual((done.returncode, report['sound']), (1, False), report)
         return '\n'.join(problem for cluster in report['clusters'] for problem in cluster['problems'])
 
+    def forked(self):
+        """Returns a member that has gone back to a copy of its directory, and the last time of the other branch."""
+        member, = self.cluster(self.program, ['data'], *QUICK)
+        member.close()
+        copy = shutil.copytree(member.directory, self.files / 'copy', symlinks=True)
+        member.start(self.program)
+        member.wait()
+        self.put([member], 'abandoned')
+        member.close()
+        time = self.only_span(member.archive)['last_time']
+        copy.rename(self.vacant('data'))
+        member.start(self.program)
+        member.wait()
+        self.put([member], *'abc')
+        member.close()
+        return member, time
+
+    def test_the_advice_for_the_other_members_restores_the_same_branch(self):
+        member, time = self.forked()
+        output = self.program.run('restore', member.archive, self.vacant('first'), '--time', time_text(time))
+        advice = re.search(r'others with (\S+) (.+) restored,', ' '.join(output.split()))
+        self.assertEqual(self.restore(member.archive, *advice.groups()), self.position_in(output))
+
+    def test_an_earlier_archive_that_is_merged_hides_no_later_entry(self):
+        member, _ = self.forked()
+        later = self.files / 'later'
+        member.options = '--cluster', member.cluster, '--journal', later, *QUICK
+        member.start(self.program)
+        member.wait()
+        self.put([member], 'newest')
+        member.close()
+        self.assertEqual(self.restore(self.merge(member.archive, later)), self.restore(later))
+        self.assertIn('may begin later', self.program.attempt('log', later, '--since', time_text(1)).stderr)
+
     def test_a_restore_ends_exactly_at_its_index_or_time(self):
         # The default interval puts several entries into one volume.
         member, = self.cluster(self.program, ['data'])

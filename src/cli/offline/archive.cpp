@@ -97,14 +97,16 @@ int restore_archive(repair::ArchiveRestore wanted, const std::string& directory)
                               wanted.archive));
     return Exit::refused;
   }
+  // An index would be looked up on the newest branch.
+  const std::string same = wanted.time ? "--time " + exact_time_text(LogTime(std::chrono::microseconds(*wanted.time)))
+                                       : fmt::format("--index {}", moment->last.index.value);
   print(
       stdout,
-      fmt::format(
-          "{0} holds the data after {1}, with the digest {2:016x}.\n"
-          "It begins a new cluster when it starts, and then runs the timers that are overdue.\n"
-          "If it replaces the old cluster, stop all old members now.\n"
-          "Start the others with --index {3} restored, or with empty directories. Give all the same --cluster list.\n",
-          directory, moment_text(moment->last.index, moment->time), moment->last.digest, moment->last.index.value));
+      fmt::format("{0} holds the data after {1}, with the digest {2:016x}.\n"
+                  "It begins a new cluster when it starts, and then runs the timers that are overdue.\n"
+                  "If it replaces the old cluster, stop all old members now.\n"
+                  "Start the others with {3} restored, or with empty directories. Give all the same --cluster list.\n",
+                  directory, moment_text(moment->last.index, moment->time), moment->last.digest, same));
   name_revived_tokens(directory, wanted.archive, wanted.cluster, moment->last.index);
   return Exit::done;
 }

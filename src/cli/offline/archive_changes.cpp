@@ -206,6 +206,8 @@ int log_archive(const std::string& archive, const ChangeWords& words, std::optio
   if (!done) return refuse(done.error());
   for (const std::string& gap : search.gaps()) refuse({Errc::damaged, gap});
   print_reach(*reader);
+  if (words.since && reader->first() > Index{1} && reader->first_since(*words.since) == reader->first())
+    print(stderr, "warning: the archive may begin later than --since, and lacks the changes before its first entry\n");
   return search.gaps().empty() ? Exit::done : Exit::refused;
 }
 
