@@ -50,6 +50,7 @@ TEST_CASE("close() syncs the log before it writes the last checkpoint (G2)") {
   Options options = test_options(directory / "data");
   options.durability = Durability::os;
   DB db = DB::open(options, test_commands()).value();
+  REQUIRE(db.checkpoint().get());  // the one that follows the start could otherwise be half done
   {
     const std::lock_guard lock(synced_mutex);
     synced.clear();
