@@ -76,7 +76,7 @@ tl::unexpected<Error> expected_form(std::string form) {
   return fail(Errc::invalid_argument, std::move(form));
 }
 
-bool is_one_of(std::string_view word, std::string_view words) {
+bool is_among(std::string_view word, std::string_view words) {
   return word.find(' ') == word.npos && fmt::format(" {} ", words).find(fmt::format(" {} ", word)) != std::string::npos;
 }
 
@@ -109,9 +109,9 @@ std::optional<std::chrono::nanoseconds> take_time_of_day(ValueScanner& in) {
   fraction.resize(9, '0');
   const std::string_view word = in.take_unit();
   if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 60) return std::nullopt;
-  if (is_one_of(word, "am pm") && hour <= 12) {
+  if (is_among(word, "am pm") && hour <= 12) {
     hour = hour % 12 + (word == "pm" ? 12 : 0);
-  } else if (!word.empty() && !is_one_of(word, "z utc gmt")) {
+  } else if (!word.empty() && !is_among(word, "z utc gmt")) {
     return std::nullopt;
   }
   int zone = in.take("+") ? 1 : in.take("-") ? -1 : 0;
@@ -140,8 +140,8 @@ std::string in_lowercase(std::string_view text) {
 
 Result<bool> read_truth(std::string_view text) {
   const std::string word = in_lowercase(trimmed(text));
-  if (is_one_of(word, "true yes on t y 1")) return true;
-  if (is_one_of(word, "false no off f n 0")) return false;
+  if (is_among(word, "true yes on t y 1")) return true;
+  if (is_among(word, "false no off f n 0")) return false;
   return expected_form("true or false");
 }
 
@@ -160,7 +160,7 @@ Result<std::uint64_t> read_size(std::string_view text) {
   const auto number = in.take_decimal();
   const std::string_view name = in.take_unit();
   const auto unit =
-      std::ranges::find_if(units, [&](const char* names) { return name.empty() || is_one_of(name, names); });
+      std::ranges::find_if(units, [&](const char* names) { return name.empty() || is_among(name, names); });
   if (number && in.at_end() && unit != units.end() && (unit != units.begin() || number->divisor == 1)) {
     const WideNumber bytes = (number->digits << 10 * (unit - units.begin())) / number->divisor;
     if (bytes <= UINT64_MAX) return static_cast<std::uint64_t>(bytes);
@@ -181,7 +181,7 @@ Result<std::int64_t> read_duration(std::string_view text, std::chrono::nanosecon
   for (bool is_first = true; is_first || !in.at_end(); is_first = false) {
     const auto number = in.take_decimal();
     const std::string_view name = in.take_unit();
-    const auto unit = std::ranges::find_if(time_units, [&](const TimeUnit& one) { return is_one_of(name, one.names); });
+    const auto unit = std::ranges::find_if(time_units, [&](const TimeUnit& one) { return is_among(name, one.names); });
     const bool is_bare = name.empty() && is_first && in.at_end();
     if (!number || (is_bare ? bare.count() == 0 && number->digits != 0 : unit == time_units.end())) return wrong();
     const WideNumber part = number->digits * static_cast<WideNumber>((is_bare ? bare : unit->length).count());

@@ -36,7 +36,7 @@ class OldRows {
   const files::ScratchDirectory directory_;
   const std::unique_ptr<state::Store> store_;
   const ReadTxn txn_;
-  const Table table_;
+  const flotilla::Table table_;
   const bool has_duplicates_;
   bool is_cleared_ = false;
   std::map<Bytes, std::set<Bytes>, std::less<>> changed_;
