@@ -118,6 +118,15 @@ TEST_CASE("before its move, a table refuses what its old keys cannot express") {
   CHECK(widened(db.txn()).size() == 6);
 }
 
+TEST_CASE("a member that is rolled back does not store a key that the others have refused") {
+  Life db(club<users>(), 3);
+  db.upgrade(club<widened>());
+  db.close(2);
+  CHECK_SAYS(db.call(0, save, 1L << 32, 9), "cannot have this key");
+  REQUIRE_OK(db.open(club<users>(), 2));
+  REQUIRE_OK(db.settle());
+}
+
 TEST_CASE("the parts of a widened key select rows before the move") {
   static constexpr auto lines =
       model::table<std::pair<long, std::string>, int>("new", model::was<std::pair<int, std::string>>("old"));

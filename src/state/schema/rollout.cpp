@@ -41,8 +41,7 @@ void require_layouts(detail::WriteTxnState& command, std::string_view table, con
     if (name != table || voters.own().has_layout(table, layout) || (stored != nullptr && stored->offers(layout)))
       continue;
     if (is_used_by_step || (voters.are_all_known() && voters.all_have_layout(table, layout)))
-      command.refuse_entry(
-          fmt::format("uses the table {} with its layout {}, which this program lacks", table, layout));
+      command.refuse_entry(fmt::format("uses the table {} with a layout or a key that this program lacks", table));
   }
 }
 

@@ -38,6 +38,12 @@ void note_table(const detail::TableDeclaration& table, ProgramNotes& notes) {
     meaning.rows[format.layout] = format.row_meaning;
     if (format.convert && widens((&format)[-1], format)) notes.widening.emplace(table.name, format.layout);
   }
+  if (table.was && table.was->new_key) {
+    // Like a wider number, a new key makes the old table refuse some writes. No real layout has a zero in its name.
+    const std::string layout = '\0' + table.name;
+    notes.meanings.tables[table.was->name].rows[layout] = {};
+    notes.widening.emplace(table.was->name, layout);
+  }
   for (const detail::IndexDeclaration& index : table.indexes) {
     if (index.is_dropped || table.is_dropped) notes.dropped.emplace(table.name, index.name);
     if (!index.add_keys) notes.retired.emplace(table.name, index.name);
