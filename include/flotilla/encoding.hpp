@@ -38,6 +38,7 @@
 #include <utility>
 #include <variant>
 
+#include "flotilla/byte_sink.hpp"
 #include "flotilla/fields.hpp"
 #include "flotilla/types.hpp"
 
@@ -55,10 +56,10 @@ class ValueWriter {
   void text(std::string_view bytes);
   void list(std::size_t size);  ///< must be followed by `size` values
   void map(std::size_t size);   ///< must be followed by `size` pairs of values
-  Bytes take() { return std::move(bytes_); }
+  Bytes take() { return bytes_.take(); }
 
  private:
-  Bytes bytes_;
+  detail::ByteSink bytes_;
 };
 
 /// Reads values one after the other. If the next value has a different type, a function reads nothing and returns

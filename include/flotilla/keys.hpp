@@ -25,16 +25,16 @@ namespace flotilla {
 class KeyWriter {
  public:
   /// Writes the lowest `bytes` bytes of a number.
-  void number(std::uint64_t value, std::size_t bytes);
+  void number(std::uint64_t value, std::size_t bytes) { key_.number(value, bytes); }
   void fraction(float value);
   void fraction(double value);
   /// Writes a string as it is if it is the `last` part. Any other string is escaped and gets a terminator that cannot
   /// occur inside a string.
   void text(std::string_view bytes, bool last);
-  Bytes take() { return std::move(key_); }
+  Bytes take() { return key_.take(); }
 
  private:
-  Bytes key_;
+  detail::ByteSink key_;
 };
 
 /// Reads the parts of a key. The functions return false if the key does not have such a part.

@@ -1,5 +1,6 @@
 #include "flotilla/encoding.hpp"
 
+#include <algorithm>
 #include <bit>
 #include <cmath>
 #include <cstring>
@@ -9,16 +10,9 @@
 namespace flotilla {
 namespace {
 
-/// msgpack-c writes to any object that has this function.
-struct Sink {
-  Bytes& bytes;
-  void write(const char* from, std::size_t count) { bytes.append(from, count); }
-};
-
 template <class F>
-void pack(Bytes& bytes, F&& write) {
-  Sink sink{bytes};
-  msgpack::packer<Sink> packer(sink);
+[[gnu::flatten]] void pack(detail::ByteSink& bytes, F&& write) {
+  msgpack::packer<detail::ByteSink> packer(bytes);
   write(packer);
 }
 
@@ -45,7 +39,7 @@ constexpr unsigned char small_negative = 0xe0;
 
 /// Whole numbers are written as integers. msgpack-c would do that too, but its result for 2^64 depends on the processor.
 template <class Bits, class Number>
-void pack_number(Bytes& bytes, unsigned char first, Number value) {
+void pack_number(detail::ByteSink& bytes, unsigned char first, Number value) {
   const bool is_negative_zero = value == 0 && std::signbit(value);  // an integer would lose the sign
   if (!is_negative_zero && value == std::trunc(value) && value >= Number(-0x1p63) && value < Number(0x1p64)) {
     return pack(bytes, [value](auto& to) {
@@ -54,11 +48,24 @@ void pack_number(Bytes& bytes, unsigned char first, Number value) {
   }
   // The bits of a computed NaN depend on the compiler and the processor.
   if (std::isnan(value)) value = std::numeric_limits<Number>::quiet_NaN();
-  bytes += static_cast<char>(first);
-  for (std::size_t i = sizeof(Bits); i-- > 0;) bytes += static_cast<char>(std::bit_cast<Bits>(value) >> (8 * i));
+  bytes.number(first, 1);
+  bytes.number(std::bit_cast<Bits>(value), sizeof(Bits));
 }
 
 }  // namespace
+
+[[gnu::noinline]] void detail::ByteSink::spill(std::string_view more) {
+  // With room for one more buffer, the fields after a large text do not copy it again.
+  const std::size_t needed = spilled_.size() + used_ + more.size();
+  if (needed > spilled_.capacity()) spilled_.reserve(std::max(needed + buffer_bytes, 2 * spilled_.size()));
+  spilled_.append(reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)).append(more);
+}
+
+Bytes detail::ByteSink::take() {
+  if (spilled_.empty()) return {reinterpret_cast<const char*>(buffer_), std::exchange(used_, 0)};
+  spill({});
+  return std::exchange(spilled_, {});
+}
 
 std::int32_t detail::Conversion<std::chrono::year_month_day>::to(const std::chrono::year_month_day& date) {
   const auto month = static_cast<unsigned>(date.month()), day = static_cast<unsigned>(date.day());
@@ -106,10 +113,15 @@ void ValueWriter::map(std::size_t size) {
 
 // msgpack-c has a decoder, too. But it first makes a tree of all values, which needs up to 24 times the memory of the bytes.
 
-/// Reads a number with its highest byte first. Requires: so many bytes are left.
-std::uint64_t ValueReader::take(std::size_t bytes) {
+/// Reads a number with its highest byte first. Requires: it has 1 to 8 bytes, and so many are left.
+inline std::uint64_t ValueReader::take(std::size_t bytes) {
   std::uint64_t value = 0;
-  for (const char byte : rest_.substr(0, bytes)) value = value << 8 | static_cast<unsigned char>(byte);
+  if (rest_.size() >= sizeof value) {
+    std::memcpy(&value, rest_.data(), sizeof value);
+    value = __builtin_bswap64(value) >> (64 - 8 * bytes);
+  } else {
+    for (std::size_t at = 0; at < bytes; ++at) value = value << 8 | static_cast<unsigned char>(rest_[at]);
+  }
   rest_.remove_prefix(bytes);
   return value;
 }
@@ -142,22 +154,22 @@ bool ValueReader::boolean(bool& value) {
 bool ValueReader::integer(std::int64_t& value) {
   if (rest_.empty()) return false;
   const auto type = static_cast<unsigned char>(rest_[0]);
+  if (type < few_pairs || type >= small_negative) {
+    value = static_cast<signed char>(type);
+    rest_.remove_prefix(1);
+    return true;
+  }
   const std::size_t bytes = integer_bytes(type);
-  if (bytes == 0 && type >= few_pairs && type < small_negative) return false;
-  if (rest_.size() < 1 + bytes) return false;
+  if (bytes == 0 || rest_.size() < 1 + bytes) return false;
   if (type == natural_64 && static_cast<signed char>(rest_[1]) < 0) return false;  // too large
   rest_.remove_prefix(1);
-  if (bytes == 0) {
-    value = static_cast<signed char>(type);
-  } else {
-    const std::uint64_t bits = take(bytes);
-    const auto unused = static_cast<unsigned>(64 - 8 * bytes);
-    value = type >= integer_8 ? static_cast<std::int64_t>(bits << unused) >> unused : static_cast<std::int64_t>(bits);
-  }
+  const std::uint64_t bits = take(bytes);
+  const auto unused = static_cast<unsigned>(64 - 8 * bytes);
+  value = type >= integer_8 ? static_cast<std::int64_t>(bits << unused) >> unused : static_cast<std::int64_t>(bits);
   return true;
 }
 
-bool ValueReader::natural(std::uint64_t& value) {
+[[gnu::flatten]] bool ValueReader::natural(std::uint64_t& value) {
   if (!rest_.empty() && static_cast<unsigned char>(rest_[0]) == natural_64) {
     if (rest_.size() < 9) return false;
     rest_.remove_prefix(1);
@@ -223,7 +235,7 @@ bool ValueReader::size_of(std::size_t& size, unsigned char few, unsigned char fe
   return false;
 }
 
-bool ValueReader::text(std::string_view& bytes) {
+[[gnu::flatten]] bool ValueReader::text(std::string_view& bytes) {
   if (rest_.empty()) return false;
   const auto type = static_cast<unsigned char>(rest_[0]);
   std::size_t size = 0;
@@ -240,7 +252,7 @@ bool ValueReader::text(std::string_view& bytes) {
   return true;
 }
 
-bool ValueReader::list(std::size_t& size) {
+[[gnu::flatten]] bool ValueReader::list(std::size_t& size) {
   if (depth_ == depth_max || !size_of(size, few_elements, few_elements + 15, list_16, 1)) return false;
   ++depth_;
   return true;

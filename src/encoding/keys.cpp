@@ -33,10 +33,6 @@ bool read_fraction(KeyReader& in, Number& value) {
 
 }  // namespace
 
-void KeyWriter::number(std::uint64_t value, std::size_t bytes) {
-  for (std::size_t left = bytes; left > 0; --left) key_ += static_cast<char>(value >> (8 * (left - 1)));
-}
-
 void KeyWriter::fraction(float value) {
   number(ordered_bits<std::uint32_t>(value), sizeof value);
 }
@@ -46,15 +42,13 @@ void KeyWriter::fraction(double value) {
 }
 
 void KeyWriter::text(std::string_view bytes, bool last) {
-  if (last) {
-    key_ += bytes;
-    return;
+  if (last) return key_.write(bytes.data(), bytes.size());
+  for (std::size_t at = 0; (at = bytes.find('\0')) != bytes.npos; bytes.remove_prefix(at + 1)) {
+    key_.write(bytes.data(), at + 1);
+    key_.number(zero, 1);
   }
-  for (const char byte : bytes) {
-    key_ += byte;
-    if (byte == 0) key_ += zero;
-  }
-  key_.append({0, end});
+  key_.write(bytes.data(), bytes.size());
+  key_.number(end, 2);
 }
 
 bool KeyReader::number(std::uint64_t& value, std::size_t bytes) {

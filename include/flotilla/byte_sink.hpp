@@ -1,0 +1,43 @@
+// Internal: where ValueWriter and KeyWriter put their bytes. Applications must not use this header.
+#pragma once
+
+#include <cstddef>
+#include <cstdint>
+#include <cstring>
+#include <string_view>
+#include <utility>
+
+#include "flotilla/types.hpp"
+
+namespace flotilla::detail {
+
+/// Builds a string from many small pieces. Most keys and rows then need at most one allocation.
+class ByteSink {
+ public:
+  ByteSink() noexcept {}  // `= default` could fill the buffer with zeros
+
+  void write(const char* from, std::size_t count) {
+    if (count > buffer_bytes - used_) return spill({from, count});
+    if (count > 0) std::memcpy(buffer_ + used_, from, count);
+    used_ += count;
+  }
+  /// Writes the lowest `bytes` bytes of a number, the highest one first.
+  void number(std::uint64_t value, std::size_t bytes) {
+    if (sizeof value > buffer_bytes - used_) spill({});
+    const std::uint64_t ordered = __builtin_bswap64(value << (64 - 8 * bytes) % 64);
+    const std::size_t at = std::exchange(used_, used_ + (bytes < sizeof value ? bytes : sizeof value));
+    std::memcpy(buffer_ + at, &ordered, sizeof ordered);
+  }
+  /// Returns all bytes, and begins again.
+  Bytes take();
+
+ private:
+  static constexpr std::size_t buffer_bytes = 1024;
+  void spill(std::string_view more);
+
+  Bytes spilled_;  ///< precedes the buffer
+  std::size_t used_ = 0;
+  unsigned char buffer_[buffer_bytes];
+};
+
+}  // namespace flotilla::detail
