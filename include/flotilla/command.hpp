@@ -24,6 +24,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -250,6 +251,42 @@ class Commands {
   Commands& add_query(std::string name, detail::QueryFn run, std::optional<CommandTypes> types = {});
   /// Registers all commands, queries and tables of `other`. For versions in both, the function of `other` is used.
   Commands& add(const Commands& other);
+
+  /// Collects the keys that a call will probably read or write; see prefetch().
+  class Keys {
+   public:
+    /// Ignores a table that does not exist. Throws to end the hint once it has named enough keys; let that exception pass.
+    void add(std::string_view table, std::string_view key) { add_key(table, key); }
+    template <class K, class V>
+    void add(const TableOf<K, V>& table, const std::type_identity_t<K>& key) {
+      add_key(table.name(), table.key(key));
+    }
+    template <detail::IsDeclaration Declared>
+    void add(const Declared& table, const typename Declared::Key& key) {
+      add_key(table.name(), table.key(key));
+    }
+
+   protected:
+    ~Keys() = default;
+
+   private:
+    virtual void add_key(std::string_view table, std::string_view key) = 0;
+  };
+  using Hint = std::function<void(Keys&, const Args&)>;
+  /// Says which keys all versions of a command use. While its commands wait for the disk, a member calls `hint` for the next
+  /// ones, and reads their pages together instead of one by one.
+  ///
+  /// A hint only affects speed. It may name wrong keys, throw, or differ between members. It runs on the thread of the commands,
+  /// before the command has checked its arguments or its caller, and must not use the DB. The last hint for a name is used.
+  /// DB::open() fails if no command has that name.
+  Commands& prefetch(std::string name, Hint hint);
+  /// Does the same for a typed command. `hint` takes a Keys& and the declared parameters.
+  template <class Signature, class F>
+  Commands& prefetch(const Command<Signature>& command, F hint) {
+    return prefetch(std::string(command.name()), command.hint(std::move(hint)));
+  }
+  /// Returns what prefetch() has registered, by name.
+  const std::map<std::string, Hint, std::less<>>& hints() const noexcept;
 
   /// Returns the function of one version, or nullptr. The pointer is valid until the registry changes.
 #if !FLOTILLA_HAS_API_0

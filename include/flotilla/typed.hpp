@@ -322,6 +322,21 @@ class Command<R(P...)> {
       return {};  // so that the assertion is the only error
     }
   }
+  /// Wraps a function for Commands::prefetch(). It is not called for arguments of the wrong types.
+  template <class F>
+  static Commands::Hint hint(F name_keys) {
+    constexpr bool fits = std::is_invocable_v<F&, Commands::Keys&, P&...>;
+    static_assert(fits, "the hint of a Command takes a Commands::Keys& and all of the declared parameters");
+    if constexpr (fits) {
+      return [name_keys = std::move(name_keys)](Commands::Keys& keys, const Args& args) mutable {
+        std::tuple<P...> values{};
+        if (detail::decode_arguments(args, values, std::index_sequence_for<P...>()))
+          std::apply([&](P&... value) { name_keys(keys, value...); }, values);
+      };
+    } else {
+      return {};
+    }
+  }
 
  private:
   std::string_view name_;

@@ -59,6 +59,7 @@ struct Commands::Rest {
   std::map<std::string, CommandFn, std::less<>> firsts;  ///< version 1 of each command
   std::set<std::string, std::less<>> replaced;
   detail::Declarations declarations;
+  std::map<std::string, Hint, std::less<>> hints;
 };
 
 const detail::Declarations& detail::Declarations::of(const Commands& commands) {
@@ -119,7 +120,19 @@ Commands& Commands::add(const Commands& other) {
   for (const std::string& name : detail::Declarations::of(other).table_commands) {
     if (commands_.at(name).size() == 1) rest_->declarations.table_commands.insert(name);
   }
+  for (const auto& [name, hint] : other.hints()) prefetch(name, hint);
   return *this;
+}
+
+Commands& Commands::prefetch(std::string name, Hint hint) {
+  if (!rest_) rest_ = std::make_unique<Rest>();
+  rest_->hints.insert_or_assign(std::move(name), std::move(hint));
+  return *this;
+}
+
+const std::map<std::string, Commands::Hint, std::less<>>& Commands::hints() const noexcept {
+  static const Rest none;
+  return (rest_ ? *rest_ : none).hints;
 }
 
 Commands& Commands::add_query(std::string name, detail::QueryFn run, std::optional<CommandTypes> types) {
@@ -176,6 +189,12 @@ Result<void> Commands::check() const {
   if (rest_ && !rest_->wrong.empty()) return fail(Errc::invalid_argument, rest_->wrong);
   if (std::string wrong = find_wrong(detail::Declarations::of(*this)); !wrong.empty())
     return fail(Errc::invalid_argument, std::move(wrong));
+  for (const auto& [name, hint] : hints()) {
+    if (!commands_.contains(name))
+      return fail(Errc::invalid_argument,
+                  fmt::format("prefetch() names the command '{}', which is not registered", name));
+    if (!hint) return fail(Errc::invalid_argument, fmt::format("prefetch() of the command '{}' has no function", name));
+  }
   std::size_t count = 0;
   for (const auto& [name, versions] : commands_) count += versions.size();
   if (count > commands_max) {

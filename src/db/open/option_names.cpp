@@ -113,6 +113,7 @@ constexpr std::pair<std::string_view, Result<void> (*)(Options&, const OptionTex
     {"sync_interval_ms", set_field<&Options::sync_interval>},
     {"segment_bytes", set_field<&Options::segment_bytes>},
     {"map_size", set_field<&Options::map_size>},
+    {"preload", set_field<&Options::preload>},
     {"verify_bytes_max", set_field<&Options::verify_bytes_max>},
     {"readers_max", set_field<&Options::readers_max>},
     {"unclassified_max", set_field<&Options::unclassified_max>},
