@@ -110,7 +110,9 @@ using CommandFn = std::function<Result<Bytes>(WriteTxn&, const Args&)>;
 
 namespace detail {
 using QueryFn = std::function<Result<Bytes>(const ReadTxn&, const Args&)>;
-}
+/// The query that model::sql registers.
+inline constexpr std::string_view sql_query = "__sql";
+}  // namespace detail
 
 /// A command throws this if it cannot run in this process, but may run in others, for example because a plugin is not
 /// loaded. Any other exception would become its result, and the members would differ. The member stops instead, and runs

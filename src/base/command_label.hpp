@@ -29,6 +29,8 @@ inline constexpr std::string_view consumers_command = "__consumers";
 /// Also records where a consumer began.
 inline constexpr std::string_view newer_consumers_command = "__consumers_1.2";
 
+using detail::sql_query;  // NOLINT(misc-unused-using-decls)
+
 struct CommandLabel {
   std::string_view name;
   unsigned version = 1;

@@ -104,7 +104,8 @@ std::string find_wrong(const detail::Declarations& declarations) {
   if (!declarations.wrong.empty()) return declarations.wrong;
   for (const auto& [name, query] : declarations.queries) {
     if (!query->run) return fmt::format("the query {} has no function", in_quotes(name));
-    const bool is_reserved = name.starts_with("__") && !(declarations.has_tokens && name == tokens_command);
+    const bool is_reserved =
+        name.starts_with("__") && name != sql_query && !(declarations.has_tokens && name == tokens_command);
     if (name.empty() || name.size() > Commands::name_bytes_max || is_reserved) {
       return fmt::format("a query is named {}, but a name has 1 to {} bytes, and does not begin with \"__\"",
                          in_quotes(name), Commands::name_bytes_max);

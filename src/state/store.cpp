@@ -32,6 +32,7 @@
 #include "state/txn/databases.hpp"
 #include "state/txn/running_command.hpp"
 #include "state/txn/txn_state.hpp"
+#include "state/values/readers_program.hpp"
 #include "state/values/shape.hpp"
 
 namespace flotilla::state {
@@ -187,6 +188,7 @@ Result<std::unique_ptr<Store>> Store::open_database(const StoreOptions& options,
   buffer::Limits limits = options.buffer;
   limits.file_bytes_max = std::min<std::uint64_t>(limits.file_bytes_max, options.map_size);
   loaded->database->set_buffer(limits, log_sink_or_default(options.log_sink));
+  loaded->database->set_program(std::make_shared<ReadersProgram>(commands));
   auto parts = std::make_unique<Parts>(options, std::move(commands));
   parts->databases.use(loaded->database);
   parts->last_checkpoint.use(loaded->database->shared_environment(), std::move(loaded->checkpoint));

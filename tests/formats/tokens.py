@@ -93,7 +93,8 @@ def lead(member):
 
 
 def check_refused(new):
-    for words in ('create', 'x', '--monitor'), ('create', 'x', '--lifetime', '1h'), ('rotate', 'plain'):
+    for words in (('create', 'x', '--monitor'), ('create', 'x', '--sql'), ('create', 'x', '--lifetime', '1h'),
+                  ('rotate', 'plain')):
         why = new.program.attempt('token', '-c', new.address, *words).stderr
         require('release 1.2' in ' '.join(why.split()), f'{words} is refused with: {why}')
     for action in 'create', 'remove':

@@ -58,6 +58,8 @@ struct Rights {
   std::vector<std::string> consume = {};
   /// Status, metrics, and the lists of members and consumers.
   bool monitor = false;
+  /// SQL statements of its own, on the tables that it may read. No other right includes this one.
+  bool sql = false;
 
   friend bool operator==(const Rights&, const Rights&) = default;
 };
@@ -83,7 +85,7 @@ struct Rotation {
 [[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights);
 [[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights);
 /// The same for a token that expires after `lifetime` of log time, which is like a revocation. This, a rotation, and the rights
-/// `consume` and `monitor` need release 1.2 on all voters. Members of release 1.1 refuse such tokens.
+/// `consume`, `monitor` and `sql` need release 1.2 on all voters. Members of release 1.1 refuse such tokens.
 [[nodiscard]] Result<std::string> create_token(DB& db, std::string_view name, const Rights& rights,
                                                std::chrono::milliseconds lifetime);
 [[nodiscard]] Result<std::string> create_token(Client& client, std::string_view name, const Rights& rights,
@@ -126,6 +128,7 @@ struct flotilla::detail::Conversion<flotilla::model::Rights> {
     bool administer = false;
     std::optional<std::vector<std::string>> consume = {};
     std::optional<bool> monitor = {};
+    std::optional<bool> sql = {};
   };
   static Stored to(const model::Rights& rights);
   static model::Rights from(const Stored& stored);

@@ -108,6 +108,7 @@ int rotate_named_token(Client& client, const TokenWords& words) {
 std::string rights_text(const model::Rights& rights) {
   std::string text = rights.administer ? "administer" : "";
   if (rights.monitor) text += text.empty() ? "monitor" : ", monitor";
+  if (rights.sql) text += text.empty() ? "sql" : ", sql";
   const auto add = [&text](std::string_view kind, const std::vector<std::string>& names) {
     for (const std::string& name : names)
       text += fmt::format("{}{} {}", text.empty() ? "" : ", ", kind, printable(name));
@@ -132,6 +133,7 @@ std::string token_json(const model::TokenInfo& token) {
                  {"administer", json(token.rights.administer)},
                  {"consume", names(token.rights.consume)},
                  {"monitor", json(token.rights.monitor)},
+                 {"sql", json(token.rights.sql)},
                  {"expires_us", or_null(token.expires, micros)},
                  {"overlap_ends_us", or_null(token.overlap_ends, micros)}});
 }
@@ -192,6 +194,7 @@ void add_token(Program& program) {
   grant("--read", words.rights.read, "TABLE", "it may read, list and watch this table, or follow this topic");
   grant("--write", words.rights.write, "TABLE", "it may read this table, and change it with the standard commands");
   grant("--consume", words.rights.consume, "NAME", "it may read and acknowledge the events of this consumer");
+  verb.add_flag("--sql", words.rights.sql, "it may run SQL statements on the tables that it may read");
   verb.add_flag("--monitor", words.rights.monitor,
                 "it may see the status and the metrics, and list members and consumers");
   verb.add_flag("--administer", words.rights.administer,

@@ -174,7 +174,7 @@ void LiveQueries::begin(const Lives& lives) {
   for (const auto& live : lives) {
     // Even an error goes to the pool, because only its threads run handlers.
     const auto submit = [this, live](const Result<void>& current) {
-      db_.queries().submit(Clock::time_point::max(), [this, live, current](const Error* refusal) {
+      db_.queries().submit(live->wanted.name, Clock::time_point::max(), [this, live, current](const Error* refusal) {
         if (refusal != nullptr) return finish(live, {});
         current ? run(live) : failed(live, current.error());
       });

@@ -51,14 +51,15 @@ Queries::Queries(detail::DbImpl& db)
              .jobs = "queries",
              .begins_late_jobs = true}) {}
 
-void Queries::submit(Clock::time_point deadline, std::function<void(const Error*)> work) {
+void Queries::submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error*)> work) {
   // After an exception of a completion, the queue would complete the call a second time.
   const auto once = [work = std::move(work)](const Error* refusal) {
     static_cast<void>(net::thrown_by([&] { work(refusal); }));
   };
   constexpr std::string_view too_late =
       "the query did not begin in time, because others kept all Options::query_threads busy";
-  pool_.submit({.terms = {.deadline = deadline, .too_late = too_late},
+  pool_.submit({.kind = name == sql_query ? Job::Kind::capped : Job::Kind::read,
+                .terms = {.deadline = deadline, .too_late = too_late},
                 .run = [once](const JobTerms&, const Job::Room&) { once(nullptr); },
                 .fail = [once](const Error& why) { once(&why); }});
 }
@@ -90,7 +91,7 @@ void Queries::start(client::WantedQuery wanted, detail::AnswerCompletion done, d
       std::make_shared<const Started>(Started{std::move(wanted), std::move(done), std::move(abandoned), deadline});
   catch_up(call->wanted.options, [this, call](const Result<void>& current) {
     if (!current) return call->done(fail(current.error()));
-    submit(call->deadline, [this, call](const Error* refusal) {
+    submit(call->wanted.name, call->deadline, [this, call](const Error* refusal) {
       if (refusal != nullptr) return call->done(fail(*refusal));
       call->done(
           run_now({call->wanted.name, call->wanted.args, call->wanted.options, call->deadline, call->abandoned}));
@@ -178,7 +179,7 @@ Result<model::Functions> Queries::describe(const detail::Caller& caller) {
       all.commands.push_back(function_of(command.name, command.types));
   }
   for (const auto& [name, query] : db_.declarations().queries) {
-    if (name != tokens_command && (!txn || admit(*txn, name, caller)))
+    if (!name.starts_with("__") && (!txn || admit(*txn, name, caller)))
       all.queries.push_back(function_of(name, query->types));
   }
   return all;

@@ -52,7 +52,7 @@ class Queries {
   /// `reads` may be nullptr. Otherwise it gets what the query has read, also if that fails.
   Result<Answer> run_in(const ReadTxn& txn, const Call& call, state::ReadSet* reads);
   /// Calls `work` exactly once: with nullptr on a thread of the pool, or anywhere with the reason why it must not run.
-  void submit(Clock::time_point deadline, std::function<void(const Error* refusal)> work);
+  void submit(std::string_view name, Clock::time_point deadline, std::function<void(const Error* refusal)> work);
   JobQueue& pool() { return pool_; }
   OfferedQueries& offered() { return *offered_; }
 

@@ -18,7 +18,11 @@ constexpr std::chrono::milliseconds look_interval{20};
 thread_local const JobQueue* queue_of_this_thread = nullptr;
 
 bool is_scan(const Job& job) {
-  return job.kind != Job::Kind::read;
+  return job.kind == Job::Kind::scan || job.kind == Job::Kind::copy;
+}
+
+bool is_capped(const Job& job) {
+  return job.kind == Job::Kind::capped;
 }
 
 Error queue_stopped() {
@@ -46,6 +50,7 @@ void JobQueue::submit(Job job) {
   }
   waiting_.push_back(std::move(job));
   waiting_scans_ += is_scan(waiting_.back()) ? 1 : 0;
+  waiting_capped_ += is_capped(waiting_.back()) ? 1 : 0;
   if (watching_ == 0 || can_begin(waiting_.back())) changed_.notify_one();
 }
 
@@ -53,7 +58,9 @@ void JobQueue::submit(Job job) {
 std::optional<Error> JobQueue::make_room_for(const Job& job) {
   if (stopped_) return queue_stopped();
   const bool too_many_scans = is_scan(job) && waiting_scans_ >= waiting_scans_max;
-  if (too_many_scans || waiting_.size() >= settings_.waiting_max)
+  const bool too_many_capped =
+      is_capped(job) && waiting_capped_ >= std::min(waiting_capped_max, (settings_.waiting_max + 1) / 2);
+  if (too_many_capped || too_many_scans || waiting_.size() >= settings_.waiting_max)
     return Error(Errc::overloaded, "too many " + std::string(settings_.jobs) + " wait on this member; try again later");
   const std::size_t running_max = settings_.reads_max + (scans_ || waiting_scans_ > 0 || is_scan(job) ? 1 : 0);
   // One thread more than can run jobs, so that one is always free to end those that wait in vain.
@@ -78,6 +85,7 @@ void JobQueue::stop() {
 }
 
 bool JobQueue::can_begin(const Job& job) const {
+  if (is_capped(job) && capped_ >= std::max<std::size_t>(1, settings_.reads_max / 2)) return false;
   if (!is_scan(job)) return reads_ < settings_.reads_max;
   return !scans_ && (job.kind != Job::Kind::copy || room_.expired());
 }
@@ -122,6 +130,9 @@ void JobQueue::run(std::list<Job>::iterator next, Lock& lock) {
   scans_ = scans_ || scans;
   reads_ += scans ? 0 : 1;
   waiting_scans_ -= scans ? 1 : 0;
+  const std::size_t capped = is_capped(job) ? 1 : 0;
+  capped_ += capped;
+  waiting_capped_ -= capped;
   // Another thread now watches those that wait, or runs one.
   if (!waiting_.empty() && (watching_ == 0 || find_next() != waiting_.end())) changed_.notify_one();
   lock.unlock();
@@ -135,6 +146,7 @@ void JobQueue::run(std::list<Job>::iterator next, Lock& lock) {
   lock.lock();
   scans_ = scans_ && !scans;
   reads_ -= scans ? 0 : 1;
+  capped_ -= capped;
 }
 
 void JobQueue::end_unwanted(Lock& lock) {
@@ -146,6 +158,7 @@ void JobQueue::end_unwanted(Lock& lock) {
     return over.has_value();
   });
   waiting_scans_ = std::ranges::count_if(waiting_, is_scan);
+  waiting_capped_ = std::ranges::count_if(waiting_, is_capped);
   lock.unlock();
   for (const auto& [job, why] : ended) end_job(job, why);
   ended.clear();

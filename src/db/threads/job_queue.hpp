@@ -33,9 +33,10 @@ struct JobTerms {
 
 struct Job {
   enum class Kind : std::uint8_t {
-    read,  ///< several run at a time, also beside a job of another kind
-    scan,  ///< reads the whole database, so one runs at a time
-    copy,  ///< a scan whose result stays on the disk, so it also waits until the previous result is gone
+    read,    ///< several run at a time, also beside a job of another kind
+    capped,  ///< a read of a sort that may take only half of their threads, or the only one
+    scan,    ///< reads the whole database, so one runs at a time
+    copy,    ///< a scan whose result stays on the disk, so it also waits until the previous result is gone
   };
   /// A copy passes this on to its result. The next copy begins once it is destroyed. Other kinds get nullptr.
   using Room = std::shared_ptr<void>;
@@ -53,6 +54,8 @@ class JobQueue {
  public:
   /// Each scan that waits may hold a read transaction.
   static constexpr std::size_t waiting_scans_max = 32;
+  /// The search for the next job passes all of these.
+  static constexpr std::size_t waiting_capped_max = 1024;
 
   struct Settings {
     std::size_t reads_max = 1;         ///< how many reads run at a time
@@ -92,6 +95,8 @@ class JobQueue {
   // All guarded by mutex_:
   std::list<Job> waiting_;
   std::size_t waiting_scans_ = 0;
+  std::size_t waiting_capped_ = 0;
+  std::size_t capped_ = 0;    ///< those of `reads_`
   std::size_t watching_ = 0;  ///< threads that will wake up by themselves
   std::size_t reads_ = 0;     ///< that run
   bool scans_ = false;        ///< a scan or a copy runs

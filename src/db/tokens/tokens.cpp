@@ -29,6 +29,7 @@ model::TokenInfo info_of(std::string_view name, const state::StoredToken& token,
   } else {
     info.rights.consume.clear();
     info.rights.monitor = false;
+    info.rights.sql = false;
   }
   return info;
 }
@@ -66,8 +67,8 @@ Result<void> change_newer_tokens(Database& database, const std::vector<std::stri
   if (changed) return {};
   if (changed.error() != Errc::unknown_command) return fail(changed.error());
   return fail(Errc::unknown_command,
-              "expiry, rotation and the rights `consume` and `monitor` work only once every voter has model::tokens of "
-              "release 1.2: " +
+              "expiry, rotation and the rights `consume`, `monitor` and `sql` work only once every voter has "
+              "model::tokens of release 1.2: " +
                   changed.error().message(),
               changed.error());
 }

@@ -27,6 +27,8 @@
 
 namespace flotilla::state {
 
+struct ReadersProgram;  // values/readers_program.hpp
+
 /// Thread: begin_batch(), read_applied(), announce(), publish() and withdraw() on the apply thread; all other functions on any thread. Locks are held
 /// for some tens of nanoseconds, never during a write or a sync. Threads of different stripes share no lock.
 class Database {
@@ -39,6 +41,11 @@ class Database {
 
   Environment& environment() const noexcept { return *environment_; }
   const std::shared_ptr<Environment>& shared_environment() const noexcept { return environment_; }
+
+  /// To be called before the first transaction.
+  void set_program(std::shared_ptr<ReadersProgram> program) { program_ = std::move(program); }
+  /// nullptr unless a store has opened the database.
+  ReadersProgram* program() const noexcept { return program_.get(); }
 
   /// To be called once, before the first transaction.
   void set_buffer(buffer::Limits limits, const LogSink& log_sink);
@@ -99,6 +106,7 @@ class Database {
   const std::shared_ptr<Environment> environment_;
   const unsigned readers_max_;
   std::unique_ptr<buffer::WriteBuffer> buffer_;
+  std::shared_ptr<ReadersProgram> program_;
   alignas(stripe_alignment) std::atomic<unsigned> open_ = 0;  ///< apart from the fields above, which readers only read
   std::array<Stripe, stripe_count> stripes_;
   mutable FreedPages freed_;

@@ -48,6 +48,10 @@ Result<void> permit(std::string_view token, const model::Rights& rights, model::
   };
   const bool is_call = wanted.kind == Kind::command || wanted.kind == Kind::query;
   if (is_call && is_tokens_command(wanted.name)) wanted = {Kind::administer, "list, create or revoke tokens"};
+  if (wanted.kind == Kind::query && wanted.name == sql_query) {
+    wanted = {};  // so that the error names no query
+    return unless(rights.sql, "run SQL", "sql");
+  }
   switch (wanted.kind) {
     case Kind::nothing: return {};
     case Kind::command: return granted(rights.commands, "call the command", "command");
@@ -103,6 +107,7 @@ auto Conversion<model::Rights>::to(const model::Rights& rights) -> Stored {
   Stored stored{rights.commands, rights.queries, rights.read, rights.write, rights.administer};
   if (!rights.consume.empty()) stored.consume = rights.consume;
   if (rights.monitor) stored.monitor = true;
+  if (rights.sql) stored.sql = true;
   return stored;
 }
 
@@ -110,6 +115,7 @@ model::Rights Conversion<model::Rights>::from(const Stored& stored) {
   model::Rights rights{stored.commands, stored.queries, stored.read, stored.write, stored.administer};
   if (stored.consume) rights.consume = *stored.consume;
   rights.monitor = stored.monitor.value_or(false);
+  rights.sql = stored.sql.value_or(false);
   return rights;
 }
 

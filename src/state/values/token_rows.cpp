@@ -202,7 +202,7 @@ Error unknown_token() {
 }
 
 bool are_newer(const model::Rights& rights) {
-  return rights.monitor || !rights.consume.empty();
+  return rights.monitor || !rights.consume.empty() || rights.sql;
 }
 
 std::vector<std::string> creation_args(std::string_view name, std::string_view hash, const model::Rights& rights,

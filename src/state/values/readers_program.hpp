@@ -1,0 +1,20 @@
+// What every read transaction of a database knows about the program, also after the store has closed.
+#pragma once
+
+#include <memory>
+#include <mutex>
+
+#include "flotilla/model/declaration.hpp"
+
+namespace flotilla::state {
+
+/// Thread: any.
+struct ReadersProgram {
+  explicit ReadersProgram(const Commands& commands) : tables(detail::Declarations::of(commands).tables) {}
+
+  const decltype(detail::Declarations::tables) tables;
+  std::once_flag has_cache;
+  std::shared_ptr<void> cache;  ///< of lib/sql; it refers to `tables`
+};
+
+}  // namespace flotilla::state
