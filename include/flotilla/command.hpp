@@ -133,6 +133,7 @@ struct CommandTypes {
   std::vector<std::string> parameter_types = {};
   std::string result_type = {};
   std::vector<std::string> parameter_meanings = {};  ///< also with the names of enumerators and alternatives
+  std::string result_meaning = {};
 };
 
 /// Describes a command to callers that discover the commands at run time.

@@ -56,6 +56,8 @@ class ValueWriter {
   void text(std::string_view bytes);
   void list(std::size_t size);  ///< must be followed by `size` values
   void map(std::size_t size);   ///< must be followed by `size` pairs of values
+  /// Copies what another writer has made.
+  void encoded(std::string_view bytes) { bytes_.write(bytes.data(), bytes.size()); }
   Bytes take() { return bytes_.take(); }
 
  private:
@@ -70,6 +72,7 @@ class ValueReader {
 
   explicit ValueReader(std::string_view bytes) : rest_(bytes) {}
   bool at_end() const { return rest_.empty(); }
+  std::string_view rest() const { return rest_; }
 
   bool nothing();
   bool boolean(bool& value);
@@ -98,6 +101,11 @@ struct Conversion {};
 template <class T>
 concept IsConverted = requires {
   &Conversion<T>::from;
+};
+/// Such a type is a string in JSON, and has a note in the stored schema.
+template <class T>
+concept HasOwnText = requires {
+  Conversion<T>::flotilla_note();
 };
 template <class T>
 using StoredAs = std::remove_cvref_t<decltype(Conversion<T>::to(std::declval<const T&>()))>;

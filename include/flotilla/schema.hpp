@@ -88,6 +88,8 @@ std::string schema_of(unsigned depth) {
   if (depth > detail::schema_depth_max) return "{}";
   if constexpr (std::is_void_v<T>) {
     return R"({"type":"null"})";
+  } else if constexpr (detail::HasOwnText<T>) {
+    return R"({"type":"string"})";
   } else if constexpr (detail::IsConverted<T>) {
     return schema_of<detail::StoredAs<T>>(depth);
   } else if constexpr (detail::IsVariant<T>) {

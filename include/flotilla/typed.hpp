@@ -297,6 +297,7 @@ class Command<R(P...)> {
     CommandTypes types{{schema_of<P>()...}, schema_of<R>(), detail::shape_of<P...>(), {detail::type_text<P>()...}};
     types.parameter_meanings = {detail::meaning_text<P>()...};
     if constexpr (!std::is_void_v<R>) types.result_type = detail::type_text<R>();
+    if constexpr (!std::is_void_v<R>) types.result_meaning = detail::meaning_text<R>();
     return types;
   }
   /// Wraps `run` in a command function. If a call has the wrong number of arguments, or an argument of the wrong type,

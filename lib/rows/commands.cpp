@@ -37,6 +37,20 @@ Result<Bytes> detail::run_import(WriteTxn& txn, const Args& args, const StoreRow
   return Bytes(1, '\1');
 }
 
+Commands detail::import_sequences() {
+  return Commands().add(std::string(sequences_import), [](WriteTxn& txn, const Args& args) {
+    return run_import(txn, args, [&](std::string_view name, std::string_view value, bool) -> Result<bool> {
+      WriteTable sequences = txn.table("flotilla:sequences");
+      std::int64_t wanted = 0, last = 0;
+      const auto stored = sequences.get(name);
+      if (!decode_value(value, wanted) || (stored && !decode_value(*stored, last)))
+        return fail(Errc::invalid_argument, "the value of this sequence is no number");
+      if (wanted > last) sequences.put(name, encode_value(wanted));
+      return true;
+    });
+  });
+}
+
 Commands model::import_duplicates() {
   return Commands().add(std::string(detail::duplicates_import), [](WriteTxn& txn, const Args& args) {
     return detail::run_import(txn, args,

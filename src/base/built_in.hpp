@@ -37,6 +37,7 @@ inline constexpr std::array built_ins{
     BuiltIn{.label = newer_schema_command, .release = "1.2"},
     BuiltIn{.label = newer_tokens_command, .release = "1.2"},
     BuiltIn{.label = newer_consumers_command, .release = "1.2"},
+    BuiltIn{.label = "flotilla:import_sequences", .release = "1.2"},
     BuiltIn{.label = "__cancel_timers", .release = "1.2"},
 };
 

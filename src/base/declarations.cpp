@@ -173,7 +173,8 @@ bool changes_schema(const Commands& commands, std::string_view name) {
 
 bool is_hidden(const Commands& commands, std::string_view name) {
   const detail::Declarations& declared = detail::Declarations::of(commands);
-  return changes_schema(commands, name) || (is_tokens_command(name) && declared.has_tokens) ||
+  return changes_schema(commands, name) || name == "flotilla:import_sequences" ||
+         (is_tokens_command(name) && declared.has_tokens) ||
          ((name == consumers_command || name == newer_consumers_command) && declared.has_consumers);
 }
 

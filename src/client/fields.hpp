@@ -64,12 +64,15 @@ void visit_fields(T& function, Visit&& visit) {
   visit("parameters", function.parameters);
   visit("result", function.result);
   visit("shape", function.shape);
+  visit("parameter_meanings", function.parameter_meanings);
+  visit("result_meaning", function.result_meaning);
 }
 
 template <Is<model::Functions> T, class Visit>
 void visit_fields(T& functions, Visit&& visit) {
   visit("commands", functions.commands);
   visit("queries", functions.queries);
+  visit("entry_bytes_max", functions.entry_bytes_max);
 }
 
 template <Is<Status::Step> T, class Visit>

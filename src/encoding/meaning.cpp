@@ -35,13 +35,14 @@ std::string_view family_of(const TypeTree& type) {
 }
 
 bool is_same_type(const TypeTree& one, const TypeTree& other) {
-  return std::tie(one.field, one.kind, one.number, one.names) ==
-             std::tie(other.field, other.kind, other.number, other.names) &&
+  return std::tie(one.field, one.kind, one.number, one.names, one.scale) ==
+             std::tie(other.field, other.kind, other.number, other.names, other.scale) &&
          std::ranges::equal(one.parts, other.parts, is_same_type);
 }
 
 /// Is empty for a mere number, which may stand for anything.
 std::string unit_of(const TypeTree& type) {
+  if (type.scale) return fmt::format("a decimal with {} places", *type.scale);
   if (!type.is_wrapped_number()) return type.is_integer() && !type.names.empty() ? "an enumeration" : "";
   return type.kind == "date" ? "a date" : fmt::format("a {} in units of {} s", type.kind, type.number);
 }
@@ -53,7 +54,11 @@ class MeaningComparison {
   void types(const TypeTree& before, const TypeTree& now, const std::string& path) {
     if (before.kind == "optional") return types(before.parts[0], now, path);
     if (now.kind == "optional") return types(before, now.parts[0], path);
-    if (before.is_wrapped_number() || now.is_wrapped_number()) return units(before, now, path);
+    if (!unit_of(before).empty() && !unit_of(now).empty() && unit_of(before) != unit_of(now))
+      first(change_.conflict, fmt::format("{} has changed from {} to {}", place(path), unit_of(before), unit_of(now)));
+    if (before.is_wrapped_number() || now.is_wrapped_number())
+      return types(before.is_wrapped_number() ? before.parts[0] : before, now.is_wrapped_number() ? now.parts[0] : now,
+                   path);
     if (family_of(before) != family_of(now) || (now.kind == "f" && now.number != before.number))
       first(change_.reshaped, place(path) + " has another type");
     if (before.has_fields() && now.has_fields()) return fields(before, now, path);
@@ -77,12 +82,6 @@ class MeaningComparison {
   static std::size_t position_in(const TypeTree& type, const std::string& name) {
     if (name.empty()) return type.parts.size();
     return std::ranges::find(type.parts, name, &TypeTree::field) - type.parts.begin();
-  }
-
-  void units(const TypeTree& before, const TypeTree& now, const std::string& path) {
-    if (!unit_of(before).empty() && !unit_of(now).empty() && unit_of(before) != unit_of(now))
-      first(change_.conflict, fmt::format("{} has changed from {} to {}", place(path), unit_of(before), unit_of(now)));
-    types(before.is_wrapped_number() ? before.parts[0] : before, now.is_wrapped_number() ? now.parts[0] : now, path);
   }
 
   void fields(const TypeTree& before, const TypeTree& now, const std::string& path) {

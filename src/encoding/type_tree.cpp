@@ -8,6 +8,7 @@
 
 #include "flotilla/encoding.hpp"
 #include "flotilla/keys.hpp"
+#include "flotilla/model/decimal.hpp"
 #include "flotilla/model/type_text.hpp"
 
 namespace flotilla::detail {
@@ -28,6 +29,7 @@ void TypeWriter::field(std::string_view name) {
 void TypeWriter::word(std::string_view text) {
   separate();
   text_ += text;
+  note(std::exchange(next_note_, {}));
 }
 
 void TypeWriter::word(std::string_view text, long long number) {
@@ -89,6 +91,10 @@ void take_note(std::string_view& word, TypeTree& type) {
     const std::size_t sign = item.find('=');
     if (std::int64_t number = 0; integer_of(item.substr(0, sign), number)) type.names[number] = item.substr(sign + 1);
     type.is_multi = type.is_multi || item == "multi";
+    type.is_uuid = type.is_uuid || item == "uuid";
+    if (unsigned scale = 0;
+        item.starts_with("scale=") && integer_of(item.substr(sign + 1), scale) && scale <= decimal_scale_max)
+      type.scale = scale;
   }
 }
 

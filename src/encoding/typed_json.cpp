@@ -259,7 +259,7 @@ std::optional<KeyBeginning> key_of_value(const TypeTree& type, std::string_view 
 
 namespace flotilla::detail {
 
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value) {
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value, JsonStyle) {
   ValueReader in(value);
   std::string json;
   if (!encoding::JsonWriter(in).add(type, nullptr, json) || !in.at_end()) return std::nullopt;

@@ -1,5 +1,5 @@
 // Calls commands and queries with JSON, in which structures have the names of their fields. It is for tools that lack the C++
-// types, and learn them from model::functions_of(). docs/http.md#typed-rows says how values look.
+// types, and learn them from model::functions_of(). docs/values.md says how values look.
 //
 // Whatever result_as_json() or a typed row shows is accepted as an argument of the same type.
 #pragma once
@@ -32,5 +32,7 @@ namespace flotilla::model {
 
 /// Error: version_unsupported, if the result is not of the type that the function declares.
 [[nodiscard]] Result<std::string> result_as_json(const Function& function, const Bytes& result);
+/// The same with the names of enumerators, and ISO 8601.
+[[nodiscard]] Result<std::string> result_as_readable_json(const Function& function, const Bytes& result);
 
 }  // namespace flotilla::model

@@ -15,12 +15,32 @@ struct Function {
   std::vector<std::string> parameters = {};
   std::string result = {};
   std::string shape = {};  ///< see CommandTypes::shape
+  /// The same types with notes, such as `u8{0=open;1=paid}`. Members before version 1.2 leave them empty.
+  std::vector<std::string> parameter_meanings = {};
+  std::string result_meaning = {};
+
+  /// For the library.
+  static Function of(const std::string& name, const CommandTypes& types) {
+    return {name,
+            true,
+            types.parameter_types,
+            types.result_type,
+            types.shape,
+            types.parameter_meanings,
+            types.result_meaning};
+  }
+  /// These have the notes if they are known.
+  const std::vector<std::string>& noted_parameters() const {
+    return parameter_meanings.size() == parameters.size() ? parameter_meanings : parameters;
+  }
+  const std::string& noted_result() const { return result_meaning.empty() ? result : result_meaning; }
 };
 
 /// Both lists are sorted by name.
 struct Functions {
   std::vector<Function> commands;
   std::vector<Function> queries;
+  std::uint64_t entry_bytes_max = 0;  ///< the option of the member that has answered; 0 before version 1.2
 };
 
 /// Return what the caller, or the client's token, may call. A member of version 1.0 answers a client with version_unsupported.

@@ -19,6 +19,7 @@ namespace flotilla::detail {
 // src/state/FORMAT.md#imports describes these.
 inline constexpr std::string_view imports_table = "flotilla:imports";
 inline constexpr std::string_view duplicates_import = "import_duplicates";
+inline constexpr std::string_view sequences_import = "flotilla:import_sequences";
 inline std::string import_command(std::string_view table) {
   return std::string("import:").append(table);
 }
@@ -32,6 +33,8 @@ struct RefusedRow {
 /// Returns false if the key is taken, unless `replaces` is set.
 using StoreRow = std::function<Result<bool>(std::string_view key, std::string_view row, bool replaces)>;
 Result<Bytes> run_import(WriteTxn& txn, const Args& args, const StoreRow& store);
+/// Returns the command that raises sequences, and never lowers one.
+Commands import_sequences();
 
 }  // namespace flotilla::detail
 
@@ -61,7 +64,7 @@ Commands import_into(const Declared& table, F store, unsigned version = 1) {
                                 }
                               });
   };
-  return Commands().add(detail::import_command(table.name()), version, run);
+  return detail::import_sequences().add(detail::import_command(table.name()), version, run);
 }
 
 /// Puts each row as it is. Only the types and the unique indexes are checked.

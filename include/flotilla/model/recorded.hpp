@@ -69,7 +69,10 @@ class RecordedTable {
   /// Whether the keys, or the rows, are plain strings.
   bool has_text_keys() const;
   bool has_text_rows() const;
+  /// Returns a copy whose json() has the names of enumerators, and ISO 8601 (docs/values.md).
+  RecordedTable readable(bool is_readable = true) const;
   // For the library:
+  detail::JsonStyle style() const { return style_; }
   const detail::TypeTree& key_type() const;
   const detail::TypeTree& row_type() const;
   bool has_index_table(std::string_view table) const;
@@ -89,6 +92,7 @@ class RecordedTable {
   struct Parts;
   explicit RecordedTable(std::shared_ptr<const Parts> parts);
   std::shared_ptr<const Parts> parts_;
+  detail::JsonStyle style_ = detail::JsonStyle::stored;
 };
 
 /// Return the tables that DB::migrate() has recorded, in order of their names; with `only`, at most that one. A member of

@@ -18,7 +18,7 @@ namespace flotilla::detail {
 /// Puts the commas and the parentheses between the words.
 class TypeWriter {
  public:
-  /// Without `has_notes`, the three functions that add a note do nothing.
+  /// Without `has_notes`, the functions that add a note do nothing.
   explicit TypeWriter(bool has_notes = false) : has_notes_(has_notes) {}
 
   /// Precedes the type of a field.
@@ -30,6 +30,8 @@ class TypeWriter {
   void note(std::string_view text);
   void enumerators(int first, int count, std::string_view signature);
   void alternatives(std::initializer_list<const char*> signatures);
+  /// Adds one to the next word.
+  void note_next(std::string text) { next_note_ = std::move(text); }
   void open() { text_ += '('; }
   void close() { text_ += ')'; }
   std::string take() { return std::move(text_); }
@@ -37,6 +39,7 @@ class TypeWriter {
  private:
   void separate();
   std::string text_;
+  std::string next_note_;
   bool has_notes_;
 };
 
@@ -110,6 +113,7 @@ void add_type(TypeWriter& out) {
   if constexpr (std::is_same_v<T, std::chrono::year_month_day>) {
     out.word("date"), add_types(out, types<StoredAs<T>>);
   } else if constexpr (IsConverted<T>) {
+    if constexpr (HasOwnText<T>) out.note_next(Conversion<T>::flotilla_note());
     add_type<StoredAs<T>, Outer...>(out);
   } else if constexpr (IsVariant<T>) {
     out.word("variant"), add_alternatives(out, Alternatives<T>());

@@ -21,6 +21,8 @@ struct TypeTree {
   // Only in a text with notes:
   std::map<std::int64_t, std::string> names = {};  ///< of the enumerators or alternatives, by their numbers
   bool is_multi = false;                           ///< a map or a set may have a key several times
+  bool is_uuid = false;                            ///< the array is a model::Uuid
+  std::optional<unsigned> scale = {};              ///< the integer is a model::Decimal with so many places
 
   /// Returns nullopt if the text is malformed.
   static std::optional<TypeTree> parse(std::string_view text);
@@ -54,8 +56,12 @@ inline const TypesAround* target_of(const TypeTree& outer, const TypesAround* ar
   return around;
 }
 
+/// `readable` has names, ISO 8601 and other texts where `stored` has numbers (docs/values.md).
+enum class JsonStyle : std::uint8_t { stored, readable };
+
 /// Returns an encoded value as JSON with the names of its fields; nullopt if it is not of this type.
-std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value);
+std::optional<std::string> json_of_value(const TypeTree& type, std::string_view value,
+                                         JsonStyle style = JsonStyle::stored);
 
 /// Returns the eight bytes that stand for NaN or an infinity in JSON. They are no text, so they get the form for such bytes.
 Bytes bytes_of_non_finite(double value);

@@ -37,7 +37,7 @@ bool is_linearizable(const detail::QueryOptions& options) {
 model::Function function_of(const std::string& name, const std::optional<CommandTypes>& types) {
   // An application may have filled in CommandTypes itself, without the names of fields.
   if (!types || types->parameter_types.size() != types->parameters.size()) return {name};
-  return {name, true, types->parameter_types, types->result_type, types->shape};
+  return model::Function::of(name, *types);
 }
 
 }  // namespace
@@ -174,6 +174,7 @@ Result<model::Functions> Queries::describe(const detail::Caller& caller) {
     txn = std::move(*opened);
   }
   model::Functions all;
+  all.entry_bytes_max = db_.options().entry_bytes_max;
   for (const CommandInfo& command : db_.commands()) {
     if (!txn || detail::Callers::admit(caller, *txn, db_.declarations(), command.name, {}))
       all.commands.push_back(function_of(command.name, command.types));

@@ -1,0 +1,96 @@
+// The one reader and the one writer for the text of each type that has no parts (docs/values.md).
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "encoding/time_text.hpp"
+#include "flotilla/encoding.hpp"
+#include "flotilla/error.hpp"
+#include "flotilla/model/type_tree.hpp"
+
+namespace flotilla::encoding {
+
+/// Precedes a stored number that has no other text, such as that of the 31st of February.
+inline constexpr std::string_view stored_mark = "stored:";
+
+/// The message of an error continues a sentence about the value, such as "must be a date such as 2026-12-18".
+class Scalar {
+ public:
+  /// `none` has parts. Any array of 16 bytes counts as a `uuid`.
+  enum class Kind : std::uint8_t {
+    none,
+    text,
+    truth,
+    integer,
+    enumeration,
+    decimal,
+    fraction,
+    date,
+    time,
+    duration,
+    uuid
+  };
+  enum class Form : std::uint8_t {
+    usual,
+    sortable,  ///< a time has all the places of its unit
+    clock,     ///< a duration is HH:MM:SS, and a truth 0 or 1
+  };
+
+  /// Describes the value within an optional. The type must outlive this.
+  explicit Scalar(const detail::TypeTree& type);
+
+  Kind kind() const { return kind_; }
+  bool is_optional() const { return is_optional_; }
+  /// Without the optional.
+  const detail::TypeTree& type() const { return *type_; }
+  /// The nanoseconds in a unit of a date, a time or a duration; 0 if they are no whole number.
+  std::int64_t tick() const { return tick_; }
+  /// Whether it is stored as a floating-point number.
+  bool is_floating() const { return is_floating_; }
+  /// Of the stored number.
+  std::size_t bits() const { return bits_; }
+
+  /// Encodes the value of a text. After an error, nothing is written.
+  [[nodiscard]] Result<void> read(std::string_view text, ValueWriter& out) const;
+  /// The same for the digits of the stored number. This checks only its range.
+  [[nodiscard]] Result<void> read_stored(std::string_view digits, ValueWriter& out) const;
+  /// The same for a duration, or for a date or a time since 1970.
+  [[nodiscard]] Result<void> read_nanoseconds(Int128 nanoseconds, ValueWriter& out) const;
+  /// Appends the text of the next value. Returns false if that is of another type, or empty.
+  bool write(ValueReader& in, std::string& out, Form form = Form::usual) const;
+
+  // For the kinds that are stored as integers:
+  [[nodiscard]] Result<std::int64_t> number_of(std::string_view text) const;
+  void write_number(Int128 number, std::string& out, Form form = Form::usual) const;
+  /// False for a date that does not exist, and for a number of an enumeration that is known to have no name.
+  bool has_meaning(Int128 number) const;
+  /// Says what a value must be.
+  std::string expectation() const;
+
+ private:
+  tl::unexpected<Error> misfit() const { return fail(Errc::invalid_argument, expectation()); }
+  Result<void> put_integer(Int128 number, ValueWriter& out) const;
+  Result<void> put_fraction(double number, ValueWriter& out) const;
+  double ticks_in(Int128 nanoseconds) const;
+  bool write_nanoseconds(Int128 nanoseconds, std::string& out, Form form) const;
+  void write_floating(double number, std::string& out, Form form) const;
+
+  const detail::TypeTree* type_;
+  Kind kind_ = Kind::none;
+  bool is_optional_ = false;
+  bool is_floating_ = false;
+  std::size_t bits_ = 0;
+  std::int64_t tick_ = 0;
+  std::int64_t least_ = 0;
+  std::uint64_t largest_ = 0;
+};
+
+/// Reads the digits of an integer from -2^63 to 2^64 - 1.
+std::optional<Int128> integer_of_text(std::string_view digits);
+/// Appends the shortest text that gives the same number again, or else NaN, Infinity or -Infinity.
+void append_floating(double number, std::size_t bits, std::string& out);
+
+}  // namespace flotilla::encoding
