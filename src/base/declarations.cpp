@@ -21,6 +21,9 @@ std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
   for (const auto& format : table.formats) add(format.layout, format.row_type, format.is_lossy);
   for (const auto& index : table.indexes)
     add(index.name, index.key_type, index.is_unique, index.has_one_per_row, index.is_dropped);
+  for (const auto& index : table.indexes) {
+    if (index.is_log_structured) add("log-structured", index.name);
+  }
   if (!table.moves_to.empty()) add(table.moves_to);
   return hash;
 }

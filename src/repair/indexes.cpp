@@ -13,6 +13,7 @@
 #include "encoding/type_tree.hpp"
 #include "state/copies/stored_tree.hpp"
 #include "state/rows/checksums.hpp"
+#include "state/runs/chunk.hpp"
 #include "state/schema/fit.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/stored_schema.hpp"
@@ -40,7 +41,7 @@ class IndexComparison {
     each(pairs_, &IndexComparison::add_pair);
     if (has_sums) each(rows_, &IndexComparison::subtract_row);
     if (!has_sums || sum_ != 0) each(pairs_, &IndexComparison::find_row);
-    if (declared_ != nullptr && sum_ != 0) each(rows_, &IndexComparison::find_pairs);
+    if (declared_ != nullptr && sum_ != 0 && !index_.is_log_structured) each(rows_, &IndexComparison::find_pairs);
     if (error_) return fail(*error_);
     if (problem_.empty() && has_sums && sum_ != 0) return std::string("lacks a row, or has one twice");
     return problem_;
@@ -54,7 +55,12 @@ class IndexComparison {
   void each(state::StoredTree& tree, void (IndexComparison::*check)(std::string_view, std::string_view)) {
     if (is_over()) return;
     const auto read = tree.each([&](std::string_view key, std::string_view value) {
-      (this->*check)(key, value);
+      if (&tree != &pairs_ || !index_.is_log_structured) {
+        (this->*check)(key, value);
+      } else if (key != state::runs::manifest_key) {
+        const state::runs::Chunk chunk(value);
+        for (std::size_t at = 0; at < chunk.size(); ++at) (this->*check)(chunk[at].key(), chunk[at].value());
+      }
       return !is_over();
     });
     if (!read) error_ = read.error();
@@ -138,7 +144,8 @@ Result<std::vector<ExaminedIndex>> examine_indexes(files::File& file, const stat
     const detail::TableDeclaration* const table = state::find_table(detail::Declarations::of(commands), name);
     const bool fits = table != nullptr && !state::misfit_of(*table, stored);
     for (const state::StoredIndex& index : stored.indexes) {
-      if (index.phase == state::StoredIndex::Phase::removing) continue;
+      if (index.phase == state::StoredIndex::Phase::removing || content.schema->notes().sorts(name, index.name))
+        continue;
       const detail::IndexDeclaration* declared = fits ? state::find_index(*table, index.name) : nullptr;
       if (declared != nullptr && !declared->add_keys) declared = nullptr;
       const std::string own = index_table(name, index.name);

@@ -31,6 +31,7 @@
 #include "state/txn/change_rows.hpp"
 #include "state/txn/databases.hpp"
 #include "state/txn/running_command.hpp"
+#include "state/txn/table_access.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/readers_program.hpp"
 #include "state/values/shape.hpp"
@@ -508,7 +509,7 @@ std::shared_ptr<Database> Store::database() const {
 Result<std::uint64_t> Store::content_hash(const ReadTxn& txn) {
   ContentHash hash;
   for (const auto& [name, entry] : detail::ReadTxnState::of(txn).catalog()) {
-    const Table table = txn.table(name);
+    const Table table = detail::TableAccess::as_stored(txn.table(name));
     hash.table(name, table.kind(), table.size());
     for (const auto& [key, value] : table.all()) hash.pair(key, value);
   }

@@ -74,6 +74,7 @@ struct IndexDeclaration {
   bool is_dropped = false;
   /// Appends the keys that a stored pair has in the index. Empty if the index is only named to be dropped.
   std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>& keys)> add_keys;
+  bool is_log_structured = false;
 };
 
 /// What model::was() says.

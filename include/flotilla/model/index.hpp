@@ -70,11 +70,21 @@ struct IndexOf {
   std::tuple<F...> parts;
   bool is_dropped = false;
   bool is_sparse = false;
+  bool is_log_structured = false;
 
   /// Leaves out each row in which a part is an empty optional. Such rows are then no duplicates in a unique index.
   constexpr IndexOf sparse() const {
     static_assert(sizeof...(F) > 1, "an index of one optional already leaves out the rows without a value");
-    return {name, parts, is_dropped, true};
+    IndexOf index = *this;
+    index.is_sparse = true;
+    return index;
+  }
+  /// Stores the index as sorted runs. Inserts become much cheaper, and each selection and removal has to search several runs.
+  constexpr IndexOf log_structured() const {
+    static_assert(!Unique, "a unique index searches before each insert, so it cannot be log-structured");
+    IndexOf index = *this;
+    index.is_log_structured = true;
+    return index;
   }
 
   template <class K, class V>

@@ -13,6 +13,7 @@
 #include "flotilla/key_parts.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/open_table.hpp"
+#include "flotilla/model/row_cache.hpp"
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/typed.hpp"
 #include "flotilla/selection.hpp"
@@ -187,6 +188,26 @@ class DeclaredRows {
     std::optional<V> stored = store(key, bytes, row, std::move(before));
     if (stored) return std::move(*stored);
     return row;
+  }
+  /// Reads the rows with these keys, which may repeat, and passes copies of them to `change` as a RowCache. Then it stores each
+  /// copy once, in key order. If one of them is refused, the command fails even if it catches the error.
+  template <class Keys = std::initializer_list<K>, class F>
+  void update_many(const Keys& keys, F change) {
+    static_assert(std::is_void_v<std::invoke_result_t<F&, RowCache<Declared>&>>,
+                  "update_many() would ignore the result of its function: use model::raise() for an error");
+    std::vector<Bytes> all;
+    for (const auto& key : keys) all.push_back(stored_key(key));
+    RowCache<Declared> cache(*declared_, writable(), std::move(all));
+    change(cache);
+    try {
+      for (const RowSlots::Row& row : cache.slots_.found()) {
+        cache.slots_.require_unchanged(row);
+        const K key = declared_->keys().read(open_, row.key);
+        static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key)));
+      }
+    } catch (...) {
+      cache.slots_.fail_command();
+    }
   }
   /// Returns whether the row existed.
   bool remove(const K& key) {

@@ -148,6 +148,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
       };
       table.indexes.push_back({std::string(index.name), type_text<KeyOfIndex<Index, K, V>>(), Index::is_unique,
                                !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse, index.is_dropped, add_keys});
+      table.indexes.back().is_log_structured = index.is_log_structured;
       if (std::is_same_v<Index, NamedIndex>) table.indexes.back().add_keys = nullptr;
     });
     return table;

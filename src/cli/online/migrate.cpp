@@ -126,7 +126,8 @@ void add_migrate(Program& program) {
       ->allow_extra_args(false)
       ->excludes("--dry-run");
   verb.add_option("--rows-per-second", words.rows_per_second,
-                  fmt::format("the pace of a step while other commands run. Default: {}", words.rows_per_second))
+                  "the pace of a step while other commands run. By default, an index build adapts to the load, and "
+                  "other steps visit about 4000")
       ->option_text("N")
       ->transform(whole_number(1, UINT32_MAX));
 }

@@ -399,6 +399,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
   }
   ending.is_early = !ending.result && payload.is_strict && state_.findings().is_early;
   if (!ending.result) return ending;
+  if (auto written = state_.write_runs(); !written) return fail(written.error());
   if (auto retired = state_.retire_indexes(); !retired) return fail(retired.error());
   ending.is_kept_whole = state_.follows_0_1();
   if (auto checked = check_result(*ending.result); !checked) ending.result = fail(checked.error());

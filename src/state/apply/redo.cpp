@@ -36,6 +36,7 @@ Result<BatchStep> Batch::redo(const raft::Entry& entry) {
     throw;
   }
   state_.end_command();
+  if (done) done = state_.write_runs();
   if (state_.fault_code() == MDB_TXN_FULL) return fail(lmdb::error_of(MDB_TXN_FULL, "repeat an entry"));
   if (!done) return fail(done.error());
   txn_->keep();

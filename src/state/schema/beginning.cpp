@@ -157,6 +157,10 @@ class Beginning {
       return fail(Errc::command_failed, fmt::format("a table is named {}; give the index another name", name));
     if (auto claimed = claim(name); !claimed) return fail(claimed.error());
     table_.indexes.push_back({request_.name, request_.key_type, request_.is_unique, request_.has_one_per_row});
+    if (details_ != nullptr && details_->is_log_structured) {
+      table_.indexes.back().is_log_structured = true;
+      store_table(request_.table, table_);  // the first piece must already write runs
+    }
     return start(size_of(request_.table));
   }
   bool drop_index() {

@@ -33,6 +33,7 @@ struct StepDetails {
   std::map<std::string, std::string> index_types;
   std::string moves_to;
   std::set<std::string> sequences;
+  bool is_log_structured = false;
 };
 
 /// Runs in a command. `details` is nullptr for the commands of release 1.1. The caller stores `table`. Returns false if the step is

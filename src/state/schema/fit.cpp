@@ -101,7 +101,8 @@ Problem misfit_of_index(const detail::TableDeclaration& table, const StoredIndex
   const std::string advice = own->is_dropped
                                  ? fmt::format(R"(Declare it as it was, or as model::dropped("{}"))", stored.name)
                                  : "To change an index, give it a new name, and drop the old one";
-  if (own->is_unique != stored.is_unique || own->has_one_per_row != stored.has_one_per_row)
+  if (own->is_unique != stored.is_unique || own->has_one_per_row != stored.has_one_per_row ||
+      own->is_log_structured != stored.is_log_structured.has_value())
     return fmt::format("the index {}.{} is of another kind in this program. {}", table.name, stored.name, advice);
   return Comparison{fmt::format("the keys of the index {}.{}", table.name, stored.name), true}.texts(
       stored.key_type, own->key_type, advice);
@@ -128,6 +129,8 @@ std::vector<std::pair<Bytes, Bytes>> index_pairs(const detail::IndexDeclaration&
                                                  std::string_view row) {
   std::vector<Bytes> keys;
   index.add_keys(key, row, keys);
+  std::ranges::sort(keys);
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
   std::vector<std::pair<Bytes, Bytes>> pairs;
   for (Bytes& one : keys) pairs.push_back(index_entry(index.is_unique, std::move(one), key));
   return pairs;

@@ -14,6 +14,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/move.hpp"
 #include "state/schema/rollout.hpp"
+#include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -36,7 +37,16 @@ IndexKeys only_in(const IndexKeys& these, const IndexKeys& others) {
   throw state::not_ready_error(table, index, sentence);
 }
 
+/// Returns the build that has further entries of this index, if there is one.
+std::optional<state::SortedBuild> build_of(const OpenTable& table, const StoredIndex& index) {
+  if (index.phase != StoredIndex::Phase::building) return std::nullopt;
+  if (!TableAccess::state_of(table.rows()).catalog().schema->notes().sorts(table.name(), index.name))
+    return std::nullopt;
+  return state::SortedBuild(table.rows());
+}
+
 void sort_distinct(IndexKeys& keys) {
+  if (std::ranges::adjacent_find(keys, std::greater_equal()) == keys.end()) return;
   std::ranges::sort(keys);
   keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
 }
@@ -138,10 +148,14 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
   for (std::size_t at = 0; at < stored.indexes.size(); ++at) {
     const StoredIndex& index = stored.indexes[at];
     if (!stored.covers(index, key)) continue;
-    for (const auto [entry, value] : TableAccess::beside(rows_, known_->index_tables[at]).all()) {
-      if (state::row_key_of_entry(index.is_unique, entry, value) == key)
-        keys.emplace_back(at, entry.substr(0, entry.size() - (index.is_unique ? 0 : key.size())));
-    }
+    const auto search = [&](const Table& entries) {
+      for (const auto [entry, value] : entries.all()) {
+        if (state::row_key_of_entry(index.is_unique, entry, value) == key)
+          keys.emplace_back(at, entry.substr(0, entry.size() - (index.is_unique ? 0 : key.size())));
+      }
+    };
+    search(TableAccess::beside(rows_, known_->index_tables[at]));
+    if (const auto build = build_of(*this, index)) search(build->waiting());
   }
   return keys;
 }
@@ -163,19 +177,23 @@ bool OpenTable::write(std::string_view key, std::optional<std::string_view> row,
     return TableAccess::unguarded(TableAccess::beside(rows_, known_->index_tables[at]));
   };
   const auto text_of = [&](std::string_view one) { return state::key_text(stored.key_type, one); };
-  IndexKeys added = only_in(after, before);
+  IndexKeys removed = only_in(before, after);
+  IndexKeys added = before.empty() ? std::move(after) : only_in(after, before);
   for (const auto& [at, index_key] : added) {
     const StoredIndex& index = stored.indexes[at];
     const std::size_t bytes = index_key.size() + (index.is_unique ? 0 : key.size());
     if (bytes > key_bytes_max) throw state::long_entry_error(name_, index.name, text_of(key), bytes);
-    if (const auto other = index.is_unique ? index_at(at).get(index_key) : std::nullopt)
-      throw state::duplicate_error(name_, index.name, text_of(key), text_of(*other));
+    if (!index.is_unique) continue;
+    auto other = index_at(at).get(index_key);
+    if (const auto build = other ? std::nullopt : build_of(*this, index)) other = build->waiting().get(index_key);
+    if (other) throw state::duplicate_error(name_, index.name, text_of(key), text_of(*other));
   }
   const bool existed = write_row();
-  for (auto& [at, index_key] : only_in(before, after)) {
+  for (auto& [at, index_key] : removed) {
     const StoredIndex& index = stored.indexes[at];
     const auto entry = state::index_entry(index.is_unique, std::move(index_key), key);
-    if (!key_fits(entry.first) || !index_at(at).remove(entry.first, entry.second)) lacks_entry(at, key);
+    if (key_fits(entry.first) && index_at(at).remove(entry.first, entry.second)) continue;
+    if (auto build = build_of(*this, index); !build || !build->remove(entry.first, entry.second)) lacks_entry(at, key);
   }
   for (auto& [at, index_key] : added) {
     const auto entry = state::index_entry(stored.indexes[at].is_unique, std::move(index_key), key);
@@ -209,6 +227,9 @@ void OpenTable::clear() const {
   TableAccess::unguarded(rows_).clear();
   if (is_recorded() && known().stored.is_moving()) state::TableCopy(rows_, known_->stored.step->name).clear();
   if (!has_indexes_) return;
+  for (const StoredIndex& index : known().stored.indexes) {
+    if (auto build = build_of(*this, index)) build->clear();
+  }
   for (const std::string& index : known().index_tables)
     TableAccess::unguarded(TableAccess::beside(rows_, index)).clear();
 }

@@ -16,6 +16,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/move.hpp"
 #include "state/schema/rollout.hpp"
+#include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
 #include "state/values/shape.hpp"
@@ -230,30 +231,64 @@ class Piece {
     if (is_done || table_.failure) end_move(txn_, name_, table_);
   }
 
-  void build_index() {
-    StoredIndex& stored = *std::ranges::find(table_.indexes, step_.name, &StoredIndex::name);
+  /// Computes the entries of the next rows. Returns whether it has reached the end of the table.
+  bool read_entries(bool is_unique, runs::Entries& entries) {
     const auto& add_keys = find_index(declared(), step_.name)->add_keys;
-    std::vector<std::pair<std::pair<Bytes, Bytes>, std::string_view>> entries;
     std::vector<Bytes> keys;
-    const bool is_done = scan([&](std::string_view key, std::string_view row) {
+    return scan([&](std::string_view key, std::string_view row) {
       keys.clear();
       call(key, "cannot be indexed", [&] { add_keys(key, row, keys); });
       spend(keys.size() - std::min<std::size_t>(keys.size(), 1));
       for (Bytes& one : keys) {
-        const std::size_t bytes =
-            entries.emplace_back(index_entry(stored.is_unique, std::move(one), key), key).first.first.size();
-        if (bytes > key_bytes_max) note_failure(long_entry_error(name_, step_.name, text_of(key), bytes).what());
+        const auto [entry, value] = index_entry(is_unique, std::move(one), key);
+        entries.add(entry, value);
+        if (entry.size() > key_bytes_max)
+          note_failure(long_entry_error(name_, step_.name, text_of(key), entry.size()).what());
       }
     });
-    std::ranges::sort(entries);
-    entries.erase(std::unique(entries.begin(), entries.end()), entries.end());
-    WriteTable index = table_for_step(txn_, index_table(name_, step_.name));
-    for (const auto& [entry, key] : entries) {
+  }
+  void note_duplicate(std::string_view other, std::string_view key) {
+    note_failure(duplicate_error(name_, step_.name, text_of(key), text_of(other)).what());
+  }
+
+  // These two return whether the index is complete.
+
+  bool insert_entries(WriteTable& index, bool is_unique) {
+    runs::Entries entries;
+    const bool is_done = read_entries(is_unique, entries);
+    KeyValue last;
+    for (const runs::Entry& entry : entries.sorted()) {
       if (table_.failure) break;
-      const auto other = stored.is_unique ? index.get(entry.first) : std::nullopt;
-      if (other) note_failure(duplicate_error(name_, step_.name, text_of(key), text_of(*other)).what());
-      if (!other) index.put(entry.first, entry.second);
+      if (std::exchange(last, entry.pair()) == entry.pair()) continue;
+      const auto other = is_unique ? index.get(entry.key()) : std::nullopt;
+      other ? note_duplicate(*other, entry.value()) : void(index.put(entry.key(), entry.value()));
     }
+    return is_done;
+  }
+  bool sort_entries(WriteTable& index, bool is_unique) {
+    SortedBuild build(index);
+    SortedBuild::Conflict conflict;
+    left_ *= 2;  // each row has two turns
+    const bool has_read_all = step_.next.size() > key_bytes_max;
+    if (has_read_all) {
+      conflict = build.append_to(index, is_unique, left_, step_.rows_done);
+    } else {
+      runs::Entries entries;
+      if (read_entries(is_unique, entries)) step_.next.assign(key_bytes_max + 1, '\xff');
+      if (!table_.failure) conflict = build.collect(entries);
+    }
+    if (conflict) note_duplicate(conflict->first, conflict->second);
+    const bool is_done = has_read_all && build.waiting().empty();
+    if (is_done) step_.rows_done = step_.rows_total;
+    if (is_done || table_.failure) build.end();
+    return is_done;
+  }
+
+  void build_index() {
+    StoredIndex& stored = *std::ranges::find(table_.indexes, step_.name, &StoredIndex::name);
+    WriteTable index = table_for_step(txn_, index_table(name_, step_.name));
+    const bool sorts = running_schema()->notes().sorts(name_, step_.name);
+    const bool is_done = sorts ? sort_entries(index, stored.is_unique) : insert_entries(index, stored.is_unique);
     if (table_.failure) {
       stored.phase = StoredIndex::Phase::removing;
       step_.phase = RunningStep::Phase::undoing;
@@ -280,6 +315,9 @@ class Piece {
   /// Returns whether the index is gone now.
   bool remove_index(const std::string& index) {
     const std::string name = index_table(name_, index);
+    if (running_schema()->notes().sorts(name_, index)) SortedBuild(txn_.table(name)).end();
+    if (running_schema()->has_runs(name))
+      table_for_step(txn_, name).clear();  // each single removal would search all runs
     if (!remove_pairs(name)) return false;
     store_table(name, {.phase = StoredTable::Phase::dropped});
     table_.indexes.erase(std::ranges::find(table_.indexes, index, &StoredIndex::name));

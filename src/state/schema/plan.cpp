@@ -27,9 +27,11 @@ class Plan {
     if (!catalog.schema) return;
     for (const auto& [name, known] : catalog.schema->tables()) {
       const auto& step = known->stored.step;
-      if (step)
-        steps_.push_back(
-            {step->kind, name, step->name, Status::Step::State::running, step->rows_done, step->rows_total});
+      if (!step) continue;
+      // A sorted build counts each row when it reads it, and again when it appends its entry.
+      const bool counts_twice = catalog.schema->notes().sorts(name, step->name);
+      const std::uint64_t done = counts_twice ? std::min(step->rows_done / 2, step->rows_total) : step->rows_done;
+      steps_.push_back({step->kind, name, step->name, Status::Step::State::running, done, step->rows_total});
     }
   }
 

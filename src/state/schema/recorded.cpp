@@ -103,6 +103,7 @@ const detail::TypeTree& RecordedTable::row_type() const {
 }
 
 bool RecordedTable::has_index_table(std::string_view table) const {
+  if (table == state::sorting_table) return true;
   return table.starts_with(index_table(name(), "")) && parts_->stored.index(table.substr(name().size() + 1)) != nullptr;
 }
 

@@ -9,13 +9,16 @@
 
 #include "base/command_label.hpp"
 #include "base/declarations.hpp"
+#include "flotilla/db.hpp"
 #include "flotilla/encoding.hpp"
 #include "state/schema/beginning.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/meanings.hpp"
+#include "state/schema/pace.hpp"
 #include "state/schema/pieces.hpp"
 #include "state/schema/plan.hpp"
 #include "state/schema/sequence.hpp"
+#include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
 
 namespace flotilla::state {
@@ -25,54 +28,23 @@ constexpr std::string_view begin_word = "begin";
 constexpr std::string_view piece_word = "piece";
 constexpr std::string_view retire_word = "retire";
 
-/// What one piece passes on to the next. Times are log times in microseconds. Its fields are in the log, in this order.
-struct Pace {
-  std::string table;
-  std::uint64_t begun_by = 0;
-  std::uint32_t rows_per_second = 0;
-  std::uint64_t index = 0;
-  std::int64_t time = 0;
-  std::int64_t busy_time = 0;  ///< when another entry last came between two pieces
-  std::uint64_t rows = 0;
-};
-
-// These decide how large each piece is, so they are part of the format.
-constexpr std::int64_t one_second = 1'000'000;
-constexpr std::int64_t pause_min = 4'000;
-constexpr std::int64_t counted_time_max = 25'000;
-constexpr std::uint64_t piece_rows_max = 4096;
-
-std::int64_t pause_of(const Pace& pace) {
-  return std::max(pause_min, one_second / std::max<std::int64_t>(pace.rows_per_second, 1));
-}
-
-bool is_busy(const Pace& pace) {
-  return pace.time - pace.busy_time < one_second;
-}
-
-std::uint64_t rows_in(const Pace& pace, std::int64_t span) {
-  const std::int64_t counted = std::clamp(span, pause_of(pace), std::max(counted_time_max, pause_of(pace)));
-  return std::clamp<std::uint64_t>(counted * pace.rows_per_second / one_second, 1, piece_rows_max);
-}
-
-/// Beside other commands, a piece takes a fixed share of the time since the last one. Alone, the pieces grow.
-void advance(Pace& pace, const WriteTxn& txn) {
-  const std::int64_t now = txn.time().time_since_epoch().count();
-  const std::int64_t span = now - std::exchange(pace.time, now);
-  if (std::exchange(pace.index, txn.index().value) + 1 != txn.index().value || pace.busy_time > now)
-    pace.busy_time = now;
-  pace.rows = is_busy(pace) ? rows_in(pace, span) : std::min(2 * pace.rows, piece_rows_max);
+/// Whether the step builds an index in a way that release 1.1 does not know.
+bool writes_runs(const std::string& name, const StoredTable& table) {
+  if (!table.step || table.step->kind != StepKind::index || table.step->phase != RunningStep::Phase::working)
+    return false;
+  return table.index(table.step->name)->is_log_structured || running_schema()->notes().sorts(name, table.step->name);
 }
 
 bool only_removes(StepKind kind) {
   return kind == StepKind::drop_index || kind == StepKind::drop_table;
 }
 
-void store_and_schedule(WriteTxn& txn, StoredTable table, const Pace& pace) {
+void store_and_schedule(WriteTxn& txn, StoredTable table, Pace pace) {
+  if (!writes_runs(pace.table, table)) pace.adaptation.reset();
   if (table.step) {
-    const bool waits = is_busy(pace) && table.step->phase != RunningStep::Phase::complete;
+    const bool waits = table.step->phase != RunningStep::Phase::complete;
     const bool removes = only_removes(table.step->kind) || table.step->phase != RunningStep::Phase::working;
-    txn.schedule_after(std::chrono::microseconds(waits ? pause_of(pace) : 0),
+    txn.schedule_after(std::chrono::microseconds(waits ? pace.pause() : 0),
                        removes ? schema_removal_command : schema_command, {piece_word, encode_value(pace)});
   }
   store_table(pace.table, std::move(table));
@@ -97,9 +69,13 @@ Result<Bytes> begin_step(WriteTxn& txn, const StepRequest& request, const StepDe
   if (const auto* const declared = details == nullptr ? nullptr : find_table(running_program(), request.table))
     stop_if(change_of(*declared, table, stored_notes()).conflict);
   const std::uint64_t index = txn.index().value;
-  if (table.step) table.step->begun_by = index;
+  const bool is_new = table.step && std::exchange(table.step->begun_by, index) == 0;
   Pace pace{request.table, index, request.rows_per_second, index, txn.time().time_since_epoch().count()};
-  pace.rows = rows_in(pace, 0);
+  pace.begin();
+  if (is_new && details != nullptr && request.kind == StepKind::index && !details->is_log_structured &&
+      table.step->rows_total > pace.rows)
+    SortedBuild::begin(txn, request.table, request.name);
+  if (request.rows_per_second == detail::MigrateOptions::adaptive) pace.adaptation = Adaptation();
   // Only a timer ends a complete step: the leader may have appended this entry before it applied the last piece.
   if (table.step && table.step->phase != RunningStep::Phase::complete)
     run_piece(txn, running_program(), pace.table, table, pace.rows);
@@ -115,8 +91,8 @@ Result<Bytes> run_schema_command(WriteTxn& txn, const Args& args) {
     return fail(Errc::invalid_argument, "these are not the arguments of a step");
   StoredTable table = stored_table(pace.table);
   if (!table.step || table.step->begun_by != pace.begun_by) return Bytes();
-  advance(pace, txn);
-  run_piece(txn, running_program(), pace.table, table, pace.rows);
+  if (pace.advance(txn.index().value, txn.time().time_since_epoch().count(), writes_runs(pace.table, table)))
+    run_piece(txn, running_program(), pace.table, table, pace.rows);
   store_and_schedule(txn, std::move(table), pace);
   return Bytes();
 }
@@ -175,6 +151,8 @@ StepDetails details_of(const detail::Declarations& program, StepRequest& request
   if (const auto* const format = find_format(*table, request.format.layout)) details.row_meaning = format->row_meaning;
   for (const detail::IndexDeclaration& index : table->indexes) {
     if (!index.is_dropped) details.index_types[index.name] = index.key_type;
+    if (request.kind == StepKind::index && index.name == request.name)
+      details.is_log_structured = index.is_log_structured;
   }
   return details;
 }
@@ -254,7 +232,7 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
   const bool gains = request.kind == StepKind::record || request.kind == StepKind::layout;
   const bool must =
       request.kind > StepKind::drop_table || is_about_sequences(request) || (gains && !details.moves_to.empty());
-  if (must || (gains && all_are_newer)) {
+  if (must || details.is_log_structured || ((gains || request.kind == StepKind::index) && all_are_newer)) {
     entry.command = newer_schema_command;
     entry.args.push_back(encode_value(details));
   }
@@ -264,13 +242,15 @@ Result<StepCall> complete_step_call(const Commands& commands, const Catalog& cat
 std::optional<std::string> step_entry_text(std::string_view command, std::span<const std::string_view> args) {
   if (!is_schema_command(command)) return std::nullopt;
   if (StepRequest request; program_of_step(args) && decode_value(args[2], request)) {
-    return fmt::format("begin to {}, at {} rows per second",
-                       Status::Step{request.kind, request.table, request.name}.description(), request.rows_per_second);
+    const bool is_default = request.rows_per_second == detail::MigrateOptions::adaptive;
+    return fmt::format("begin to {}, at {}", Status::Step{request.kind, request.table, request.name}.description(),
+                       is_default ? "the default pace" : fmt::format("{} rows per second", request.rows_per_second));
   }
   if (args.size() == 3 && args[0] == retire_word) return "stop using the index " + index_table(args[1], args[2]);
   Pace pace;
   if (args.size() != 2 || args[0] != piece_word || !decode_value(args[1], pace)) return std::nullopt;
-  return fmt::format("continue the step of {} that entry {} has begun", pace.table, pace.begun_by);
+  return fmt::format("continue the step of {} that entry {} has begun{}", pace.table, pace.begun_by,
+                     pace.adaptation ? fmt::format(", in pieces of {} rows", pace.rows) : "");
 }
 
 std::optional<std::string_view> program_of_step(std::span<const std::string_view> args) {
@@ -280,7 +260,7 @@ std::optional<std::string_view> program_of_step(std::span<const std::string_view
 bool lacks_details(std::span<const std::string_view> args) {
   StepRequest request;
   return args.size() == 3 && args[0] == begin_word && decode_value(args[2], request) &&
-         (request.kind == StepKind::record || request.kind == StepKind::layout);
+         (request.kind == StepKind::record || request.kind == StepKind::layout || request.kind == StepKind::index);
 }
 
 }  // namespace flotilla::state

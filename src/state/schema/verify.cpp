@@ -12,7 +12,7 @@
 #include "state/rows/rows.hpp"
 #include "state/schema/fit.hpp"
 #include "state/txn/database.hpp"
-#include "state/txn/txn_state.hpp"
+#include "state/txn/table_access.hpp"
 #include "state/txn/verification.hpp"
 #include "state/values/row_errors.hpp"
 
@@ -57,14 +57,18 @@ class IndexCheck {
         declared_(declared),
         is_sample_(is_sample),
         rows_(txn.table(name)),
-        pairs_(txn.table(index_table(name, index.name))) {}
+        pairs_(txn.table(index_table(name, index.name))) {
+    if (schema_of(txn)->notes().sorts(name, index.name))
+      waiting_ = detail::TableAccess::as_runs(txn.table(sorting_table));
+  }
 
   Difference run(std::size_t count) {
     for (const bool is_pair : {false, true}) {
       const auto one = [&](std::string_view key, std::string_view value) { return check(is_pair, key, value); };
       if (Difference found = sample(table(is_pair), count, one)) return found;
     }
-    return std::nullopt;
+    const auto pair = [&](std::string_view key, std::string_view value) { return check(true, key, value); };
+    return waiting_ ? sample(*waiting_, count, pair) : std::nullopt;
   }
   const Table& table(bool of_pairs) const { return of_pairs ? pairs_ : rows_; }
   Difference check(bool is_pair, std::string_view key, std::string_view value) try {
@@ -88,7 +92,8 @@ class IndexCheck {
 
   Difference check_row(std::string_view key, std::string_view row) {
     for (const auto& [entry, value] : entries_of(key, row)) {
-      if (!pairs_.contains(entry, value)) return difference("lacks a key that this program computes for", key);
+      if (pairs_.contains(entry, value) || (waiting_ && waiting_->contains(entry))) continue;
+      return difference("lacks a key that this program computes for", key);
     }
     return std::nullopt;
   }
@@ -108,6 +113,7 @@ class IndexCheck {
   const bool is_sample_;
   const Table rows_;
   const Table pairs_;
+  std::optional<Table> waiting_;  ///< see SortedBuild
 };
 
 /// Calls `compare` for each index that is in use, until it finds something.

@@ -27,6 +27,9 @@ struct TableAccess {
   static WriteTable unguarded(const Table& table) {
     return {&table.txn(), true, table.use_, WriteTxnState::unguarded(table.handle_), table.kind_};
   }
+  /// Return a table of sorted runs so that it reads as its entries, or as its chunks. Neither may write.
+  static Table as_runs(Table table) { return table.handle_ |= TxnState::runs_bit, table; }
+  static Table as_stored(Table table) { return table.handle_ &= ~TxnState::runs_bit, table; }
   static Result<void> create(const Table& table) { return command_of(table)->create(unguarded(table).handle_); }
 };
 

@@ -226,8 +226,8 @@ TableKind Table::kind() const noexcept {
 std::optional<std::string_view> Table::get(std::string_view key) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
-  if (!in_command_) return state.get(handle_, key);
-  const auto value = state.get(state.dbi(handle_), key);
+  if (!in_command_) return static_cast<detail::ReadTxnState&>(state).get_in(handle_, key);
+  const auto value = state.get_in(handle_, key);
   if (!value) return std::nullopt;
   return state.keep(handle_, key, *value);
 }
@@ -235,13 +235,13 @@ std::optional<std::string_view> Table::get(std::string_view key) const {
 bool Table::contains(std::string_view key) const {
   if (!in_command_) return get(key).has_value();
   detail::TxnState& state = txn();
-  return state.get(state.dbi(handle_), key).has_value();  // without the copy that get() may make
+  return state.get_in(handle_, key).has_value();  // without the copy that get() may make
 }
 
 bool Table::contains(std::string_view key, std::string_view value) const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_key(handle_, key);
-  if (kind_ == TableKind::plain) return state.get(state.dbi(handle_), key) == value;
+  if (kind_ == TableKind::plain) return state.get_in(handle_, key) == value;
   return state.contains_pair(state.dbi(handle_), key, value);
 }
 
@@ -284,7 +284,7 @@ Range Table::values(std::string_view key) const {
 std::uint64_t Table::size() const {
   detail::TxnState& state = txn();
   if (state.query() != nullptr) state.query()->read_table(handle_);
-  return state.size(state.dbi(handle_));
+  return state.size_of(handle_);
 }
 
 KeptValue::KeptValue(const View& found) : copy_(found ? std::make_shared<const Bytes>(*found) : nullptr) {
@@ -350,11 +350,13 @@ Table ReadTxn::table(std::string_view name) const& {
 Table detail::TableAccess::open(ReadTxnState& state, std::string_view name) {
   const auto& catalog = state.catalog();
   const auto at = catalog.find(name);
-  if (state.query() != nullptr) state.query()->opened(at == catalog.end() ? 0 : at->second.dbi, name);
+  const bool has_runs = catalog.schema && catalog.schema->has_runs(name);
+  const unsigned handle = at == catalog.end() ? 0 : at->second.dbi | (has_runs ? TxnState::runs_bit : 0);
+  if (state.query() != nullptr) state.query()->opened(handle, name);
   if (at == catalog.end()) return {&state, false, state.use(), 0, TableKind::plain};
   // The catalog is never newer than the transaction. With a newer handle, this could read another table.
   FLOTILLA_ASSERT(at->second.created_by <= state.txn_id());
-  return {&state, false, state.use(), at->second.dbi, at->second.kind};
+  return {&state, false, state.use(), handle, at->second.kind};
 }
 
 TemporaryTable ReadTxn::table(std::string_view name) const&& {

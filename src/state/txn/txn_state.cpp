@@ -9,6 +9,7 @@
 #include "base/assert.hpp"
 #include "flotilla/applied_time.hpp"
 #include "state/rows/rows.hpp"
+#include "state/runs/run_cursor.hpp"
 #include "state/txn/database.hpp"
 
 namespace flotilla::detail {
@@ -44,9 +45,18 @@ void TxnState::fault(int code, std::string_view doing) {
 }
 
 std::optional<std::string_view> TxnState::get(MDB_dbi dbi, std::string_view key) {
+  return get(*pairs_, dbi, key);
+}
+
+std::optional<std::string_view> TxnState::get_entry(MDB_dbi dbi, std::string_view key) {
+  state::runs::RunPairs entries(*pairs_, added_entries(dbi));
+  return get(entries, dbi, key);
+}
+
+std::optional<std::string_view> TxnState::get(state::Pairs& pairs, MDB_dbi dbi, std::string_view key) {
   if (dbi == 0 || fault_ || !key_fits(key)) return std::nullopt;
   std::string_view value;
-  const int code = pairs_->get(dbi, key, value);
+  const int code = pairs.get(dbi, key, value);
   if (code == 0) return value;
   if (code != MDB_NOTFOUND) fault(code, "get");
   return std::nullopt;
@@ -60,9 +70,19 @@ bool TxnState::contains_pair(MDB_dbi dbi, std::string_view key, std::string_view
 }
 
 std::uint64_t TxnState::size(MDB_dbi dbi) {
+  return size(*pairs_, dbi);
+}
+
+std::uint64_t TxnState::size_of(unsigned handle) {
+  if ((handle & runs_bit) == 0) return size(dbi(handle));
+  state::runs::RunPairs entries(*pairs_, added_entries(dbi(handle)));
+  return size(entries, dbi(handle));
+}
+
+std::uint64_t TxnState::size(state::Pairs& pairs, MDB_dbi dbi) {
   if (dbi == 0 || fault_) return 0;
   std::uint64_t count = 0;
-  if (const int code = pairs_->count(dbi, count); code != 0) {
+  if (const int code = pairs.count(dbi, count); code != 0) {
     fault(code, "stat a table");
     return 0;
   }
@@ -173,7 +193,10 @@ bool CursorState::open() {
   if (cursor_ != nullptr) return true;
   const MDB_dbi dbi = txn_->dbi(handle_);
   if (dbi == 0) return false;  // looked up again at the next move, because the command may create the table
-  if (const int code = txn_->pairs().open_cursor(dbi, cursor_); code != 0) {
+  const int code = (handle_ & TxnState::runs_bit) == 0
+                       ? txn_->pairs().open_cursor(dbi, cursor_)
+                       : state::runs::RunPairs(txn_->pairs(), txn_->added_entries(dbi)).open_cursor(dbi, cursor_);
+  if (code != 0) {
     txn_->fault(code, "open a cursor");
     return false;
   }

@@ -25,7 +25,11 @@
 
 namespace flotilla::state {
 class Database;
-}
+namespace runs {
+class Entries;
+class RunSet;
+}  // namespace runs
+}  // namespace flotilla::state
 
 namespace flotilla::detail {
 
@@ -46,7 +50,11 @@ class TxnState {
   }
   const state::Catalog& catalog() const noexcept { return *catalog_; }
   /// The LMDB handle; 0 if the table does not exist.
-  virtual MDB_dbi dbi(unsigned handle) const noexcept { return handle; }
+  virtual MDB_dbi dbi(unsigned handle) const noexcept { return handle & ~runs_bit; }
+  /// Marks a handle whose pairs are the entries in the table's sorted runs.
+  static constexpr unsigned runs_bit = 1u << 29;
+  /// What the running command has put into such a table, or nullptr.
+  virtual state::runs::Entries* added_entries(MDB_dbi /*dbi*/) const noexcept { return nullptr; }
   virtual bool writable() const noexcept { return false; }
   /// Returns bytes that LMDB returned, or a copy of them, so that they do not change before the transaction or the
   /// command ends.
@@ -67,6 +75,11 @@ class TxnState {
   std::optional<std::string_view> get(MDB_dbi dbi, std::string_view key);
   bool contains_pair(MDB_dbi dbi, std::string_view key, std::string_view value);
   std::uint64_t size(MDB_dbi dbi);
+  /// The same for a handle.
+  std::optional<std::string_view> get_in(unsigned handle, std::string_view key) {
+    return (handle & runs_bit) == 0 ? get(dbi(handle), key) : get_entry(dbi(handle), key);
+  }
+  std::uint64_t size_of(unsigned handle);
 
  protected:
   /// Ends all cursors of this transaction, so that using one later does no harm.
@@ -82,6 +95,10 @@ class TxnState {
 
  private:
   friend class CursorState;
+  std::optional<std::string_view> get_entry(MDB_dbi dbi, std::string_view key);
+  std::optional<std::string_view> get(state::Pairs& pairs, MDB_dbi dbi, std::string_view key);
+  std::uint64_t size(state::Pairs& pairs, MDB_dbi dbi);
+
   CursorState* cursors_ = nullptr;  ///< list of all open cursors
   QueryScope* query_ = nullptr;
 };

@@ -5,7 +5,7 @@
 #include "state/rows/checksums.hpp"
 #include "state/rows/rows.hpp"
 #include "state/txn/database.hpp"
-#include "state/txn/txn_state.hpp"
+#include "state/txn/table_access.hpp"
 
 namespace flotilla::state {
 
@@ -20,7 +20,7 @@ Result<std::vector<VerifiedTable>> verify_tables(const ReadTxn& txn, const files
   Neighbors neighbors;
   std::vector<VerifiedTable> tables;
   for (const auto& [name, entry] : state.catalog()) {
-    const Table table = txn.table(name);
+    const Table table = detail::TableAccess::as_stored(txn.table(name));
     ContentHash hash;
     hash.table(name, table.kind(), table.size());
     std::uint64_t checksum = 0;

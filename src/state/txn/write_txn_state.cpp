@@ -57,7 +57,7 @@ WriteTxnState::~WriteTxnState() {
 
 MDB_dbi WriteTxnState::dbi(unsigned handle) const noexcept {
   if (handle == refused) return 0;
-  handle = unguarded(handle);
+  handle = unguarded(handle) & ~runs_bit;
   if ((handle & missing_bit) == 0) return handle;
   const std::size_t position = handle & ~missing_bit;
   return position < missing_.size() ? missing_[position].dbi : 0;
@@ -80,6 +80,7 @@ void WriteTxnState::begin_command(Term term, Index index, std::uint64_t time) {
   FLOTILLA_ASSERT(missing_.empty());
   FLOTILLA_ASSERT(!fault_);
   misuse_.reset();
+  if (!added_.empty()) added_.clear();
   findings_ = {};
   caller_ = {};
   confinement_.reset();
@@ -345,7 +346,7 @@ unsigned WriteTxnState::open_any_table(std::string_view name, TableKind kind) {
     if (at->second.kind != kind) return refuse(other_kind(name, at->second.kind));
     table_hashes_.at(at->second.dbi) = state::WrittenHash::table(name, kind);
     opened_.at(at->second.dbi) = &*at;
-    return at->second.dbi;
+    return at->second.dbi | (catalog_->schema && catalog_->schema->has_runs(name) ? runs_bit : 0);
   }
   if (!state::is_table_name(name)) {
     return refuse({Errc::invalid_argument,
@@ -364,7 +365,7 @@ unsigned WriteTxnState::open_any_table(std::string_view name, TableKind kind) {
 std::string_view WriteTxnState::name_of(unsigned handle) const {
   if ((handle & missing_bit) != 0) return missing_.at(handle & ~missing_bit).name;
   const auto at = std::find_if(catalog_->begin(), catalog_->end(),
-                               [handle](const auto& table) { return table.second.dbi == handle; });
+                               [handle](const auto& table) { return table.second.dbi == (handle & ~runs_bit); });
   FLOTILLA_ASSERT(at != catalog_->end());
   return at->first;
 }
@@ -458,6 +459,7 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   if (!dbi) return fail(dbi.error());
   before_write();
   wrote_ = true;
+  if ((handle & runs_bit) != 0) return add_entry(*dbi, key, value), Result<void>();
   if (const int code = txn_.write(*dbi, kind, {false, key, value}, this); code != 0) return failed(code, "put");
   if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
   const state::HashedPair hashed(key, value);
@@ -471,7 +473,7 @@ Result<bool> WriteTxnState::insert(unsigned handle, TableKind kind, std::string_
   const bool duplicates = kind == TableKind::sorted_duplicates;
   // Looked up first, because an insert that changes nothing must not count as a write.
   const MDB_dbi known = dbi(handle);
-  const bool there = duplicates ? contains_pair(known, key, value) : get(known, key).has_value();
+  const bool there = duplicates ? contains_pair(known, key, value) : get_in(handle, key).has_value();
   if (fault_) return fail(*fault_);
   if (there) return false;
   if (auto put_done = put(handle, kind, key, value); !put_done) return fail(put_done.error());
@@ -482,6 +484,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   if (auto checked = check(handle, key); !checked) return fail(checked.error());
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
+  if ((handle & runs_bit) != 0) return remove_entry(known, key, std::nullopt);
   before_write();
   const int code = txn_.write(known, kind, {true, key, std::nullopt}, this);
   if (code == MDB_NOTFOUND) return false;
@@ -495,6 +498,7 @@ Result<bool> WriteTxnState::remove(unsigned handle, TableKind kind, std::string_
   if (auto checked = check(handle, kind, key, value); !checked) return fail(checked.error());
   const MDB_dbi known = dbi(handle);
   if (known == 0) return false;
+  if ((handle & runs_bit) != 0) return remove_entry(known, key, value);
   if (kind == TableKind::plain) {
     // In a plain table, LMDB would remove the key whatever its value is.
     if (get(known, key) != value) {
@@ -516,7 +520,7 @@ Result<void> WriteTxnState::clear(unsigned handle, TableKind kind) {
   constexpr std::string_view any_key = "k";
   if (auto checked = check(handle, any_key); !checked) return checked;
   const MDB_dbi known = dbi(handle);
-  if (known == 0 || size(known) == 0) {
+  if (known == 0 || size_of(handle) == 0) {
     if (fault_) return fail(*fault_);
     // The checksum of an empty table is always 0, so this needs no undo if the command fails.
     if (known != 0) checksums_.clear(known);
@@ -524,6 +528,7 @@ Result<void> WriteTxnState::clear(unsigned handle, TableKind kind) {
   }
   before_write();
   wrote_ = true;
+  forget_entries(known);
   if (const int code = txn_.clear(known, kind); code != 0) return failed(code, "clear a table");
   checksums_.clear(known);
   changed(Operation::clear, known, {}, {}, {});

@@ -45,6 +45,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
 
   bool writable() const noexcept override { return true; }
   MDB_dbi dbi(unsigned handle) const noexcept override;
+  state::runs::Entries* added_entries(MDB_dbi dbi) const noexcept override;
   std::string_view keep(unsigned handle, std::string_view key, std::string_view bytes) override;
 
   /// The program whose commands run.
@@ -92,6 +93,8 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   void retire_later(std::string_view table, std::string_view index) { findings_.spoiled.emplace(table, index); }
   /// To be called after a command that has succeeded.
   Result<void> retire_indexes();
+  /// Likewise. It stores what the command has put into log-structured indexes.
+  Result<void> write_runs();
   /// The last entry of this transaction in which a step has failed; 0 if there is none.
   Index failed_step() const noexcept { return failed_step_; }
 
@@ -175,6 +178,11 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   Result<void> check(unsigned handle, std::string_view key);
   Result<void> check(unsigned handle, TableKind kind, std::string_view key, std::string_view value);
   Result<MDB_dbi> ensure(unsigned handle);
+  /// For log-structured indexes. An entry that is added must not exist.
+  void add_entry(MDB_dbi dbi, std::string_view key, std::string_view value);
+  Result<bool> remove_entry(MDB_dbi dbi, std::string_view key, std::optional<std::string_view> value);
+  void forget_entries(MDB_dbi dbi);
+  state::runs::RunSet runs_of(MDB_dbi dbi);
   Result<MDB_dbi> make_table(Missing& missing);
   /// To be called after each write that has changed something.
   void changed(Write::Operation operation, MDB_dbi dbi, std::string_view key, std::string_view value,
@@ -209,6 +217,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   // All of the running command:
   std::vector<Missing> missing_;
   std::map<std::string, unsigned, std::less<>> missing_positions_;
+  std::map<MDB_dbi, std::shared_ptr<state::runs::Entries>> added_;
   std::optional<Error> misuse_;
   Findings findings_;
   std::string_view caller_;

@@ -68,6 +68,7 @@ const KnownTable* StoredSchema::find(std::string_view name) const {
 }
 
 const std::string* StoredSchema::owner_of(std::string_view name) const {
+  if (notes_->sorted && name == sorting_table) return &notes_->sorted->first;
   const auto at = owners_.find(name);
   return at == owners_.end() ? nullptr : &at->second;
 }
@@ -82,6 +83,11 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
   }
   if (SchemaNotes notes; name == SchemaNotes::row_name && decode_value(known->stored.key_type, notes))
     notes_ = std::make_shared<const SchemaNotes>(std::move(notes));
+  for (std::size_t at = 0; before != nullptr && at < before->stored.indexes.size(); ++at)
+    run_tables_.erase(before->index_tables[at]);
+  for (std::size_t at = 0; at < known->stored.indexes.size(); ++at) {
+    if (known->stored.indexes[at].is_log_structured) run_tables_.insert(known->index_tables[at]);
+  }
   std::erase_if(owners_, [&](const auto& owned) { return owned.second == name; });
   if (known->stored.is_guarded()) owners_.emplace(name, name);
   for (const std::string& index : known->index_tables) owners_.emplace(index, name);
@@ -89,6 +95,7 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
 }
 
 bool StoredSchema::has_newer_step() const {
+  if (notes_->sorted || !run_tables_.empty()) return true;
   return !notes_->comparisons.empty() || std::ranges::any_of(tables_, [](const auto& table) {
     return table.second->stored.step && table.second->stored.step->kind > StepKind::drop_table;
   });

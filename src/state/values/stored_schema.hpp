@@ -20,6 +20,9 @@ namespace flotilla::state {
 
 using StepKind = Status::Step::Kind;
 
+/// Holds the sorted runs of the index that is being built.
+inline constexpr std::string_view sorting_table = "flotilla:sorting";
+
 // The fields of the following structures are stored in this order, and the enumerators by their numbers.
 
 struct StoredIndex {
@@ -30,6 +33,7 @@ struct StoredIndex {
   bool is_unique = false;
   bool has_one_per_row = false;
   Phase phase = Phase::building;
+  std::optional<bool> is_log_structured = {};  ///< true or absent, so that other indexes keep their bytes
 
   friend bool operator==(const StoredIndex&, const StoredIndex&) = default;
 };
@@ -135,7 +139,11 @@ struct SchemaNotes {
   Meanings meanings;
   std::map<std::string, IndexComparisons, std::less<>> comparisons;  ///< by table
   std::set<std::string, std::less<>> retired;  ///< indexes that were ever taken out of use without the step of a drop
+  std::optional<std::pair<std::string, std::string>> sorted = {};  ///< the table and the index that use sorting_table
 
+  bool sorts(std::string_view table, std::string_view index) const {
+    return sorted && sorted->first == table && sorted->second == index;
+  }
   StoredTable as_row() const;
   friend bool operator==(const SchemaNotes&, const SchemaNotes&) = default;
 };
@@ -165,6 +173,8 @@ class StoredSchema {
   const KnownTable* find(std::string_view name) const;
   /// Returns the table whose declaration alone may write to `name`, which may be one of its indexes; nullptr if there is none.
   const std::string* owner_of(std::string_view name) const;
+  /// Whether this is the table of a log-structured index.
+  bool has_runs(std::string_view name) const { return run_tables_.contains(name); }
   void set(const std::string& name, StoredTable table);
   const SchemaNotes& notes() const noexcept { return *notes_; }
   /// Whether a step runs that release 1.1 would get wrong.
@@ -176,6 +186,7 @@ class StoredSchema {
   Tables tables_;
   std::shared_ptr<const SchemaNotes> notes_ = std::make_shared<const SchemaNotes>();
   std::map<std::string, std::string, std::less<>> owners_;
+  std::set<std::string, std::less<>> run_tables_;
 };
 
 /// Whether the rows of a table with model::was() are in the new table. `schema` may be nullptr.

@@ -1,0 +1,83 @@
+// What the function of `table.update_many()` gets: copies of some rows, each of which is read once and written once.
+#pragma once
+
+#include <cstddef>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "flotilla/model/open_table.hpp"
+#include "flotilla/model/type_text.hpp"
+#include "flotilla/selection.hpp"
+
+namespace flotilla::detail {
+
+/// Numbers some keys of a table, and reads their rows in key order.
+class RowSlots {
+ public:
+  struct Row {
+    std::size_t slot;
+    std::string_view key;
+    std::string_view bytes;
+  };
+
+  RowSlots(const OpenTable& table, std::string key_type, std::vector<Bytes> keys);
+  RowSlots(const RowSlots&) = delete;
+  RowSlots& operator=(const RowSlots&) = delete;
+
+  const OpenTable& table() const noexcept { return table_; }
+  std::size_t size() const noexcept { return keys_.size(); }
+  /// In key order.
+  const std::vector<Row>& found() const noexcept { return found_; }
+  /// Throws for any other key.
+  std::size_t slot_of(std::string_view key) const;
+  void require_unchanged(const Row& row) const;
+  /// In the handler of an exception, throws it again, and makes the command fail even if that catches it.
+  [[noreturn]] void fail_command() const;
+
+ private:
+  std::size_t bucket_of(std::string_view key) const;
+
+  const OpenTable& table_;
+  std::string key_type_;
+  std::vector<Bytes> keys_;
+  std::vector<std::size_t> buckets_;  ///< a slot plus 1, or 0
+  std::vector<Row> found_;
+};
+
+/// Its pointers and references are valid until the function returns. A key that update_many() was not given is an error.
+template <class Declared>
+class RowCache {
+  using K = typename Declared::Key;
+  using V = typename Declared::Value;
+
+ public:
+  /// Returns nullptr if the table has no such row.
+  V* find(const K& key) {
+    std::optional<V>& row = rows_[slots_.slot_of(declared_.keys().write(slots_.table(), key))];
+    return row ? &*row : nullptr;
+  }
+  /// Throws model::Missing instead.
+  V& at(const K& key) {
+    V* const row = find(key);
+    if (row == nullptr) throw_missing(slots_.table().name(), encode_value(key));
+    return *row;
+  }
+
+ private:
+  template <class, bool>
+  friend class DeclaredRows;
+
+  RowCache(const Declared& declared, const OpenTable& table, std::vector<Bytes> keys)
+      : declared_(declared), slots_(table, type_text<K>(), std::move(keys)), rows_(slots_.size()) {
+    for (const RowSlots::Row& row : slots_.found()) rows_[row.slot] = declared.read_row(row.key, row.bytes);
+  }
+
+  const Declared& declared_;
+  const RowSlots slots_;
+  std::vector<std::optional<V>> rows_;
+};
+
+}  // namespace flotilla::detail

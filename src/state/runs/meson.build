@@ -1,0 +1,1 @@
+state_sources += files('entries.cpp', 'merged_runs.cpp', 'run_cursor.cpp', 'run_set.cpp')
