@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/codec.hpp"
+#include "state/buffer/gaps.hpp"
 
 namespace flotilla::state::buffer {
 
@@ -13,10 +14,8 @@ BufferedTxn::~BufferedTxn() {
 }
 
 bool BufferedTxn::meets_obstacle(const View& view) {
-  const auto is_wasteful = [](const View::Part& part) { return part.layer && part.layer->is_wasteful(); };
-  if (!view.empty() && std::ranges::none_of(view.parts, is_wasteful)) return false;
-  bypass_.meet(view.empty() ? Bypass::Obstacle::readers : Bypass::Obstacle::queue);
-  return true;
+  if (view.empty()) bypass_.meet(Bypass::Obstacle::readers);
+  return view.empty();
 }
 
 int BufferedTxn::begin() {
@@ -30,6 +29,7 @@ int BufferedTxn::begin() {
   view.see_newest_commit();
   ++view.parts[View::active].commit;  // the batch sees its own writes
   layer_ = view.parts[View::active].layer.get();
+  pairs_.find_suggested_gaps();
   return 0;
 }
 
@@ -96,6 +96,7 @@ void BufferedTxn::add_version(const Sought& sought, const PairWrite& write, std:
   const int added = write.removes ? -1 : old ? 0 : 1;
   written_.push_back({layer_->write(sought, write.removes, value, write.suffix), sought.table, added});
   added_pairs_[sought.table] += added;
+  if (added > 0) layer_->gaps().fill(sought.table, sought.place);
   if (added != 0 || value.size() + write.suffix.size() != old->size()) layer_->count_growing();
   read_.sought.table = 0;
 }
@@ -269,6 +270,7 @@ void BufferedTxn::undo_after(std::size_t kept) noexcept {
   for (; written_.size() > kept; written_.pop_back()) {
     const auto& [change, dbi, added] = written_.back();
     change.undo();
+    if (added < 0 && change.node->table == dbi) pairs_.view().newest().layer->gaps().fill(dbi, change.node->place());
     added_pairs_[dbi] -= added;
   }
 }

@@ -15,7 +15,7 @@ namespace flotilla::state::buffer {
 /// Thread: apply.
 class Bypass {
  public:
-  enum class Obstacle : std::uint8_t { space, readers, queue, large_commands };
+  enum class Obstacle : std::uint8_t { space, readers, large_commands };
 
   explicit Bypass(const LogSink& log_sink) noexcept : log_sink_(log_sink) {}
 
@@ -32,9 +32,7 @@ class Bypass {
   void meet(Obstacle obstacle) {
     constexpr std::array reasons{"the disk or the map has too little room for its flush",
                                  "long read transactions keep its memory, or the process has too little",
-                                 "searches pass many removed rows, as in a queue",
                                  "commands keep creating tables, or change more than it holds"};
-    if (obstacle == Obstacle::queue) pause_ = pause_after_waste;
     if (obstacle == Obstacle::space) {
       pause_ = pause_max;
       next_pause_ = 0;
@@ -50,12 +48,11 @@ class Bypass {
 
  private:
   static constexpr unsigned pause_max = 255;
-  static constexpr unsigned pause_after_waste = 4096;
 
   const LogSink& log_sink_;
   unsigned pause_ = 0;
   unsigned next_pause_ = 0;
-  std::array<std::uint64_t, 4> occasions_{};
+  std::array<std::uint64_t, 3> occasions_{};
 };
 
 }  // namespace flotilla::state::buffer

@@ -4,6 +4,8 @@
 
 #include <xxhash.h>
 
+#include "state/buffer/gaps.hpp"
+
 namespace flotilla::state::buffer {
 namespace {
 
@@ -34,7 +36,10 @@ Layer::Layer(std::size_t bytes)
     : arena_(bytes + bytes / 4 + 2 * write_bytes_max),
       bytes_(bytes),
       slot_count_(bytes / bytes_per_slot + 16),
-      slots_(arena_.at<Slot>(arena_.add_record(slot_count_ * sizeof(Slot)))) {}
+      slots_(arena_.at<Slot>(arena_.add_record(slot_count_ * sizeof(Slot)))),
+      gaps_(std::make_unique<Gaps>()) {}
+
+Layer::~Layer() = default;
 
 Node* Layer::find(const Sought& sought) const noexcept {
   for (std::size_t slot = slot_of(sought);; slot = next_slot(slot)) {
@@ -90,7 +95,6 @@ Layer::Change Layer::write(const Sought& sought, bool removes, std::string_view 
   }
   append_to(version + 1, value, suffix);
   node->newest.store(change.after, std::memory_order_release);
-  ++writes_;
   return change;
 }
 
@@ -104,11 +108,6 @@ double Layer::load() const noexcept {
   return std::max(static_cast<double>(arena_.used_bytes() - slot_count_ * sizeof(Slot)) /
                       static_cast<double>(bytes_ - slot_count_ * sizeof(Slot)),
                   static_cast<double>(places_) / (0.7 * static_cast<double>(slot_count_)));
-}
-
-bool Layer::is_wasteful() const noexcept {
-  constexpr std::uint64_t passes_per_write = 32;  // about the time that a buffered write saves
-  return passed_.load(std::memory_order_relaxed) > passes_per_write * writes_ + (1U << 20);
 }
 
 }  // namespace flotilla::state::buffer

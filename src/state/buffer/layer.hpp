@@ -5,6 +5,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <string_view>
 
 #include "base/stripe.hpp"
@@ -13,6 +14,8 @@
 #include "state/pairs/pairs.hpp"
 
 namespace flotilla::state::buffer {
+
+class Gaps;
 
 /// A place in a table, with its hash.
 struct Sought {
@@ -38,6 +41,7 @@ class Layer {
  public:
   /// Is full at `bytes`, and has room for a quarter more. Throws std::bad_alloc.
   explicit Layer(std::size_t bytes);
+  ~Layer();
 
   /// nullptr if the place was never written.
   Node* find(const Sought& sought) const noexcept;
@@ -66,8 +70,7 @@ class Layer {
   Commit stored() const noexcept { return stored_; }
   void set_stored(Commit commit) noexcept { stored_ = commit; }
   bool is_stored() const noexcept { return stored() == committed(); }
-  /// Counts removed pairs that a cursor had to pass.
-  void passed(std::uint64_t removed) const noexcept { passed_.fetch_add(removed, std::memory_order_relaxed); }
+  Gaps& gaps() const noexcept { return *gaps_; }
 
   // ---- writing
 
@@ -87,8 +90,6 @@ class Layer {
   void commit() noexcept;
   double load() const noexcept;
   Extent extent() const noexcept { return {places_, growing_, pair_bytes_}; }
-  /// Whether passing removed pairs has cost more time than the buffer saves, as at the head of a queue.
-  bool is_wasteful() const noexcept;
 
  private:
   using Slot = std::atomic<std::uint64_t>;  ///< the low half of a hash, and the offset of a node
@@ -100,15 +101,14 @@ class Layer {
   const std::size_t bytes_;
   const std::size_t slot_count_;
   Slot* const slots_;
+  const std::unique_ptr<Gaps> gaps_;
   std::array<KeyOrder, handles_max> orders_;
   alignas(stripe_alignment) std::atomic<Commit> committed_ = 0;
   std::atomic<Commit> stored_ = 0;
   std::atomic<std::uint64_t> committed_places_ = 0;
   std::atomic<double> committed_load_ = 0;
-  alignas(stripe_alignment) mutable std::atomic<std::uint64_t> passed_ = 0;
-  std::uint64_t places_ = 0;
+  alignas(stripe_alignment) std::uint64_t places_ = 0;
   std::uint64_t growing_ = 0;
-  std::uint64_t writes_ = 0;
   std::uint64_t pair_bytes_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/codec.hpp"
+#include "state/buffer/gaps.hpp"
 
 namespace flotilla::state::buffer {
 namespace {
@@ -20,7 +21,7 @@ constexpr auto last_duplicate = [] {
 class MergedCursor final : public PairCursor {
  public:
   MergedCursor(const View& view, MDB_dbi dbi, TableKind kind, std::unique_ptr<PairCursor> stored) noexcept
-      : kind_(kind), stored_(std::move(stored)), changes_(view, dbi) {}
+      : newest_(view.newest()), dbi_(dbi), kind_(kind), stored_(std::move(stored)), changes_(view, dbi) {}
 
   int move(MDB_cursor_op op, KeyValue& pair) override {
     const int code = go(op, pair);
@@ -36,7 +37,22 @@ class MergedCursor final : public PairCursor {
     return count > 0 ? 0 : code;
   }
 
+  int seek(const Place& place, std::string_view only_key = {}) {
+    seek_stored(place);
+    changes_.seek(&place, true);
+    return settle(only_key);
+  }
+
  private:
+  /// The places without a pair that one move has passed in a row.
+  struct Passed {
+    const Node* first = nullptr;
+    const Node* last = nullptr;
+    unsigned count = 0;  ///< without those of its leaps
+  };
+  static constexpr unsigned places_per_leap = 8;  ///< a leap costs about as much as passing these
+  static constexpr unsigned gap_places_min = 3 * places_per_leap;
+
   int go(MDB_cursor_op op, const KeyValue& wanted) {
     switch (op) {
       case MDB_NEXT: return step(true);
@@ -66,32 +82,29 @@ class MergedCursor final : public PairCursor {
 
   void seek_stored(const Place& place) {
     const auto& [key, value] = place;
-    const bool may_exist = !value.empty() && value.size() <= duplicate_bytes_max;
+    const bool may_exist = kind_ != TableKind::plain && !value.empty() && value.size() <= duplicate_bytes_max;
     if (may_exist && (move_stored(MDB_GET_BOTH_RANGE, place) || has_failed())) return;
     if (!move_stored(key.empty() ? MDB_FIRST : MDB_SET_RANGE, place)) return;
     if (!value.empty() && stored_pair_.first == key) move_stored(MDB_NEXT_NODUP);
   }
 
-  int seek(const Place& place, std::string_view only_key = {}) {
-    seek_stored(place);
-    changes_.seek(&place, true);
-    return settle(only_key);
-  }
-
   int step(bool forward, std::string_view only_key = {}) {
     if (forward != changes_.is_forward()) [[unlikely]] {
       const Place place = place_of(kind_, pair_);
-      if (!forward) return seek_before(place);
+      if (!forward) {
+        turn_back(place);
+        return settle({});
+      }
       if (const int code = seek(place); code != 0) return code;
     }
     leave_place();
     return settle(only_key);
   }
 
-  int seek_before(const Place& place) {
+  /// Requires: the stored cursor is at its first pair that is not before `place`.
+  void turn_back(const Place& place) {
     if (!has_failed()) move_stored(stored_code_ == 0 ? MDB_PREV : MDB_LAST);
     changes_.seek(&place, false);
-    return settle({});
   }
 
   void leave_place() {
@@ -102,8 +115,15 @@ class MergedCursor final : public PairCursor {
 
   /// Goes on to a place that has a pair. Unless `only_key` is empty, it gives up at another key.
   int settle(std::string_view only_key) {
-    constexpr unsigned counted_together = 16;
-    for (unsigned removed = 0;; leave_place()) {
+    Passed passed;
+    const int code = find_pair(only_key, passed);
+    if (passed.count >= gap_places_min && !has_failed()) [[unlikely]]
+      note_gap(passed);
+    return code;
+  }
+
+  int find_pair(std::string_view only_key, Passed& passed) {
+    for (;;) {
       const Node* const node = changes_.node();
       if (has_failed() || (node == nullptr && stored_code_ != 0)) return stored_code_;
       const int sign = changes_.is_forward() ? 1 : -1;
@@ -111,15 +131,37 @@ class MergedCursor final : public PairCursor {
                : stored_code_ != 0 ? 1
                                    : sign * compare(place_of(kind_, stored_pair_), node->place());
       if (!only_key.empty() && (order_ <= 0 ? stored_pair_ : node->place()).first != only_key) return MDB_NOTFOUND;
-      const auto [version, layer] = order_ < 0 ? ViewCursor::Seen() : changes_.seen();
+      const Version* const version = order_ < 0 ? nullptr : changes_.seen().version;
       if (version == nullptr ? order_ <= 0 : !version->is_removed) {
         pair_ = version == nullptr ? stored_pair_ : node->pair(*version);
         return 0;
       }
-      if (layer != nullptr && ++removed % counted_together == 0) layer->passed(counted_together);
+      if (passed.first == nullptr) passed.first = node;
+      passed.last = node;
+      if (++passed.count % places_per_leap != 0 || !leap_from(node->place())) leave_place();
     }
   }
 
+  /// Moves both sources out of the gap that has this place, if one is known.
+  [[gnu::noinline]] bool leap_from(const Place& place) {
+    const auto edge = newest_.layer->gaps().leap(dbi_, place, newest_.commit, changes_.is_forward());
+    if (!edge) return false;
+    const Place goal = edge->place();
+    seek_stored(goal);
+    changes_.is_forward() ? changes_.seek(&goal, true) : turn_back(goal);
+    return true;
+  }
+
+  [[gnu::noinline]] void note_gap(const Passed& passed) const {
+    const Place low = (changes_.is_forward() ? passed.first : passed.last)->place();
+    const Place high = (changes_.is_forward() ? passed.last : passed.first)->place();
+    const bool is_of_batch = newest_.commit > newest_.layer->committed();
+    Gaps& gaps = newest_.layer->gaps();
+    is_of_batch ? gaps.record(dbi_, low, high, newest_.commit) : gaps.suggest(dbi_, low);
+  }
+
+  const View::Part& newest_;
+  const MDB_dbi dbi_;
   const TableKind kind_;
   const std::unique_ptr<PairCursor> stored_;
   int stored_code_ = MDB_NOTFOUND;  ///< of its last move
@@ -167,6 +209,15 @@ int MergedPairs::open_cursor(MDB_dbi dbi, std::unique_ptr<PairCursor>& cursor) {
   if (const int code = stored_.open_cursor(dbi, stored); code != 0) return code;
   cursor.reset(new (std::nothrow) MergedCursor(view_, dbi, stored_.kind(dbi), std::move(stored)));
   return cursor ? 0 : ENOMEM;
+}
+
+// An error leaves the gap unknown. A command that reads there will meet it again.
+void MergedPairs::find_suggested_gaps() {
+  for (const GapEdge& edge : view_.newest().layer->gaps().take_suggestions()) {
+    std::unique_ptr<PairCursor> stored;
+    if (stored_.open_cursor(edge.table, stored) != 0) continue;
+    MergedCursor(view_, edge.table, stored_.kind(edge.table), std::move(stored)).seek(edge.place());
+  }
 }
 
 }  // namespace flotilla::state::buffer

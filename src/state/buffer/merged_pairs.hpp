@@ -24,6 +24,8 @@ class MergedPairs final : public Pairs {
   int get(MDB_dbi dbi, std::string_view key, std::string_view& value) override;
   int count(MDB_dbi dbi, std::uint64_t& pairs) override;
   int open_cursor(MDB_dbi dbi, std::unique_ptr<PairCursor>& cursor) override;
+  /// See Gaps::suggest(). Requires: this is the view of a batch.
+  void find_suggested_gaps();
 
  private:
   View view_;

@@ -23,6 +23,8 @@ struct View {
   std::uint64_t generation = 0;  ///< changes with the layers
 
   bool empty() const noexcept { return !parts[active].layer && !parts[sealed].layer; }
+  /// Requires: the view is not empty.
+  const Part& newest() const noexcept { return parts[parts[active].layer ? active : sealed]; }
   bool has_table(MDB_dbi dbi) const noexcept {
     const auto has = [dbi](const Part& part) { return part.layer && !part.layer->order(dbi).empty(); };
     return has(parts[active]) || has(parts[sealed]);

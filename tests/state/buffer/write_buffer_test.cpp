@@ -220,7 +220,7 @@ TEST_CASE("a reader finds its version among thousands") {
   for (std::size_t i = 0; i < readers.size(); ++i) CHECK(readers[i].table("t").get("n") == std::to_string(17 * i + 1));
 }
 
-TEST_CASE("a queue whose head is searched again and again leaves the buffer") {
+TEST_CASE("a queue whose head is searched again and again stays in the buffer") {
   Buffered rig(8 << 20);
   rig.put(0, 3000, 1, "job");
   for (int i = 0; i < 2000; ++i) {
@@ -230,7 +230,7 @@ TEST_CASE("a queue whose head is searched again and again leaves the buffer") {
       return Bytes();
     }));
   }
-  CHECK_FALSE(rig.is_buffering());
+  CHECK(rig.is_buffering());
   CHECK(rig.table("t")->size() == 1001);
 }
 
