@@ -289,6 +289,9 @@ struct Status {
 
   /// * Damage that the background check has found in the log. The member cannot start again until it has dropped that part.
   std::optional<Error> damaged_log;
+  /// * Whether puts of large values have lately been slow, because the free pages of the file are scattered. The member
+  /// then compacts the file, unless it has just done so or lacks the space.
+  bool fragmented = false;
 };
 
 /// The name of the enumerator, such as "leader".

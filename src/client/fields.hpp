@@ -183,6 +183,7 @@ void visit_fields(T& status, Visit&& visit) {
   visit("checked_bytes", status.checked_bytes);
   visit("release", status.release);
   visit("damaged_log", status.damaged_log);
+  visit("fragmented", status.fragmented);
 }
 
 template <Is<Distribution> T, class Visit>

@@ -12,6 +12,7 @@
 #include "base/detached.hpp"
 #include "client/until_known.hpp"
 #include "db/db_impl.hpp"
+#include "db/queries/live_queries.hpp"
 #include "db/unsent_backup.hpp"
 #include "flotilla/client.hpp"
 #include "state/schema/migration.hpp"

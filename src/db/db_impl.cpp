@@ -25,6 +25,7 @@
 #include "db/open/opening.hpp"
 #include "db/open/option_checks.hpp"
 #include "db/open/rejoin.hpp"
+#include "db/queries/live_queries.hpp"
 #include "db/threads/replay_thread.hpp"
 #include "db/tokens/callers.hpp"
 #include "db/unsent_backup.hpp"

@@ -13,13 +13,16 @@
 #include <string_view>
 
 #include "base/fork.hpp"
-#include "db/queries/live_queries.hpp"
 #include "db/queries/queries.hpp"
 #include "db/threads/job_queue.hpp"
 #include "db/threads/thread_executor.hpp"
 #include "flotilla/db.hpp"
 #include "member/member.hpp"
 #include "net/port/port.hpp"
+
+namespace flotilla::db {
+class LiveQueries;
+}
 
 namespace flotilla::db {
 class Cancellation;

@@ -694,6 +694,10 @@ std::uint64_t Store::contents_bytes() const {
   return parts_->databases.get()->environment().live_bytes();
 }
 
+std::chrono::nanoseconds Store::page_search_time() const {
+  return database()->environment().page_search_time();
+}
+
 std::uint64_t Store::map_bytes() const {
   return parts_->databases.get()->environment().map_bytes();
 }

@@ -277,6 +277,8 @@ class Store {
   std::uint64_t contents_bytes() const;
   /// Largest possible size of the file.
   std::uint64_t map_bytes() const;
+  /// See Environment::page_search_time(). It begins at 0 with each file.
+  std::chrono::nanoseconds page_search_time() const;
   /// How many read transactions were begun since the start.
   std::uint64_t reads() const;
   unsigned readers() const;

@@ -1,5 +1,6 @@
 #include "member/storage/storage.hpp"
 
+#include <algorithm>
 #include <utility>
 
 #include <fmt/format.h>
@@ -82,11 +83,23 @@ void Storage::compact(const Trouble& trouble, Compaction::Done done) {
   driver_.schedule();
 }
 
+bool Storage::wants_compaction() {
+  const state::Store& store = context_.data_dir.store();
+  const auto searched = std::chrono::duration_cast<Duration>(store.page_search_time());
+  fragmentation_.observe(context_.platform.loop.now(), searched, [&] {
+    const std::uint64_t free = store.free_disk_bytes();
+    return Fragmentation::Sizes{store.file_bytes(), store.contents_bytes(),
+                                free - std::min(free, context_.options.disk_reserve_bytes)};
+  });
+  const bool is_due = idle_compaction_.due(space_.shortage());
+  return !compaction_.running() && (is_due || fragmentation_.take_compaction());
+}
+
 void Storage::tick(const Trouble& trouble) {
   journaling_.tick();
   patrol_.tick();
   checkpoints_.tick();
-  if (idle_compaction_.due(space_.shortage()) && !compaction_.running()) compact(trouble, [](const Result<void>&) {});
+  if (wants_compaction()) compact(trouble, [](const Result<void>&) {});
   snapshots_.tick();
   if (trouble.needs_log) return;
   retention_.tick(trouble.is_disk_full);
@@ -108,6 +121,7 @@ void Storage::stop(const Error& why) {
 void Storage::report(Status& status) const {
   checkpoints_.report(status);
   status.compacting = compaction_.running();
+  status.fragmented = fragmentation_.slows_puts();
   space_.report(status);
   snapshots_.report(status);
   journaling_.report(status);

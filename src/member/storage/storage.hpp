@@ -9,6 +9,7 @@
 #include "member/report/announcer.hpp"
 #include "member/storage/checkpoints.hpp"
 #include "member/storage/compaction.hpp"
+#include "member/storage/fragmentation.hpp"
 #include "member/storage/journaling.hpp"
 #include "member/storage/patrol.hpp"
 #include "member/storage/retention.hpp"
@@ -46,6 +47,7 @@ class Storage {
   void report(Status& status) const;
 
  private:
+  bool wants_compaction();
   void drop_damaged_log(Index first);
 
   const Context& context_;
@@ -54,6 +56,7 @@ class Storage {
   Checkpoints checkpoints_;
   Compaction compaction_;
   IdleCompaction idle_compaction_;
+  Fragmentation fragmentation_;
   Space space_;
   Snapshots snapshots_;
   Retention retention_;

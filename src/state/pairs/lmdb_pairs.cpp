@@ -1,5 +1,7 @@
 #include "state/pairs/lmdb_pairs.hpp"
 
+#include <algorithm>
+#include <array>
 #include <new>
 #include <utility>
 
@@ -14,6 +16,7 @@ class LmdbCursor final : public PairCursor {
   explicit LmdbCursor(lmdb::CursorOwner cursor) noexcept : cursor_(std::move(cursor)) {}
 
   int move(MDB_cursor_op op, KeyValue& pair) override {
+    after_run_ = 0;
     MDB_val key = lmdb::to_val(pair.first);
     MDB_val value = lmdb::to_val(pair.second);
     int code = mdb_cursor_get(cursor_.get(), &key, &value, op);
@@ -22,14 +25,20 @@ class LmdbCursor final : public PairCursor {
     if (code == 0) pair = {lmdb::to_view(key), lmdb::to_view(value)};
     return code;
   }
+  /// Each run is twice as long as the one before, so a short range reads little in vain.
   int run_on(MDB_cursor_op op, std::span<const KeyValue>& run) override {
-    run = {&only_, 1};
-    return move(op, only_);
+    std::size_t count = 0;
+    while (after_run_ == 0 && count < run_size_ && (after_run_ = move(op, run_[count])) == 0) ++count;
+    run_size_ = std::min(2 * run_size_, run_max);
+    run = {run_.data(), count};
+    return count > 0 ? 0 : after_run_;
   }
 
  private:
   lmdb::CursorOwner cursor_;
-  KeyValue only_;
+  int after_run_ = 0;  ///< the code that has ended the last run early
+  std::size_t run_size_ = 1;
+  std::array<KeyValue, run_max> run_;
 };
 
 }  // namespace

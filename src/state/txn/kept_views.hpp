@@ -26,6 +26,7 @@ class KeptViews {
   /// Returns bytes that LMDB has just returned for this key, or a copy of them. Throws std::bad_alloc if there is
   /// no memory, or if a command that shares its batch has very many copies.
   std::string_view keep(MDB_dbi dbi, std::string_view key, std::string_view bytes);
+  bool may_copy(MDB_dbi dbi) const noexcept { return changed_tables_[dbi]; }
   /// To be called before each call of LMDB that may write.
   void before_write() noexcept { ++writes_; }
   /// To be called after each write that has changed a table. `value_bytes`: the size of the value that it has stored.

@@ -12,11 +12,20 @@ namespace {
 
 /// A query that reads in more places depends on the whole tables of the further ones, so that its memory is bounded.
 constexpr std::size_t visited_max = 4096;
-constexpr std::uint32_t reads_between_checks = 64;
+constexpr std::size_t reads_between_checks = 64;
 
 /// nullopt is above all keys.
 bool is_below(const std::optional<Bytes>& high, const std::optional<Bytes>& other) {
   return high && (!other || *high < *other);
+}
+
+void widen(state::KeySpan& span, const QueryScope::Passed& passed) {
+  if (passed.low < span.low) span.low = passed.low;
+  if (!passed.last) {
+    span.high.reset();
+  } else if (span.high && *passed.last >= *span.high) {
+    span.high->assign(*passed.last).push_back('\0');
+  }
 }
 
 std::vector<state::KeySpan> merged(std::vector<state::KeySpan> spans) {
@@ -45,8 +54,15 @@ QueryScope::~QueryScope() {
   txn_.set_query(nullptr);
 }
 
-void QueryScope::count_read() {
-  if (!interruption_ && ++reads_ % reads_between_checks == 0) interruption_ = why_over_();
+bool QueryScope::is_over() {
+  reads_ = 0;
+  if (!interruption_) interruption_ = why_over_();
+  return interruption_.has_value();
+}
+
+void QueryScope::count_reads(std::size_t count) {
+  reads_ += count;
+  if (reads_ >= reads_between_checks) is_over();
   if (interruption_) throw std::runtime_error(interruption_->message());
 }
 
@@ -68,7 +84,7 @@ void QueryScope::read_key(unsigned handle, std::string_view key) {
 }
 
 void QueryScope::read_table(unsigned handle) {
-  count_read();
+  count_reads(1);
   if (records_ && handle != 0) whole_tables_.insert(names_.at(handle));
 }
 
@@ -90,25 +106,32 @@ void QueryScope::limit(Trail& trail, unsigned handle, std::string_view low, cons
 }
 
 void QueryScope::moved(Trail& trail, unsigned handle, const Passed& passed) {
-  count_read();
+  count_reads(1);
   Visited* const keys = visited(trail, handle);
   if (keys == nullptr) return;
   if (!keys->passed) keys->passed = {{}, Bytes(passed.low), Bytes()};
-  state::KeySpan& span = *keys->passed;
-  if (passed.low < span.low) span.low = passed.low;
-  if (!passed.last) {
-    span.high.reset();
-  } else if (span.high && *passed.last >= *span.high) {
-    span.high->assign(*passed.last).push_back('\0');
+  widen(*keys->passed, passed);
+}
+
+void QueryScope::reached(Trail trail, std::string_view key) noexcept {
+  if (trail == 0) return;
+  std::optional<Passed>& keys = visited_[trail - 1].reached;
+  if (!keys) keys = {key, key};
+  if (key > *keys->last) {
+    keys->last = key;
+  } else if (key < keys->low) {
+    keys->low = key;
   }
 }
 
 state::ReadSet QueryScope::take_reads() {
+  txn_.report_runs();
   std::vector<state::KeySpan> spans;
   spans.reserve(whole_tables_.size() + visited_.size());
   for (const std::string& table : whole_tables_) spans.push_back({table});
   for (Visited& keys : visited_) {
     if (!keys.passed) continue;
+    if (keys.reached) widen(*keys.passed, *keys.reached);
     state::KeySpan span{names_.at(keys.handle), std::max(keys.passed->low, keys.limit.low),
                         is_below(keys.limit.high, keys.passed->high) ? keys.limit.high : keys.passed->high};
     if (span.contains(span.low)) spans.push_back(std::move(span));

@@ -37,6 +37,8 @@ class QueryScope {
 
   std::string_view caller() const { return caller_; }
   const std::optional<Error>& interruption() const { return interruption_; }
+  /// Asks now whether the query must end, for work that reads nothing. interruption() then has the reason.
+  bool is_over();
   state::ReadSet take_reads();
 
   /// `handle` is 0 if the table does not exist.
@@ -47,14 +49,18 @@ class QueryScope {
   /// The user of this cursor ignores all keys outside of low <= key < high.
   void limit(Trail& trail, unsigned handle, std::string_view low, const std::optional<Bytes>& high);
   void moved(Trail& trail, unsigned handle, const Passed& passed);
+  /// A cursor that has moved() has gone on to this key, whose bytes must stay valid.
+  void reached(Trail trail, std::string_view key) noexcept;
+  /// Throws if the query must end.
+  void count_reads(std::size_t count);
 
  private:
   struct Visited {
     unsigned handle = 0;
     std::optional<state::KeySpan> passed = {};
     state::KeySpan limit = {};
+    std::optional<Passed> reached = {};  ///< not yet part of `passed`
   };
-  void count_read();
   /// Returns nullptr if the read need not be recorded.
   Visited* visited(Trail& trail, unsigned handle);
 
@@ -62,7 +68,7 @@ class QueryScope {
   const std::string_view caller_;
   const WhyOver why_over_;
   const bool records_;
-  std::uint32_t reads_ = 0;
+  std::size_t reads_ = 0;  ///< since the last check
   std::optional<Error> interruption_;
   std::map<unsigned, std::string> names_;
   std::set<std::string, std::less<>> whole_tables_;

@@ -125,7 +125,7 @@ Range::KeepingIterator Range::begin() && {
 
 bool Range::start() {
   cursor_.state().limit(low_, high_, only_low_key_);
-  ahead_->present = nullptr;
+  if (ahead_->present != nullptr) cursor_.state().end_run(ahead_->present->first);
   if (only_low_key_) return cursor_.find(low_);
   if (!backward_) return cursor_.seek(low_) && inside();
   const bool found = high_ && cursor_.seek(*high_) ? cursor_.previous() : cursor_.last();
@@ -138,15 +138,21 @@ bool Range::read_on() {
     return backward_ ? key >= low_ : only_low_key_ ? key == low_ : !high_ || key < *high_;
   };
   detail::CursorState& cursor = cursor_.state();
-  ahead_->present = nullptr;
+  if (ahead_->present != nullptr) {
+    const std::string_view last = cursor.key();
+    cursor.end_run(last);
+    if (!is_inside(last)) return false;
+  }
   if (!cursor.may_run()) return (backward_ ? cursor.previous() : cursor.next()) && is_inside(cursor.key());
   const std::span<const KeyValue> run = cursor.run_on(backward_);
   if (run.empty()) return false;
   const auto end = is_inside(run.back().first) ? run.end() : std::ranges::find_if_not(run, is_inside, &KeyValue::first);
-  if (end == run.begin()) return false;
+  if (end == run.begin()) {
+    cursor.end_run(end->first);
+    return false;
+  }
   ahead_->present = run.data();
   ahead_->last = &end[-1];
-  if (end != run.end()) cursor.leave();
   return true;
 }
 

@@ -32,7 +32,13 @@ void TxnState::detach_cursors() noexcept {
 }
 
 void TxnState::close_cursors() noexcept {
-  for (CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_) cursor->cursor_.reset();
+  for (CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_) cursor->close();
+}
+
+void TxnState::report_runs() const noexcept {
+  for (const CursorState* cursor = cursors_; cursor != nullptr; cursor = cursor->next_cursor_) {
+    if (cursor->ahead_.present != nullptr) cursor->report(cursor->ahead_.present->first);
+  }
 }
 
 void TxnState::fault(int code, std::string_view doing) {
@@ -170,8 +176,15 @@ CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(
 
 CursorState::~CursorState() {
   if (txn_ == nullptr) return;
+  if (ahead_.present != nullptr) report(ahead_.present->first);
   (previous_cursor_ != nullptr ? previous_cursor_->next_cursor_ : txn_->cursors_) = next_cursor_;
   if (next_cursor_ != nullptr) next_cursor_->previous_cursor_ = previous_cursor_;
+}
+
+void CursorState::close() noexcept {
+  if (ahead_.present != nullptr) std::tie(key_, value_) = *std::exchange(ahead_.present, nullptr);
+  quiet_steps_ = 0;
+  cursor_.reset();
 }
 
 void CursorState::check_usable() const {
@@ -217,17 +230,31 @@ bool CursorState::move(MDB_cursor_op op, std::string_view key, std::string_view 
 
 std::span<const KeyValue> CursorState::run_on(bool backward) {
   if (!on_pair()) return {};
+  const bool copies = txn_->may_copy(handle_);
+  if (copies) kept_run_.reserve(state::PairCursor::run_max);  // first, so that an exception skips no pair
   std::span<const KeyValue> run;
   const int code = open() ? cursor_->run_on(backward ? MDB_PREV : MDB_NEXT, run) : MDB_NOTFOUND;
   if (code != 0 && code != MDB_NOTFOUND) txn_->fault(code, "move a cursor");
   valid_ = code == 0;
-  if (!valid_) return {};
+  if (!valid_) {
+    backward ? went_down(key_, false) : went_up(key_, false);
+    return {};
+  }
+  if (txn_->query() != nullptr) txn_->query()->count_reads(run.size());
+  if (copies) {
+    kept_run_.assign(run.begin(), run.end());
+    for (auto& [key, value] : kept_run_) {
+      key = txn_->keep(handle_, key, key);
+      value = txn_->keep(handle_, key, value);
+    }
+    run = kept_run_;
+  }
   std::tie(key_, value_) = run.back();
   return run;
 }
 
 bool CursorState::arrive(bool found) {
-  if (found && txn_->writable()) {
+  if (found && txn_->may_copy(handle_)) {
     key_ = txn_->keep(handle_, key_, key_);
     value_ = txn_->keep(handle_, key_, value_);
   }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "base/digest_at.hpp"
 #include "base/fork.hpp"
@@ -59,10 +60,14 @@ class TxnState {
   /// Returns bytes that LMDB returned, or a copy of them, so that they do not change before the transaction or the
   /// command ends.
   virtual std::string_view keep(unsigned /*handle*/, std::string_view /*key*/, std::string_view bytes) { return bytes; }
+  /// Whether keep() may have to copy what this table returns now.
+  virtual bool may_copy(unsigned /*handle*/) const noexcept { return false; }
 
   /// The query that runs in this transaction, or nullptr.
   QueryScope* query() const noexcept { return query_; }
   void set_query(QueryScope* query) noexcept { query_ = query; }
+  /// Tells that query how far the loops over its open ranges have come.
+  void report_runs() const noexcept;
 
   /// Remembers an error of LMDB that is not the caller's fault. Only the first one counts.
   void fault(int code, std::string_view doing);
@@ -202,12 +207,15 @@ class CursorState {
   bool next_key();
   /// Does next() or previous(), and may go further. Returns the pairs on the way, or none.
   std::span<const KeyValue> run_on(bool backward);
-  /// Makes the cursor be on no pair.
-  void leave() noexcept { valid_ = false; }
+  /// Ends a run, and tells a running query that the keys up to this one were looked at.
+  void end_run(std::string_view key) noexcept {
+    ahead_.present = nullptr;
+    report(key);
+  }
   /// Is cleared when the transaction ends.
   PairsAhead& ahead() noexcept { return ahead_; }
-  /// Whether run_on() may be used: no write can change the pairs ahead, and no query must know which were read.
-  bool may_run() const noexcept { return command_ == 0 && txn_ != nullptr && txn_->query() == nullptr; }
+  /// Counts a step, and returns whether run_on() should take it. A write discards a run, so a command first takes single steps.
+  bool may_run() noexcept { return command_ == 0 || ++quiet_steps_ > single_steps; }
   bool valid() const noexcept { return valid_; }
   std::string_view key() const { return on_pair() ? key_ : std::string_view(); }
   std::string_view value() const { return on_pair() ? value_ : std::string_view(); }
@@ -216,6 +224,12 @@ class CursorState {
   friend class TxnState;
   static constexpr std::string_view cursor_ended =
       "a cursor was used after its transaction had ended; do not keep it for longer";
+  static constexpr std::uint64_t single_steps = 4;
+  void report(std::string_view key) const noexcept {
+    if (txn_ != nullptr && txn_->query() != nullptr) txn_->query()->reached(trail_, key);
+  }
+  /// Closes LMDB's cursor, and goes back from the end of a run to the pair that its loop has reached.
+  void close() noexcept;
   /// Moves LMDB's cursor and sets key_ and value_, which are valid until the next write.
   bool move(MDB_cursor_op op, std::string_view key = {}, std::string_view value = {});
   /// The last step of every public move: if a pair was found, keeps its bytes.
@@ -255,6 +269,8 @@ class CursorState {
   TableKind kind_;
   std::unique_ptr<state::PairCursor> cursor_;
   PairsAhead ahead_;
+  std::vector<KeyValue> kept_run_;  ///< a run after TxnState::keep()
+  std::uint64_t quiet_steps_ = 0;   ///< since the last write
   bool valid_ = false;
   std::string_view key_;
   std::string_view value_;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <chrono>
+#include <ctime>
 #include <limits>
 #include <stdexcept>
 #include <utility>
@@ -36,6 +38,20 @@ std::atomic<std::uint64_t> commands_begun = 0;
 constexpr std::size_t write_overhead_bytes = 256;
 constexpr std::size_t large_value_bytes_min = 8u << 10;
 
+std::chrono::nanoseconds processor_time() noexcept {
+  timespec now{};
+  ::clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
+  return std::chrono::seconds(now.tv_sec) + std::chrono::nanoseconds(now.tv_nsec);
+}
+
+/// Makes the put of a large value. What it takes beyond a generous time for its bytes counts as a search for adjacent pages.
+int put_timed(const state::Environment& env, std::size_t bytes, const auto& put) {
+  const auto expected = processor_time() + std::chrono::microseconds(200 + bytes / 256);
+  const int code = put();
+  if (const auto now = processor_time(); now > expected) env.add_page_search(now - expected);
+  return code;
+}
+
 Error other_kind(std::string_view name, TableKind kind) {
   return {Errc::invalid_argument,
           kind == TableKind::plain
@@ -47,7 +63,11 @@ Error other_kind(std::string_view name, TableKind kind) {
 
 WriteTxnState::WriteTxnState(state::BatchTxn& txn, std::shared_ptr<const state::Catalog> catalog,
                              const state::Environment& env)
-    : TxnState(&txn, std::move(catalog)), txn_(txn), reserved_(env.reserved()), kept_(env.page_bytes(), env.map()) {
+    : TxnState(&txn, std::move(catalog)),
+      txn_(txn),
+      env_(env),
+      reserved_(env.reserved()),
+      kept_(env.page_bytes(), env.map()) {
   FLOTILLA_ASSERT(catalog_ != nullptr);
 }
 
@@ -460,8 +480,11 @@ Result<void> WriteTxnState::put(unsigned handle, TableKind kind, std::string_vie
   before_write();
   wrote_ = true;
   if ((handle & runs_bit) != 0) return add_entry(*dbi, key, value), Result<void>();
-  if (const int code = txn_.write(*dbi, kind, {false, key, value}, this); code != 0) return failed(code, "put");
-  if (value.size() >= large_value_bytes_min) large_value_bytes_ += value.size();
+  const bool is_large = value.size() >= large_value_bytes_min;
+  const auto write = [&] { return txn_.write(*dbi, kind, {false, key, value}, this); };
+  const int code = is_large && !txn_.is_buffered() ? put_timed(env_, value.size(), write) : write();
+  if (code != 0) return failed(code, "put");
+  if (is_large) large_value_bytes_ += value.size();
   const state::HashedPair hashed(key, value);
   checksums_.add(*dbi, key, hashed);
   changed(Operation::put, *dbi, key, value, hashed);

@@ -47,6 +47,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   MDB_dbi dbi(unsigned handle) const noexcept override;
   state::runs::Entries* added_entries(MDB_dbi dbi) const noexcept override;
   std::string_view keep(unsigned handle, std::string_view key, std::string_view bytes) override;
+  bool may_copy(unsigned handle) const noexcept override { return kept_.may_copy(dbi(handle)) && !txn_.is_buffered(); }
 
   /// The program whose commands run.
   struct Program {
@@ -200,6 +201,7 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
   }
 
   state::BatchTxn& txn_;
+  const state::Environment& env_;
   const MDB_dbi reserved_;
   state::EventList* recorder_ = nullptr;
   state::EffectRecorder* effects_ = nullptr;
