@@ -190,7 +190,7 @@ class DeclaredRows {
     return row;
   }
   /// Reads the rows with these keys, which may repeat, and passes copies of them to `change` as a RowCache. Then it stores each
-  /// copy once, in key order. If one of them is refused, the command fails even if it catches the error.
+  /// changed copy once, in key order. If one is refused, the command fails even if it catches the error.
   template <class Keys = std::initializer_list<K>, class F>
   void update_many(const Keys& keys, F change) {
     static_assert(std::is_void_v<std::invoke_result_t<F&, RowCache<Declared>&>>,
@@ -203,7 +203,7 @@ class DeclaredRows {
       for (const RowSlots::Row& row : cache.slots_.found()) {
         cache.slots_.require_unchanged(row);
         const K key = declared_->keys().read(open_, row.key);
-        static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key)));
+        static_cast<void>(store(key, row.key, *cache.rows_[row.slot], present_keys(key, row.key), row.bytes));
       }
     } catch (...) {
       cache.slots_.fail_command();
@@ -271,7 +271,8 @@ class DeclaredRows {
     }
   }
   /// If the row is stored in an older layout, this returns what is left of it. The indexes must have the keys of that.
-  std::optional<V> store(const K& key, std::string_view bytes, const V& row, IndexKeys before) {
+  std::optional<V> store(const K& key, std::string_view bytes, const V& row, IndexKeys before,
+                         std::optional<std::string_view> unless_it_is = {}) {
     if (is_too_new(bytes)) open_.refuse_key();
     const auto& formats = declared_->formats();
     const auto tag = open_.tag();
@@ -282,7 +283,8 @@ class DeclaredRows {
       left = declared_->read_row(bytes, value);
       if (const Bytes whole = encode_row_value(row); encode_row_value(*left) != whole) open_.report_loss(bytes, whole);
     }
-    writable().write(bytes, value, std::move(before), keys_of(key, bytes, left ? *left : row));
+    if (value != unless_it_is)
+      writable().write(bytes, value, std::move(before), keys_of(key, bytes, left ? *left : row));
     return left;
   }
 
