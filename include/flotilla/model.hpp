@@ -32,11 +32,13 @@
 #include "flotilla/model/changes.hpp"
 #include "flotilla/model/corrections.hpp"
 #include "flotilla/model/errors.hpp"
+#include "flotilla/model/folded.hpp"
 #include "flotilla/model/index.hpp"
 #include "flotilla/model/layout.hpp"
 #include "flotilla/model/origin.hpp"
 #include "flotilla/model/query.hpp"
 #include "flotilla/model/reader.hpp"
+#include "flotilla/model/rules.hpp"
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/stored.hpp"
 #include "flotilla/model/table.hpp"
@@ -56,8 +58,8 @@ using Found = detail::Found<V>;
 template <class K, class V>
 using Page = detail::PageOf<std::pair<K, V>>;
 
-/// Compares each index with what the functions of this program make from its rows. Reads all of them, in constant memory.
-/// Errors: diverged, and the message names the index and the row; version_unsupported, if the program does not fit the
+/// Compares each index and rule with what the functions of this program make from its rows. Reads all of them, in constant memory.
+/// Errors: diverged, and the message says what differs; version_unsupported, if the program does not fit the
 /// stored schema.
 [[nodiscard]] Result<void> verify(const ReadTxn& txn, const Commands& commands);
 

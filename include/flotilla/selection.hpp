@@ -86,6 +86,8 @@ struct PageOf {
 
 /// Changes the bounds of a Range.
 struct Ranges {
+  using Pairs = Range;
+
   /// Returns the same range with a cursor of its own.
   static Range copy(const Range& range);
   static void reverse(Range& range) noexcept;
@@ -95,9 +97,16 @@ struct Ranges {
   static void above(Range& range, const KeyStart& start);
   static void below(Range& range, const KeyStart& start);
   static void through(Range& range, const KeyStart& start);
+  /// Returns what continue_at() takes.
+  static std::string_view place_of(const Range&, const KeyValue& pair) { return pair.first; }
   /// Leaves out the keys that a loop would visit before this one.
   static void continue_at(Range& range, std::string_view key);
   static std::size_t count(Range range);
+};
+
+template <class T>
+concept IsTextInKeys = IsText<T> || requires {
+  typename T::is_text_in_keys;
 };
 
 /// Gives only the keys of the rows of another source.
@@ -110,8 +119,10 @@ struct OnlyKeys : Source {
 /// Some rows of a table, in the order of its keys or of an index. It is an input range of the standard library, whose
 /// elements are pairs of a key and a row. They are copies. Each function leaves the selection as it is. It can be used until
 /// its transaction ends, and a loop over it may write to the table; see Range.
-template <class Source>
+template <class Source, class Bounds = Ranges>
 class Selection {
+  using Pairs = typename Bounds::Pairs;
+
  public:
   using Row = typename Source::Row;
   using Pair = std::remove_const_t<Row>;
@@ -135,77 +146,89 @@ class Selection {
     At at_;
     Source source_;
   };
-  using Iterator = IteratorOver<Range::Iterator>;
+  using Iterator = IteratorOver<typename Pairs::Iterator>;
 
-  explicit Selection(Range range, Source source = Source()) : range_(std::move(range)), source_(std::move(source)) {}
+  explicit Selection(Pairs range, Source source = Source()) : range_(std::move(range)), source_(std::move(source)) {}
 
   Iterator begin() & { return Iterator(range_.begin(), source_); }
-  IteratorOver<Range::KeepingIterator> begin() const& {
-    return IteratorOver<Range::KeepingIterator>(Ranges::copy(range_).begin(), source_);
+  IteratorOver<typename Pairs::KeepingIterator> begin() const& {
+    return IteratorOver<typename Pairs::KeepingIterator>(Bounds::copy(range_).begin(), source_);
   }
   static std::default_sentinel_t end() { return {}; }
 
   /// The same rows in reverse order.
   [[nodiscard]] Selection backward() const {
     Selection selection = copy();
-    Ranges::reverse(selection.range_);
+    Bounds::reverse(selection.range_);
     return selection;
   }
   /// Only the keys of these rows. A selection by an index then reads no row.
-  [[nodiscard]] Selection<OnlyKeys<Source>> keys() const {
-    return Selection<OnlyKeys<Source>>(Ranges::copy(range_), OnlyKeys<Source>{source_});
+  [[nodiscard]] Selection<OnlyKeys<Source>, Bounds> keys() const {
+    return Selection<OnlyKeys<Source>, Bounds>(Bounds::copy(range_), OnlyKeys<Source>{source_});
   }
   /// These four compare the first parts of each key with their arguments, and keep the rows for which the parts are >=, >,
   /// < or <=. In a selection by an index, they compare the key of the index.
   template <class... Parts>
   [[nodiscard]] Selection from(const Parts&... parts) const {
-    return narrowed(Ranges::from, source_.start_of(parts...));
+    return narrowed(Bounds::from, source_.start_of(parts...));
   }
   template <class... Parts>
   [[nodiscard]] Selection above(const Parts&... parts) const {
-    return narrowed(Ranges::above, source_.start_of(parts...));
+    return narrowed(Bounds::above, source_.start_of(parts...));
   }
   template <class... Parts>
   [[nodiscard]] Selection below(const Parts&... parts) const {
-    return narrowed(Ranges::below, source_.start_of(parts...));
+    return narrowed(Bounds::below, source_.start_of(parts...));
   }
   template <class... Parts>
   [[nodiscard]] Selection through(const Parts&... parts) const {
-    return narrowed(Ranges::through, source_.start_of(parts...));
+    return narrowed(Bounds::through, source_.start_of(parts...));
   }
   /// Keeps the rows whose keys begin with these parts, of which the last one is only the beginning of a text.
   template <class... Parts>
   [[nodiscard]] Selection starting_with(const Parts&... parts) const {
-    static_assert(IsText<std::tuple_element_t<sizeof...(Parts) - 1, KeyParts<typename Source::Key>>>,
+    static_assert(IsTextInKeys<std::tuple_element_t<sizeof...(Parts) - 1, KeyParts<typename Source::Key>>>,
                   "the last argument of starting_with() must stand for a text in the key");
     KeyStart start = source_.encoded(parts...);
     if (!std::exchange(start.is_whole, false)) start.bytes.resize(start.bytes.size() - 2);  // the end of the text
-    Selection selection = narrowed(Ranges::through, start);
+    Selection selection = narrowed(Bounds::through, start);
     source_.select_from(selection.range_, start);
     return selection;
   }
+  /// Leaves out the first `count` of the rows that it has now. This visits their keys, but decodes no row.
+  [[nodiscard]] Selection skip(std::size_t count) const {
+    Selection rest = copy();
+    Pairs range = Bounds::copy(range_);
+    for (const KeyValue pair : range) {
+      if (count-- > 0) continue;
+      Bounds::continue_at(rest.range_, Bounds::place_of(range, pair));
+      return rest;
+    }
+    Bounds::below(rest.range_, {});
+    return rest;
+  }
 
   Found<Pair> first() const {
-    Range range = Ranges::copy(range_);
+    Pairs range = Bounds::copy(range_);
     for (const KeyValue pair : range) return Found<Pair>(source_.row_of(pair));
     return {source_.table_name(), {}};
   }
   Found<Pair> last() const { return backward().first(); }
   bool empty() const {
-    Range range = Ranges::copy(range_);
+    Pairs range = Bounds::copy(range_);
     return range.begin() == range.end();
   }
   /// Visits each key, but decodes no row.
-  std::size_t count() const { return Ranges::count(Ranges::copy(range_)); }
+  std::size_t count() const { return Bounds::count(Bounds::copy(range_)); }
   /// Returns at most `count` rows. `next` is PageOf::next of the page before. Outside a command, a declared table throws
   /// Rejected if that page was one of another table, index or direction.
   PageOf<Pair> page(std::size_t count, std::string_view next = {}) const {
-    Range range = Ranges::copy(range_);
-    if (!next.empty()) Ranges::continue_at(range, source_.key_of_cursor(next, range));
+    Pairs range = Bounds::copy(range_);
+    if (!next.empty()) Bounds::continue_at(range, source_.key_of_cursor(next, range));
     PageOf<Pair> result;
     for (const KeyValue pair : range) {
       if (result.rows.size() == count) {
-        result.next = source_.cursor_of(pair.first, range);
+        result.next = source_.cursor_of(Bounds::place_of(range, pair), range);
         break;
       }
       result.rows.push_back(source_.row_of(pair));
@@ -214,14 +237,14 @@ class Selection {
   }
 
  private:
-  Selection copy() const { return Selection(Ranges::copy(range_), source_); }
-  Selection narrowed(void (*narrow)(Range&, const KeyStart&), const KeyStart& start) const {
+  Selection copy() const { return Selection(Bounds::copy(range_), source_); }
+  Selection narrowed(void (*narrow)(Pairs&, const KeyStart&), const KeyStart& start) const {
     Selection selection = copy();
     narrow(selection.range_, start);
     return selection;
   }
 
-  Range range_;
+  Pairs range_;
   Source source_;
 };
 

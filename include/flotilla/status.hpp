@@ -228,12 +228,15 @@ struct Status {
       drop_table,
       rebuild,  ///< compares an index with its rows. If they differ, it removes the index, which is then built again
       move,     ///< copies all rows to the table's new name; see model::was()
+      rule,     ///< adds a reference, a check or a total, and applies it to all rows
+      drop_rule,
+      recheck,  ///< applies a rule to all rows again
     };
     enum class State : std::uint8_t { pending, running, failed };
 
     Kind kind = Kind::record;
     std::string table;
-    std::string name;  ///< of the layout, the index or the new table
+    std::string name;  ///< of the layout, the index, the rule or the new table
     State state = State::pending;
     std::uint64_t rows_done = 0;
     std::uint64_t rows_total = 0;  ///< when the step began; rows that are added later may count as done, too

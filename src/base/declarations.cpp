@@ -25,6 +25,10 @@ std::uint64_t hash_of(const TableDeclaration& table, std::uint64_t hash = 1) {
     if (index.is_log_structured) add("log-structured", index.name);
   }
   if (!table.moves_to.empty()) add(table.moves_to);
+  for (const auto& rule : table.rules) {
+    add(rule.name, static_cast<int>(rule.kind), rule.is_dropped, rule.key_type, rule.target, rule.cascades,
+        static_cast<int>(rule.place), rule.sums.size());
+  }
   return hash;
 }
 
@@ -51,6 +55,15 @@ std::string wrong_names(const TableDeclaration& table) {
     }
   }
   for (const auto& index : table.indexes) steps.push_back(index.name);
+  for (const auto& rule : table.rules) {
+    if (rule.name.empty() || !is_allowed_name(index_table(table.name, rule.name))) {
+      return fmt::format("the table {} has a rule named {}, which is empty, too long, or has a zero byte", table.name,
+                         in_quotes(rule.name));
+    }
+    if (!rule.has_index) steps.push_back(rule.name);
+    if (std::ranges::count(steps, rule.name) > 1)
+      return fmt::format("the table {} has a rule and another part named '{}'", table.name, rule.name);
+  }
   for (const std::string_view step : steps) {
     if (step.empty() || !is_allowed_name(index_table(table.name, step))) {
       return fmt::format("the table {} has an index or a layout named {}, which is empty, too long, or has a zero byte",
@@ -65,7 +78,19 @@ std::string wrong_names(const TableDeclaration& table) {
 bool has_step(const TableDeclaration& table, const std::string& step) {
   return std::ranges::count(table.indexes, step, &detail::IndexDeclaration::name) > 0 ||
          std::ranges::count(table.formats, step, &detail::FormatDeclaration::layout) > 0 ||
+         std::ranges::count(table.rules, step, &detail::RuleDeclaration::name) > 0 ||
          (table.was && table.was->name == step);
+}
+
+std::string wrong_target(const detail::Declarations& declarations, const detail::RuleDeclaration& reference) {
+  const auto found = declarations.tables.find(reference.target);
+  if (found == declarations.tables.end()) return "is not registered. Pass it to Commands::add()";
+  const TableDeclaration& target = *found->second;
+  if (target.is_dropped) return "is dropped. Declare the reference as model::dropped() too";
+  if (!target.moves_to.empty()) return "is the old name of " + target.moves_to + ". Use the new one";
+  if (target.key_type == reference.key_type) return {};
+  return fmt::format("has keys of the type {}, not {}. Correct its model::TableName", target.key_type,
+                     reference.key_type);
 }
 
 }  // namespace
@@ -123,6 +148,14 @@ std::string find_wrong(const detail::Declarations& declarations) {
       if (declarations.tables.contains(own) || !names.insert(own).second)
         return fmt::format("the index {} has the name of another table or index", own);
     }
+    for (const auto& rule : table->rules) {
+      const std::string own = index_table(name, rule.name);
+      if (rule.kind == detail::RuleKind::total && (declarations.tables.contains(own) || !names.insert(own).second))
+        return fmt::format("the total {} has the name of another table or index", own);
+      if (rule.kind != detail::RuleKind::reference || rule.is_dropped || table->is_dropped) continue;
+      if (const std::string why = wrong_target(declarations, rule); !why.empty())
+        return fmt::format("the reference {} leads to the table {}, which {}", own, rule.target, why);
+    }
   }
   for (const auto& [command, versions] : declarations.needs) {
     for (const auto& [version, all] : versions) {
@@ -146,13 +179,13 @@ TableDeclaration origin_of(TableDeclaration table) {
   table.moves_to = std::exchange(table.name, origin.name);
   table.key_type = origin.key_type;
   table.key_meaning = origin.key_meaning;
-  for (detail::IndexDeclaration& index : table.indexes) {
-    if (!origin.new_key || !index.add_keys) continue;
-    index.add_keys = [new_key = origin.new_key, add = index.add_keys](std::string_view key, std::string_view row,
-                                                                      std::vector<Bytes>& keys) {
-      add(new_key(key), row, keys);
-    };
-  }
+  const auto take_old_keys = [&](auto& function) {
+    if (!origin.new_key || !function) return;
+    function = [new_key = origin.new_key, add = function](std::string_view key, std::string_view row,
+                                                          std::vector<Bytes>& keys) { add(new_key(key), row, keys); };
+  };
+  for (detail::IndexDeclaration& index : table.indexes) take_old_keys(index.add_keys);
+  for (detail::RuleDeclaration& rule : table.rules) take_old_keys(rule.add_marks);
   return table;
 }
 

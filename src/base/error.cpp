@@ -175,6 +175,9 @@ std::string_view to_string(Status::Step::Kind kind) noexcept {
     case drop_table: return "drop_table";
     case rebuild: return "rebuild";
     case move: return "move";
+    case rule: return "rule";
+    case drop_rule: return "drop_rule";
+    case recheck: return "recheck";
   }
   return "unknown";
 }
@@ -193,6 +196,9 @@ std::string Status::Step::description() const {
     case Kind::drop_table: return "drop the table " + table;
     case Kind::rebuild: return "rebuild the index " + table + "." + name;
     case Kind::move: return "move the table " + table + " to " + name;
+    case Kind::rule: return "add the rule " + table + "." + name;
+    case Kind::drop_rule: return "drop the rule " + table + "." + name;
+    case Kind::recheck: return "apply the rule " + table + "." + name + " again";
   }
   return "change the table " + table;
 }

@@ -66,6 +66,12 @@ struct FormatDeclaration {
   std::function<bool(std::string_view row)> loses = {};  ///< whether `convert` discards something of this row
 };
 
+/// The field that one part of an index or a total reads unchanged.
+struct FieldAt {
+  int position = -1;  ///< among the fields of the row or the key; -1 if the part computes its value
+  bool is_of_key = false;
+};
+
 struct IndexDeclaration {
   std::string name;
   std::string key_type;
@@ -75,6 +81,33 @@ struct IndexDeclaration {
   /// Appends the keys that a stored pair has in the index. Empty if the index is only named to be dropped.
   std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>& keys)> add_keys;
   bool is_log_structured = false;
+  std::string key_meaning = {};
+  std::vector<FieldAt> fields = {};  ///< one for each part
+};
+
+// These enumerators are stored by their numbers.
+enum class RuleKind : std::uint8_t { reference, check, total };
+enum class ReferencePlace : std::uint8_t { anywhere, key_start, whole_key };
+
+struct RuleDeclaration {
+  std::string name;
+  RuleKind kind = RuleKind::check;
+  bool is_dropped = false;
+  /// Appends the marks of a stored pair, which are all that the rule needs to know about it. Those of a reference are keys as the
+  /// target stores them. A check has an empty mark if it is violated. Those of a total are a group followed by its amounts.
+  std::function<void(std::string_view key, std::string_view row, std::vector<Bytes>& marks)> add_marks = {};
+  std::string key_type = {};  ///< of the target or the groups; empty if there are none
+  // Of a reference:
+  std::string target = {};
+  bool cascades = false;
+  bool has_index = false;  ///< that has the same name
+  ReferencePlace place = ReferencePlace::anywhere;
+  Bytes (*prefix_of)(std::string_view mark) = nullptr;  ///< encodes the key as if further parts followed
+  // Of a total:
+  std::string key_meaning = {};
+  std::vector<FieldAt> fields = {};
+  std::vector<FieldAt> sums = {};
+  std::vector<std::string> sum_meanings = {};
 };
 
 /// What model::was() says.
@@ -96,6 +129,7 @@ struct TableDeclaration {
   std::optional<OriginDeclaration> was = {};
   /// A table with `was` is also registered under its old name. In that declaration, this is the new one.
   std::string moves_to = {};
+  std::vector<RuleDeclaration> rules = {};
 
   void add_to(Commands& commands) &&;
 };
@@ -111,7 +145,8 @@ struct SequenceDeclaration {
 struct Needs {
   std::string table;
   std::vector<std::string> steps;
-  std::string was = {};  ///< the table's name in model::was()
+  std::string was = {};                 ///< the table's name in model::was()
+  std::vector<std::string> rules = {};  ///< those of the steps that are rules
 
   void add_to(Commands& commands, std::string_view command, unsigned version) const;
   void guard(QueryFn& query) const;

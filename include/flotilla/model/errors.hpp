@@ -100,7 +100,24 @@ struct Duplicate {
   static constexpr std::string_view error_name = "duplicate";
 };
 
-/// An index was read before DB::migrate() had built it, or after it was dropped. Or a table is being dropped, or
+/// A command has returned while a row referred to one that does not exist. So only its caller sees this error.
+struct Dangling {
+  std::string table;
+  std::string rule;
+  std::string key;     ///< of the row that refers
+  std::string target;  ///< the key that is missing
+  static constexpr std::string_view error_name = "dangling";
+};
+
+/// A row does not pass a check.
+struct Violated {
+  std::string table;
+  std::string rule;
+  std::string key;
+  static constexpr std::string_view error_name = "violated";
+};
+
+/// An index or a total was read before DB::migrate() had built it, or after it was dropped. Or a table is being dropped, or
 /// cannot do what was asked before its migration. A timer whose command fails with this waits, and runs again.
 struct NotReady {
   std::string table;

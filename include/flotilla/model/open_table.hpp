@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -15,7 +16,8 @@
 
 namespace flotilla::state {
 struct KnownTable;  // src/state/values/stored_schema.hpp
-}
+class RuledWrites;  // src/state/schema/rule_writes.hpp
+}  // namespace flotilla::state
 
 namespace flotilla::detail {
 
@@ -24,12 +26,16 @@ struct Opener {
   std::string_view name;
   std::uint64_t fingerprint;  ///< differs if the types or the names differ
   const void* declared;
-  TableDeclaration (*describe)(const void* declared);
-  std::string_view was = {};  ///< the name in model::was()
+  TableDeclaration (*describe)(const void* declared);  ///< nullptr for the registered declaration
+  std::string_view was = {};                           ///< the name in model::was()
 };
 
 /// The keys that one row has in the indexes of its table, each with the position of the index in the stored schema.
 using IndexKeys = std::vector<std::pair<std::size_t, Bytes>>;
+/// They include the marks of its rules, whose positions begin here.
+inline constexpr std::size_t first_rule_position = std::size_t{1} << 20;
+/// This position stands for the marks of a row that cannot be read.
+inline constexpr std::size_t unknown_marks_position = SIZE_MAX;
 
 /// A table in one transaction, with what the stored schema says about it.
 class OpenTable {
@@ -58,8 +64,20 @@ class OpenTable {
   Bytes cursor_of(std::string_view key, std::string_view index, const Range& range) const;
   Bytes key_of_cursor(std::string_view cursor, std::string_view index, const Range& range) const;
 
+  /// Whether the step of this rule is complete.
+  bool has_rule(std::string_view name) const;
+  /// Returns the table of a total. Throws model::NotReady unless has_rule().
+  Table groups(std::string_view total) const;
+  /// Decodes one of its values into the count and the sums. Throws if a sum exceeds 64 bits.
+  void read_total(std::string_view total, std::string_view value, std::span<std::int64_t> numbers) const;
+
   // ---- only in a command
 
+  /// Whether the table has a rule, or is the target of one.
+  bool has_rules() const noexcept { return has_rules_; }
+  /// Like maintained(), for the marks of a rule.
+  std::optional<std::size_t> enforced(std::string_view rule, std::string_view key) const;
+  /// Whether a write needs IndexKeys.
   bool has_indexes() const noexcept { return has_indexes_; }
   /// Returns the position of an index if a write of this row must maintain it.
   std::optional<std::size_t> maintained(std::string_view index, std::string_view key) const;
@@ -76,6 +94,7 @@ class OpenTable {
   std::int64_t take_id(std::string_view sequence, std::int64_t highest, std::int64_t largest) const;
 
  private:
+  friend class state::RuledWrites;
   const state::KnownTable& known() const;
   void lacks_entry(std::size_t index, std::string_view key) const;
 
@@ -85,6 +104,7 @@ class OpenTable {
   std::uint32_t tag_ = 0;
   bool has_indexes_ = false;
   bool is_origin_ = false;
+  bool has_rules_ = false;
 };
 
 /// Maps a key that is one text to its bytes in a recorded table. LMDB has no empty key, so that one is the byte 0. Throws

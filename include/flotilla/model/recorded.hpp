@@ -76,6 +76,12 @@ class RecordedTable {
   const detail::TypeTree& key_type() const;
   const detail::TypeTree& row_type() const;
   bool has_index_table(std::string_view table) const;
+  struct Reference {
+    std::string name;
+    std::string target;
+    bool has_index = false;
+  };
+  std::vector<Reference> references() const;
   /// Adds the tag of the present layout to an encoded row.
   Bytes tagged(Bytes row) const;
 

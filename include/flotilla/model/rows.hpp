@@ -12,8 +12,10 @@
 
 #include "flotilla/key_parts.hpp"
 #include "flotilla/model/index.hpp"
+#include "flotilla/model/merged.hpp"
 #include "flotilla/model/open_table.hpp"
 #include "flotilla/model/row_cache.hpp"
+#include "flotilla/model/rules.hpp"
 #include "flotilla/model/sequence.hpp"
 #include "flotilla/model/typed.hpp"
 #include "flotilla/selection.hpp"
@@ -86,6 +88,14 @@ struct GroupSource : DeclaredSource<Declared, Index, Later> {
   }
 };
 
+/// The rows of several such groups.
+template <class Declared, class Index, class Later>
+struct MergedSource : DeclaredSource<Declared, Index, Later> {
+  static Bytes cursor_of(std::string_view place, const MergedRange&) { return Bytes(place); }
+  static Bytes key_of_cursor(std::string_view cursor, const MergedRange&) { return Bytes(cursor); }
+  static void select_from(MergedRange& range, const KeyStart& start) { MergedRange::from(range, start); }
+};
+
 /// Rows are returned as copies. If one cannot be decoded, its functions throw a std::runtime_error that names it.
 template <class Declared, bool CanWrite>
 class DeclaredRows {
@@ -135,6 +145,7 @@ class DeclaredRows {
   /// keys. Throws model::NotReady unless the index is ready().
   template <class Index, class... Parts>
   auto by(const Index& index, const Parts&... parts) const {
+    static_assert(IsIndex<Index>::value, "by() takes an index, or a reference that has one");
     static_assert(Declared::template has_part<Index>, "this index belongs to another table");
     using Key = KeyOfIndex<Index, K, V>;
     return Selection<DeclaredSource<Declared, Index, Key>>(
@@ -152,14 +163,49 @@ class DeclaredRows {
     return Selection<GroupSource<Declared, Index, Later>>(open_.index(index.name).prefix(fixed),
                                                           {{declared_, open_, index.name}, fixed});
   }
-  /// Whether DB::migrate() has built this index.
+  /// The rows of within() for each element of `groups`, merged in the order of the later parts. An element is the first part of the
+  /// index, or a tuple of its first parts.
+  template <class Index, class Groups>
+  auto by_any(const Index& index, const Groups& groups) const {
+    static_assert(Declared::template has_part<Index>, "this index belongs to another table");
+    using All = KeyParts<KeyOfIndex<Index, K, V>>;
+    using Group = std::remove_cvref_t<decltype(*std::begin(groups))>;
+    constexpr bool has_parts = IsTuple<Group> && !std::is_same_v<Group, std::tuple_element_t<0, All>>;
+    constexpr std::size_t count = std::tuple_size_v<All>;
+    constexpr std::size_t given = std::tuple_size_v<std::conditional_t<has_parts, Group, std::tuple<Group>>>;
+    using Later = decltype(later_parts<All, given>(std::make_index_sequence<(given < count ? count - given : 0)>()));
+    MergedRange range(open_.index(index.name), open_.name(), index.name);
+    const auto add = [&](const auto&... parts) { range.add_group(key_start<All, true>(parts...).bytes); };
+    for (const auto& group : groups) {
+      if constexpr (has_parts) {
+        std::apply(add, group);
+      } else {
+        add(group);
+      }
+    }
+    return Selection<MergedSource<Declared, Index, Later>, MergedRange>(std::move(range),
+                                                                        {{declared_, open_, index.name}});
+  }
+  /// Returns the model::Total of one group, in one lookup. Throws model::NotReady unless the total is ready().
+  template <class... Of, class... Parts>
+  auto total(const TotalOf<Of...>& which, const Parts&... group) const {
+    static_assert(Declared::template has_part<TotalOf<Of...>>, "this total belongs to another table");
+    return which.template read<K, V>(open_, group...);
+  }
+  /// Selects the groups that have rows and begin with these parts, each with its model::Total.
+  template <class... Of, class... Parts>
+  auto totals(const TotalOf<Of...>& which, const Parts&... parts) const {
+    static_assert(Declared::template has_part<TotalOf<Of...>>, "this total belongs to another table");
+    return which.template select<K, V>(open_, parts...);
+  }
+  /// Whether DB::migrate() has built this index, or added this rule.
   template <class Index>
   bool ready(const Index& index) const {
     static_assert(Declared::template has_part<Index>, "this index belongs to another table");
-    return open_.is_ready(index.name);
+    return (!IsIndex<Index>::value || open_.is_ready(index.name)) && (!IsRule<Index> || open_.has_rule(index.name));
   }
 
-  // ---- writes, which maintain the indexes. They throw model::Duplicate before they change anything.
+  // ---- writes, which maintain indexes and rules. They throw model::Duplicate or model::Violated before they change anything.
 
   void put(const K& key, const V& row) {
     const Bytes bytes = stored_key(key);
@@ -255,10 +301,17 @@ class DeclaredRows {
                     [[maybe_unused]] const V& row) const {
     IndexKeys keys;
     if (!open_.has_indexes()) return keys;
+    if constexpr (Declared::has_rules) keys.reserve(4);
     declared_->each_index([&](const auto& index) {
       const auto position = open_.maintained(index.name, bytes);
       if (position) index.each_key(key, row, [&](Bytes one) { keys.emplace_back(*position, std::move(one)); });
     });
+    if constexpr (Declared::has_rules) {
+      declared_->each_rule([&](const auto& rule) {
+        const auto position = open_.enforced(rule.name, bytes);
+        if (position) rule.each_mark(key, row, [&](Bytes mark) { keys.emplace_back(*position, std::move(mark)); });
+      });
+    }
     return keys;
   }
   IndexKeys present_keys(const K& key, std::string_view bytes) const {

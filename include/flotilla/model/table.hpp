@@ -1,4 +1,4 @@
-// Declares tables with their indexes and layouts. rows.hpp has their functions.
+// Declares tables with their indexes, rules and layouts. rows.hpp has their functions.
 #pragma once
 
 #include <array>
@@ -19,6 +19,7 @@
 #include "flotilla/model/reader.hpp"
 #include "flotilla/model/row_formats.hpp"
 #include "flotilla/model/rows.hpp"
+#include "flotilla/model/rules.hpp"
 #include "flotilla/model/table_keys.hpp"
 #include "flotilla/model/type_text.hpp"
 #include "flotilla/model/typed.hpp"
@@ -32,12 +33,12 @@ struct Followed {
   Bytes prefix;
 };
 
-template <class K, class V, class Layouts, class Indexes, class Origin>
+template <class K, class V, class Layouts, class Indexes, class Origin, class Rules>
 class DeclaredTable;
 
 /// What model::table() returns.
-template <class K, class V, class... Layouts, class... Indexes, class Origin>
-class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin> {
+template <class K, class V, class... Layouts, class... Indexes, class Origin, class... Rules>
+class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin, std::tuple<Rules...>> {
   static_assert(is_allowed_or_explained<K, true>(),
                 "this type cannot be the key of a table; keys.hpp lists those that can");
   static_assert(!has_view<V>(), "a table returns copies of its rows: use std::string instead of std::string_view");
@@ -46,19 +47,24 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   static_assert((is_allowed_or_explained<KeyOfIndex<Indexes, K, V>, true>() && ...),
                 "an index of this table has a type that cannot be a key; keys.hpp lists those that can. To combine a "
                 "container with other fields, index a function that returns a std::vector of tuples");
+  static_assert(((Rules::template check<K, V>(), true) && ...));
 
  public:
   using Key = K;
   using Value = V;
 
   constexpr DeclaredTable(std::string_view name, std::string_view finished, const std::tuple<Layouts...>& layouts,
-                          const std::tuple<Indexes...>& indexes, const Origin& origin)
+                          const std::tuple<Indexes...>& indexes, const Origin& origin,
+                          const std::tuple<Rules...>& rules)
       : name_(name),
         formats_(std::make_from_tuple<RowFormats<V, Layouts...>>(std::tuple_cat(std::tuple(finished), layouts))),
         indexes_(indexes),
-        keys_{origin} {
+        keys_{origin},
+        rules_(rules) {
     for (const std::string_view layout : formats_.names()) names_hash_ = hash_of_name(layout, names_hash_);
     each_index([this](const auto& index) { names_hash_ = hash_of_name(index.name, names_hash_ + index.is_sparse); });
+    if constexpr (has_rules)
+      each_rule([this](const auto& rule) { names_hash_ = hash_of_name(rule.name, names_hash_); });
   }
 
   constexpr std::string_view name() const noexcept { return name_; }
@@ -78,7 +84,9 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
 
   static constexpr bool has_text_key = is_one_text<K>();
   template <class Part>
-  static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...);
+  static constexpr bool has_part = (std::is_same_v<Part, Layouts> || ...) || (std::is_same_v<Part, Indexes> || ...) ||
+                                   (std::is_same_v<Part, Rules> || ...);
+  static constexpr bool has_rules = sizeof...(Rules) > 0;
   static constexpr bool has_origin = IsOrigin<Origin>::value;
   using Keys = TableKeys<K, Origin>;
   /// A finished layout is only a name in the table, so Commands::check() looks for that.
@@ -90,6 +98,10 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   template <class F>
   constexpr void each_index(const F& visit) const {
     std::apply([&](const Indexes&... index) { (visit(index), ...); }, indexes_);
+  }
+  template <class F>
+  constexpr void each_rule(const F& visit) const {
+    std::apply([&](const Rules&... rule) { (visit(rule), ...); }, rules_);
   }
 
   constexpr const Keys& keys() const noexcept { return keys_; }
@@ -150,7 +162,10 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
                                !HasManyKeys<KeysOfIndex<Index, K, V>> && !index.is_sparse, index.is_dropped, add_keys});
       table.indexes.back().is_log_structured = index.is_log_structured;
       if (std::is_same_v<Index, NamedIndex>) table.indexes.back().add_keys = nullptr;
+      table.indexes.back().key_meaning = meaning_text<KeyOfIndex<Index, K, V>>();
+      table.indexes.back().fields = fields_at<K, V>(index.parts);
     });
+    if constexpr (has_rules) each_rule([&](const auto& rule) { table.rules.push_back(describe_rule(*this, rule)); });
     return table;
   }
 
@@ -159,6 +174,7 @@ class DeclaredTable<K, V, std::tuple<Layouts...>, std::tuple<Indexes...>, Origin
   RowFormats<V, Layouts...> formats_;
   std::tuple<Indexes...> indexes_;
   Keys keys_;
+  std::tuple<Rules...> rules_;
   std::uint64_t names_hash_ = 1;
 };
 
@@ -200,13 +216,13 @@ constexpr auto tuple_if_index(const Part& part) {
 
 namespace flotilla::model {
 
-/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its layouts with the oldest first, and was().
+/// Declares a table with keys of type K and rows of type V. `parts` are its indexes, its rules, its layouts with the oldest first, and was().
 /// Register it with Commands::add(). The rows are stored as a TableOf stores them, so it can take the place of one.
 template <class K, class V, class... Parts>
 constexpr auto table(std::string_view name, const Parts&... parts) {
   static_assert(((detail::IsIndex<Parts>::value || detail::IsLayout<Parts>::value || detail::IsOrigin<Parts>::value ||
-                  detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
-                "the parts of a table are indexes and layouts, and was()");
+                  detail::IsRule<Parts> || detail::is_one_of<Parts, detail::FinishedLayout, detail::DroppedName>)&&...),
+                "the parts of a table are indexes and layouts, rules, and was()");
   static_assert((0 + ... + detail::IsOrigin<Parts>::value) <= 1, "a table has only one was(): migrate before the next");
   auto origin = std::get<0>(
       std::tuple_cat(detail::tuple_if<detail::IsOrigin<Parts>::value>(parts)..., std::tuple(detail::NoOrigin())));
@@ -216,8 +232,9 @@ constexpr auto table(std::string_view name, const Parts&... parts) {
   static_assert(newest == 0 || !detail::IsText<V>, "rows that are plain strings have no layouts: use a new table");
   auto layouts = std::tuple_cat(detail::tuple_if<detail::IsLayout<Parts>::value>(parts)...);
   auto indexes = std::tuple_cat(detail::tuple_if_index(parts)...);
-  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin)>(
-      name, std::get<newest>(finished).name, layouts, indexes, origin);
+  auto rules = std::tuple_cat(detail::tuple_if<detail::IsRule<Parts>>(parts)...);
+  return detail::DeclaredTable<K, V, decltype(layouts), decltype(indexes), decltype(origin), decltype(rules)>(
+      name, std::get<newest>(finished).name, layouts, indexes, origin, rules);
 }
 
 /// Register this in place of a table, so that DB::migrate() removes its rows and its indexes. Until then, commands can use it.
@@ -234,7 +251,7 @@ constexpr detail::DroppedTable<std::string_view> dropped(std::string_view table)
   return {table};
 }
 
-/// Makes a version of a command wait for indexes, layouts or the was() of a table. Until the indexes are ready and the layouts have
+/// Makes a version of a command wait for indexes, rules, layouts or the was() of a table. Until the indexes and rules are ready and the layouts have
 /// begun, the cluster uses the version before it. If there is none, calls fail with unknown_command.
 ///
 ///   commands.add(payment, 2, pay_by_tier, model::needs(customers, with_tier));
@@ -242,9 +259,12 @@ template <detail::IsDeclaration Declared, class First, class... More>
 detail::Needs needs(const Declared& table, const First& first, const More&... more) {
   static_assert((Declared::template may_need<First> && ... && Declared::template may_need<More>),
                 "this index or layout belongs to another table");
-  return {std::string(table.name()),
-          {std::string(first.name), std::string(more.name)...},
-          std::string(table.keys().origin.name)};
+  detail::Needs needs{std::string(table.name()),
+                      {std::string(first.name), std::string(more.name)...},
+                      std::string(table.keys().origin.name)};
+  if constexpr (detail::IsRule<First>) needs.rules.emplace_back(first.name);
+  ((detail::IsRule<More> ? void(needs.rules.emplace_back(more.name)) : void()), ...);
+  return needs;
 }
 
 }  // namespace flotilla::model

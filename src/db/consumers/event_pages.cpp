@@ -75,7 +75,8 @@ void EventPageWriter::add(const journal::Volume& volume, Index through) {
         has_any = true;
         const state::KnownTable* const known = schema_.find(deed.key);
         const bool forgets =
-            known != nullptr && (!stored->is_guarded() || stored->indexes.size() < known->stored.indexes.size());
+            known != nullptr && (!stored->is_guarded() || stored->indexes.size() < known->stored.indexes.size() ||
+                                 stored->rules().size() < known->stored.rules().size());
         if (!is_early || !forgets) schema_.set(std::string(deed.key), std::move(*stored));
       }
       return has_any;
@@ -102,7 +103,7 @@ void EventPageWriter::add_event(Index index, const state::EffectRecord& record, 
   if (deed.kind != state::Deed::Kind::notify && known != schema_.tables().end() && known->second->stored.is_guarded()) {
     const auto [sent, is_new] =
         sent_tables_.try_emplace(known->second, static_cast<std::uint32_t>(sent_tables_.size() + 1));
-    if (is_new) out.u8(schema_item).bytes(encode(known->second->stored));
+    if (is_new) out.u8(schema_item).bytes(encode_for_clients(known->second->stored));
     table_number = sent->second;
   }
   out.u8(static_cast<std::uint8_t>(deed.kind))

@@ -4,6 +4,7 @@
 #include <chrono>
 
 #include "base/log_sink.hpp"
+#include "state/schema/rule_check.hpp"
 #include "state/schema/verify.hpp"
 #include "state/txn/paced_check.hpp"
 
@@ -33,6 +34,7 @@ Patrol::Patrol(const Context& context, LogWriter& log)
 void Patrol::stop() {
   check_.reset();  // a step that never ends would keep the database open
   indexes_.reset();
+  rules_.reset();
 }
 
 void Patrol::tick() {
@@ -47,6 +49,7 @@ void Patrol::tick() {
                                          check_step_bytes_min, check_step_bytes_max);
   if (reads_log_) return log_.check(log_step_bytes, [this, begun](const auto& checked) { read_log(checked, begun); });
   if (indexes_) return compare_indexes(bytes, begun);
+  if (rules_) return check_rules(bytes, begun);
   const auto sum = [this, &platform, begun, weak = std::weak_ptr(check_)] {
     if (const auto check = weak.lock())
       platform.loop.post(
@@ -82,6 +85,20 @@ void Patrol::compare_indexes(std::uint64_t bytes, Duration begun) {
   });
 }
 
+void Patrol::check_rules(std::uint64_t bytes, Duration begun) {
+  context_.platform.check.post([this, bytes, begun, weak = std::weak_ptr(rules_)] {
+    const auto check = weak.lock();
+    if (!check) return;
+    const auto step =
+        context_.data_dir.store().read().map([&](ReadTxn txn) { return check->step(std::move(txn), bytes); });
+    if (step && step->problem)
+      log_line(context_.options.log_sink, LogLevel::error, "{}. `flotilla status` says what to do", *step->problem);
+    context_.platform.loop.post([this, begun, step] {
+      stepped(step.map([](const auto& done) { return done.bytes; }), step && step->is_last, begun);
+    });
+  });
+}
+
 void Patrol::read_log(const Result<log::Log::Checked>& checked, Duration begun) {
   if (!check_) return;
   if (!checked) return stepped(fail(checked.error()), false, begun);
@@ -110,10 +127,11 @@ void Patrol::stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration 
   bytes_ += *bytes;
   next_at_ = begun + std::chrono::microseconds(*bytes * 1'000'000 / context_.options.check_bytes_per_second);
   if (!is_last) return tick();
-  const bool has_indexes_next = !reads_log_ && !indexes_ && context_.data_dir.store().schema();
+  const bool has_indexes_next = !reads_log_ && !indexes_ && !rules_ && context_.data_dir.store().schema();
+  rules_ = indexes_ ? std::make_shared<state::PacedRuleCheck>(context_.data_dir.store().declarations()) : nullptr;
   indexes_ = has_indexes_next ? std::make_shared<state::PacedIndexCheck>() : nullptr;
-  reads_log_ = !reads_log_ && !indexes_;
-  if (indexes_ || reads_log_) return tick();
+  reads_log_ = !reads_log_ && !indexes_ && !rules_;
+  if (indexes_ || rules_ || reads_log_) return tick();
   ++checks_;
   is_checking_ = false;
   next_at_ = std::max<Duration>(next_at_, now + context_.options.check_interval);

@@ -14,6 +14,7 @@
 namespace flotilla::state {
 class PacedCheck;
 class PacedIndexCheck;
+class PacedRuleCheck;
 }  // namespace flotilla::state
 
 namespace flotilla::member {
@@ -32,12 +33,14 @@ class Patrol {
 
  private:
   void compare_indexes(std::uint64_t bytes, Duration begun);
+  void check_rules(std::uint64_t bytes, Duration begun);
   void read_log(const Result<log::Log::Checked>& checked, Duration begun);
   void stepped(const Result<std::uint64_t>& bytes, bool is_last, Duration begun);
 
   const Context& context_;
   LogWriter& log_;
-  std::shared_ptr<state::PacedCheck> check_;  ///< a step that runs shares it
+  std::shared_ptr<state::PacedCheck> check_;      ///< a step that runs shares it
+  std::shared_ptr<state::PacedRuleCheck> rules_;  ///< set while the check is at the rules
   std::shared_ptr<state::PacedIndexCheck>
       indexes_;             ///< only after the pages, because LMDB follows damaged ones anywhere
   bool reads_log_ = false;  ///< comes last, so that only a sound database makes damaged entries needless

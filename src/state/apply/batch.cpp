@@ -25,6 +25,7 @@
 #include "state/lmdb/writes.hpp"
 #include "state/rows/rows.hpp"
 #include "state/rows/timers.hpp"
+#include "state/schema/references.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -358,6 +359,7 @@ Result<Ending> Batch::call(const CommandFn& command, const raft::Entry& entry) {
     const Result<void> allowed =
         payload.caller.name.empty() ? Result<void>() : state_.act_for(payload.caller, payload.name);
     ending.result = allowed ? command(txn, Args(payload.args)) : fail(allowed.error());
+    if (ending.result && state_.references()) check_references(txn);
     if (!ending.result)
       ending.result = fail((state_.follows_0_1() ? normalised_as_in_0_1 : normalised)(ending.result.error()));
   } catch (const std::bad_alloc& exception) {

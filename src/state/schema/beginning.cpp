@@ -11,6 +11,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/move.hpp"
 #include "state/schema/pieces.hpp"
+#include "state/schema/rule_steps.hpp"
 #include "state/txn/table_access.hpp"
 
 namespace flotilla::state {
@@ -38,7 +39,9 @@ class Beginning {
       const RunningStep& step = *table_.step;
       const bool drops_it =
           request_.kind == StepKind::drop_index && step.kind == StepKind::index && step.name == request_.name;
-      if (!drops_it && request_.kind != StepKind::drop_table) return false;
+      const bool drops_rule =
+          request_.kind == StepKind::drop_rule && applies_rule(step.kind) && step.name == request_.name;
+      if (!drops_it && !drops_rule && request_.kind != StepKind::drop_table) return false;
     }
     table_.failure.reset();
     const bool is_recorded = table_.phase == StoredTable::Phase::recorded;
@@ -53,6 +56,11 @@ class Beginning {
         if (details_ == nullptr) break;
         if (!is_recorded) return false;
         return request_.kind == StepKind::move ? move() : rebuild();
+      case StepKind::rule:
+      case StepKind::drop_rule:
+      case StepKind::recheck:
+        if (details_ == nullptr) break;
+        return is_recorded ? change_rule() : false;
     }
     return fail(Errc::invalid_argument, "this is no kind of step");
   }
@@ -136,11 +144,19 @@ class Beginning {
   Result<bool> move() {
     if (table_.previous) return false;
     if (auto followed = check_consumers(txn_, request_.table, request_.name); !followed) return fail(followed.error());
+    const detail::TableDeclaration* const declared = find_table(running_program(), request_.name);
+    if (declared != nullptr && declared->was && declared->was->new_key) {
+      if (auto unused = check_referrers({}); !unused) return fail(unused.error());
+    }
     StoredTable copy = table_;
     copy.key_type = request_.key_type;
     std::erase_if(copy.indexes, [](const StoredIndex& index) { return index.phase != StoredIndex::Phase::ready; });
     std::vector<std::string> names{request_.name};
     for (const StoredIndex& index : copy.indexes) names.push_back(index_table(request_.name, index.name));
+    for (const StoredRule& rule : table_.rules()) {
+      rule.kind == RuleKind::total ? names.push_back(index_table(request_.name, rule.name))
+                                   : copy.remove_rule(rule.name);
+    }
     for (const std::string& name : names) {
       if (size_of(name) > 0)
         return fail(Errc::command_failed, fmt::format("the table {} already has rows; choose another name", name));
@@ -169,8 +185,44 @@ class Beginning {
     index->phase = StoredIndex::Phase::removing;
     return start(size_of(index_table(request_.table, request_.name)));
   }
+  Result<bool> change_rule() {
+    const StoredRule* const stored = table_.rule(request_.name);
+    if ((stored == nullptr) != (request_.kind == StepKind::rule)) return false;
+    if (request_.kind == StepKind::drop_rule) {
+      drop_rule(txn_, request_.table, table_, request_.name);
+      return table_.step.reset(), true;
+    }
+    StoredRule rule = stored == nullptr ? details_->rule.value() : *stored;
+    if (rule.kind == RuleKind::reference) {
+      const StoredTable target = stored_table(rule.target);
+      const bool is_unsettled = is_being_filled(rule.target) || (target.step && target.step->kind == StepKind::record);
+      if (target.phase != StoredTable::Phase::recorded || is_unsettled) return false;
+    } else if (rule.kind == RuleKind::total) {
+      const std::string name = index_table(request_.table, request_.name);
+      if (stored == nullptr && (size_of(name) > 0 || table_.index(rule.name) != nullptr))
+        return fail(Errc::command_failed, fmt::format("a table is named {}; give the total another name", name));
+      if (auto claimed = claim(name); !claimed) return fail(claimed.error());
+      table_for_step(txn_, name).clear();
+      rule.phase = StoredRule::Phase::building;
+    }
+    table_.set_rule(std::move(rule));
+    return start(size_of(request_.table));
+  }
+  /// Fails if another table than `except` has a reference to this one.
+  Result<void> check_referrers(std::string_view except) const {
+    if (running_schema() == nullptr) return {};
+    for (const auto& [table, rule] : running_schema()->referrers(request_.table)) {
+      if (table == except) continue;
+      return fail(Errc::command_failed,
+                  fmt::format("the reference {}.{} needs the keys of {}. Declare it as model::dropped()", table,
+                              rule->name, request_.table));
+    }
+    return {};
+  }
   Result<bool> drop_table() {
     if (auto owned = check_owner(request_.table); !owned) return fail(owned.error());
+    if (auto unused = check_referrers(request_.table); !unused) return fail(unused.error());
+    while (table_.rule_list) drop_rule(txn_, request_.table, table_, table_.rules().back().name);
     table_.phase = StoredTable::Phase::removing;
     notes_.comparisons.erase(request_.table);
     std::uint64_t rows = size_of(request_.table);

@@ -34,6 +34,7 @@ struct StepDetails {
   std::string moves_to;
   std::set<std::string> sequences;
   bool is_log_structured = false;
+  std::optional<StoredRule> rule = {};
 };
 
 /// Runs in a command. `details` is nullptr for the commands of release 1.1. The caller stores `table`. Returns false if the step is

@@ -10,6 +10,7 @@ namespace {
 
 bool is_key_of(const state::StoredTable& table, std::string_view index, std::string_view key) {
   const state::StoredIndex* const stored = table.index(index);
+  if (stored == nullptr && !index.empty()) return true;  // the groups of a total
   const auto type = TypeTree::parse(stored == nullptr ? table.key_type : "tuple(" + stored->key_type + ",text)");
   return !type || type->value_of_key(key);
 }

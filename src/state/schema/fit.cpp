@@ -5,6 +5,7 @@
 #include <fmt/format.h>
 
 #include "encoding/type_tree.hpp"
+#include "state/schema/rule_marks.hpp"
 
 namespace flotilla::state {
 namespace {
@@ -108,6 +109,45 @@ Problem misfit_of_index(const detail::TableDeclaration& table, const StoredIndex
       stored.key_type, own->key_type, advice);
 }
 
+constexpr std::string_view rule_advice =
+    "To change a rule, give it a new name, and declare the old one as model::dropped()";
+
+Problem misfit_of_rule(const detail::TableDeclaration& table, const StoredRule& stored) {
+  const detail::RuleDeclaration* const own = find_rule(table, stored.name);
+  if (own == nullptr) {
+    return fmt::format(
+        "the table {} has the rule {}, which this program does not declare. To remove a rule, pass its "
+        "declaration to model::dropped() and migrate",
+        table.name, stored.name);
+  }
+  if (own->kind != stored.kind || own->cascades != stored.cascades || own->sums.size() != stored.sums ||
+      own->key_type.empty() != stored.key_type.empty() || (own->place != stored.place && !own->is_dropped))
+    return fmt::format("the rule {}.{} is of another kind in this program. {}", table.name, stored.name, rule_advice);
+  return Comparison{fmt::format("the keys of the rule {}.{}", table.name, stored.name), true}.texts(
+      stored.key_type, own->key_type, rule_advice);
+}
+
+Problem misfit_of_targets(const detail::Declarations& program, const detail::TableDeclaration& table,
+                          const StoredTable& stored) {
+  for (const StoredRule& rule : stored.rules()) {
+    if (rule.kind != RuleKind::reference) continue;
+    if (table.formats.empty()) {
+      return fmt::format(
+          "the reference {}.{} holds until its table is dropped. Pass the table's declaration to "
+          "model::dropped() instead of the name",
+          table.name, rule.name);
+    }
+    const detail::RuleDeclaration* const own = find_rule(table, rule.name);
+    if (own == nullptr || own->kind != rule.kind || own->is_dropped || table.is_dropped || own->target == rule.target)
+      continue;
+    const detail::TableDeclaration* const target = find_table(program, own->target);
+    if (target != nullptr && target->was && target->was->name == rule.target && !target->was->new_key) continue;
+    return fmt::format("the reference {}.{} has keys of {} in this program, but of {} in the database. {}", table.name,
+                       rule.name, own->target, rule.target, rule_advice);
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 const detail::TableDeclaration* find_table(const detail::Declarations& program, std::string_view name) {
@@ -176,6 +216,9 @@ Problem misfit_of(const detail::TableDeclaration& table, const StoredTable& stor
     }
     if (Problem problem = misfit_of_rows(table.name, stored.previous->row_type, (format - 1)->row_type)) return problem;
   }
+  for (const StoredRule& rule : stored.rules()) {
+    if (Problem problem = misfit_of_rule(table, rule)) return problem;
+  }
   for (const StoredIndex& index : stored.indexes) {
     if (index.phase == StoredIndex::Phase::removing) continue;
     if (Problem problem = misfit_of_index(table, index)) return problem;
@@ -186,6 +229,7 @@ Problem misfit_of(const detail::TableDeclaration& table, const StoredTable& stor
 Problem misfit_of(const detail::Declarations& program, std::string_view name, const StoredTable& stored) {
   if (stored.phase != StoredTable::Phase::recorded) return std::nullopt;
   const detail::TableDeclaration* const table = find_table(program, name);
+  if (Problem problem = table == nullptr ? Problem() : misfit_of_targets(program, *table, stored)) return problem;
   if (table != nullptr && !table->formats.empty()) return misfit_of(*table, stored);
   if (table != nullptr) {
     if (!stored.step || stored.step->kind == StepKind::record || stored.step->kind == StepKind::drop_index)

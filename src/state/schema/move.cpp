@@ -10,6 +10,8 @@
 #include "flotilla/model/origin.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/pieces.hpp"
+#include "state/schema/rule_marks.hpp"
+#include "state/schema/rule_steps.hpp"
 #include "state/schema/sequence.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/consumer_rows.hpp"
@@ -23,8 +25,9 @@ WriteTable writable_beside(const Table& table, std::string_view name) {
 }
 
 /// Removes all rows at once, so that no reader sees a part of them.
-void discard(WriteTxn& txn, const std::string& name, const StoredTable& table) {
+void discard(WriteTxn& txn, const std::string& name, StoredTable table) {
   txn.notify(detail::moves_topic, name);
+  while (table.rule_list) drop_rule(txn, name, table, table.rules().back().name);
   table_for_step(txn, name).clear();
   for (const StoredIndex& index : table.indexes) {
     table_for_step(txn, index_table(name, index.name)).clear();
@@ -63,6 +66,14 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
     const auto other = index.is_unique ? index_at(at).get(pair.first) : std::nullopt;
     if (other && *other != key) throw duplicate_error(declared_.name, index.name, text_of(key), text_of(*other));
   }
+  for (const StoredRule& total : known_.stored.rules()) {
+    if (total.phase != StoredRule::Phase::ready) continue;
+    const auto marks_in = [&](std::optional<std::string_view> one) {
+      return one ? marks_of(*find_rule(declared_, total.name), key, *one) : std::vector<Bytes>();
+    };
+    change_total(writable_beside(rows_, index_table(declared_.name, total.name)), total, marks_in(copy.get(key)),
+                 marks_in(row));
+  }
   row ? void(copy.put(key, *row)) : void(copy.remove(key));
   if (before == after) return;
   for (const auto& [at, pair] : before) index_at(at).remove(pair.first);
@@ -72,6 +83,7 @@ void TableCopy::write(std::string_view old_key, std::optional<std::string_view> 
 void TableCopy::clear() const {
   writable_beside(rows_, declared_.name).clear();
   for (const std::string& index : known_.index_tables) writable_beside(rows_, index).clear();
+  for (const std::string& total : known_.rule_tables) writable_beside(rows_, total).clear();
 }
 
 Result<void> check_consumers(WriteTxn& txn, const std::string& from, const std::string& to) {
@@ -98,6 +110,7 @@ void end_move(WriteTxn& txn, const std::string& name, StoredTable& table) {
     sequences.put(own_sequence(step.name), Bytes(*last));
     sequences.remove(own_sequence(name));
   }
+  hand_over_rules(name, table, step.name);
   discard(txn, name, table);
   step.phase = RunningStep::Phase::complete;
   table = {.phase = StoredTable::Phase::dropped, .step = step};

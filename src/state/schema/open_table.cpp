@@ -14,6 +14,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/move.hpp"
 #include "state/schema/rollout.hpp"
+#include "state/schema/rule_writes.hpp"
 #include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
@@ -73,7 +74,7 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
   if (stored.phase == StoredTable::Phase::removing)
     throw_not_ready(rows, name_, {}, fmt::format("the table {} is being dropped", name_));
   // The program as a whole fits, but this may be another declaration than the registered one.
-  if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint) {
+  if (known->accepted.load(std::memory_order_relaxed) != opener.fingerprint && opener.describe != nullptr) {
     const TableDeclaration declared = opener.describe(opener.declared);
     if (const auto problem = state::misfit_of(is_origin_ ? origin_of(declared) : declared, stored))
       throw Rejected(Errc::invalid_argument, "this declaration does not fit the stored schema: " + *problem);
@@ -81,7 +82,8 @@ OpenTable::OpenTable(const Table& rows, const Opener& opener) : rows_(rows), nam
   }
   known_ = known;
   tag_ = tag_of_layout(stored.format.layout);
-  has_indexes_ = !stored.indexes.empty();
+  has_indexes_ = !stored.indexes.empty() || stored.rule_list;
+  has_rules_ = stored.rule_list || !schema->referrers(name_).empty();
 }
 
 const state::KnownTable& OpenTable::known() const {
@@ -157,11 +159,13 @@ IndexKeys OpenTable::search_keys(std::string_view key) const {
     search(TableAccess::beside(rows_, known_->index_tables[at]));
     if (const auto build = build_of(*this, index)) search(build->waiting());
   }
+  if (stored.rule_list) keys.emplace_back(unknown_marks_position, Bytes());
   return keys;
 }
 
 bool OpenTable::write(std::string_view key, std::optional<std::string_view> row, IndexKeys before,
                       IndexKeys after) const {
+  if (has_rules_) return state::RuledWrites(*this).write(key, row, std::move(before), std::move(after));
   WriteTable table = TableAccess::unguarded(rows_);
   const auto write_row = [&] {
     if (is_recorded() && known_->stored.is_moving() && key < known_->stored.step->next)
@@ -224,6 +228,7 @@ void OpenTable::lacks_entry(std::size_t index, std::string_view key) const {
 }
 
 void OpenTable::clear() const {
+  if (has_rules_) return state::RuledWrites(*this).clear();
   TableAccess::unguarded(rows_).clear();
   if (is_recorded() && known().stored.is_moving()) state::TableCopy(rows_, known_->stored.step->name).clear();
   if (!has_indexes_) return;

@@ -60,6 +60,7 @@ Result<void> OwnProgram::check_checkpoint(const Data& data) {
     notes_->retired.emplace(table, index);
   }
   for (const std::string& difference : found->differences) warn(difference + ". DB::migrate() builds it again");
+  for (const std::string& problem : found->broken_rules) warn(problem + ". DB::migrate() applies the rule again");
   notes_->losing = found->losing;
   return {};
 }

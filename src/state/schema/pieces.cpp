@@ -16,6 +16,7 @@
 #include "state/schema/fit.hpp"
 #include "state/schema/move.hpp"
 #include "state/schema/rollout.hpp"
+#include "state/schema/rule_steps.hpp"
 #include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/values/row_errors.hpp"
@@ -39,7 +40,7 @@ class Piece {
     if (step_.phase == RunningStep::Phase::complete) return table_.step.reset();
     if (step_.phase == RunningStep::Phase::undoing) return drop_index();
     const bool compares = running_schema() != nullptr && running_schema()->notes().comparisons.contains(name_);
-    if (compares || step_.kind == StepKind::index || step_.kind == StepKind::move)
+    if (compares || step_.kind == StepKind::index || step_.kind == StepKind::move || applies_rule(step_.kind))
       require_same_writes(*detail::running_command.state, name_, &table_);
     switch (step_.kind) {
       case StepKind::record: return check_rows();
@@ -49,6 +50,9 @@ class Piece {
       case StepKind::index: return build_index();
       case StepKind::drop_index: return drop_index();
       case StepKind::drop_table: return drop_table();
+      case StepKind::rule:
+      case StepKind::recheck: return apply_rule();
+      case StepKind::drop_rule: return;  // it ends when it begins
     }
   }
 
@@ -134,12 +138,24 @@ class Piece {
       call(key, "cannot be converted", [&] { bytes = detail::with_tag(tag, convert(row)); });
       if (bytes.size() > value_bytes_max) fail_at(key, "would be too large in the new layout");
       spend(bytes.size() / bytes_per_row);
+      if (!table_.failure && table_.rule_list) judge_row(key, bytes);
       if (!table_.failure) compare_row(indexes, key, bytes);
       if (!table_.failure) converted.emplace_back(key, std::move(bytes));
     });
     WriteTable rows = table_for_step(txn_, name_);
     for (const auto& [key, row] : converted) rows.put(key, row);
     return is_done;
+  }
+
+  void judge_row(std::string_view key, std::string_view row) {
+    call(key, "cannot be checked", [&] {
+      if (auto broken = apply_rules(txn_, name_, table_, key, row)) note_failure(std::move(*broken));
+    });
+  }
+
+  void apply_rule() {
+    const bool is_done = scan([&](std::string_view key, std::string_view row) { judge_row(key, row); });
+    if (is_done || table_.failure) end_rule_step(txn_, name_, table_);
   }
 
   void end_pass(bool is_done) {

@@ -8,6 +8,7 @@
 #include "base/declarations.hpp"
 #include "state/schema/fit.hpp"
 #include "state/schema/meanings.hpp"
+#include "state/schema/rule_steps.hpp"
 #include "state/schema/sequence.hpp"
 #include "state/txn/txn_state.hpp"
 #include "state/values/row_errors.hpp"
@@ -79,6 +80,43 @@ class Plan {
     }
   }
 
+  /// Adds the steps of rules that are wrong, or that stand in the way of new keys.
+  void add_urgent_rules(const detail::Declarations& program, const detail::TableDeclaration& table) {
+    const auto gets_new_keys = [&](std::string_view name) {
+      const detail::TableDeclaration* const origin = find_table(program, name);
+      return origin != nullptr && !origin->moves_to.empty() && find_table(program, origin->moves_to)->was->new_key;
+    };
+    const StoredTable* const stored = awaits_move(table) ? nullptr : recorded(table);
+    for (const auto& rule : table.rules) {
+      const StoredRule* const added = stored == nullptr ? nullptr : stored->rule(rule.name);
+      if (added == nullptr) continue;
+      const bool has_failed =
+          stored->failure && stored->failure->kind == StepKind::recheck && stored->failure->name == rule.name;
+      const bool is_wrong = has_failed || added->phase == StoredRule::Phase::spoiled ||
+                            catalog_.schema->find(table.name)->doubt_about(*added);
+      if (!rule.is_dropped && !table.is_dropped) {
+        if (is_wrong) add(StepKind::recheck, table.name, rule.name);
+      } else if (is_wrong || gets_new_keys(table.name) || gets_new_keys(added->target)) {
+        add(StepKind::drop_rule, table.name, rule.name);
+        dropped_early_.push_back(added);
+      }
+    }
+  }
+
+  /// `kind` is rule or drop_rule. A dropped table takes its rules along, but its references must go before their targets.
+  void add_rules(const detail::TableDeclaration& table, StepKind kind) {
+    if (!table.moves_to.empty()) return;
+    const StoredTable* const stored = recorded(table);
+    for (const auto& rule : table.rules) {
+      const StoredRule* const added = stored == nullptr ? nullptr : stored->rule(rule.name);
+      const bool goes = table.is_dropped ? rule.kind == RuleKind::reference : rule.is_dropped;
+      const bool is_due = kind == StepKind::rule
+                              ? added == nullptr && !rule.is_dropped && !table.is_dropped
+                              : added != nullptr && goes && std::ranges::count(dropped_early_, added) == 0;
+      if (is_due) add(kind, table.name, rule.name);
+    }
+  }
+
   void add_drops(const detail::TableDeclaration& table) {
     if (table.is_dropped) {
       const StoredTable* const stored = stored_in(catalog_, table.name);
@@ -129,6 +167,9 @@ class Plan {
     }
     // What is about to be dropped need not be finished first.
     const auto is_needless = [&](const Status::Step& running) {
+      if (kind == StepKind::drop_rule)
+        return running.table == table && running.name == name && applies_rule(running.kind);
+      if (kind == StepKind::drop_table && catalog_.schema && !catalog_.schema->referrers(table).empty()) return false;
       return running.table == table && running.kind != StepKind::move &&
              (kind == StepKind::drop_table ||
               (kind == StepKind::drop_index && running.kind == StepKind::index && running.name == name));
@@ -140,6 +181,7 @@ class Plan {
   const Catalog& catalog_;
   const bool records_meanings_;
   std::vector<Status::Step> steps_;
+  std::vector<const StoredRule*> dropped_early_;
 };
 
 }  // namespace
@@ -147,12 +189,16 @@ class Plan {
 std::vector<Status::Step> plan_steps(const detail::Declarations& program, const Catalog& catalog,
                                      bool records_meanings) {
   Plan plan(catalog, records_meanings);
+  for (const auto& [name, table] : program.tables) plan.add_urgent_rules(program, *table);
   for (const auto& [name, table] : program.tables) {
     if (table->is_dropped || !table->moves_to.empty()) continue;
     if (table->was) plan.add_origin(*find_table(program, table->was->name));
     plan.add_changes(*table);
   }
   if (!program.tables.empty()) plan.add_sequences(program);
+  for (const StepKind kind : {StepKind::rule, StepKind::drop_rule}) {
+    for (const auto& [name, table] : program.tables) plan.add_rules(*table, kind);
+  }
   for (const auto& [name, table] : program.tables) {
     if (!table->is_dropped && table->moves_to.empty()) plan.add_layouts(*table, true);
   }
@@ -166,6 +212,14 @@ std::optional<std::string> first_unmet(const std::vector<detail::Needs>& needs, 
     const std::string& table = is_there ? one.table : one.was;
     const StoredTable* const stored = stored_in(catalog, table);
     for (const std::string& step : one.steps) {
+      if (std::ranges::count(one.rules, step) > 0) {
+        const StoredRule* const rule = stored == nullptr ? nullptr : stored->rule(step);
+        // A total that is built again still counts, or the cluster would go back to an older version of the command.
+        const bool is_being_added = rule != nullptr && rule->phase == StoredRule::Phase::building && stored->step &&
+                                    stored->step->kind == StepKind::rule;
+        if (rule == nullptr || is_being_added) return index_table(table, step);
+        continue;
+      }
       if (step == one.was && !is_there) return one.table;
       if (step != one.was && (stored == nullptr || !stored->offers(step))) return index_table(table, step);
     }

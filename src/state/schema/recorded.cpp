@@ -24,11 +24,16 @@ std::vector<std::string> flotilla::detail::SchemaRows::of(const ReadTxn& txn, st
     for (std::size_t at = 0; at < shown.indexes.size(); ++at) {
       if (*known->doubts[at]) shown.indexes[at].phase = state::StoredIndex::Phase::building;
     }
+    for (state::StoredRule rule : known->stored.rules()) {
+      if (!known->doubt_about(*known->stored.rule(rule.name))) continue;
+      rule.phase = state::StoredRule::Phase::spoiled;
+      shown.set_rule(std::move(rule));
+    }
     for (const auto& [origin, other] : schema->tables()) {
       if (other->stored.is_moving() && other->stored.step->name == name) shown.step = other->stored.step;
     }
     rows.push_back(name);
-    rows.push_back(encode(shown));
+    rows.push_back(encode_for_clients(std::move(shown)));
   }
   return rows;
 }
@@ -45,6 +50,23 @@ std::optional<encoding::KeyBeginning> key_of_word(const state::TypeTree& type, s
     if (key || has_parts) return key;
   }
   return encoding::key_of_value(type, encode_value(word), is_last);
+}
+
+/// Returns a further member of a table's object, or nothing if it has no rules.
+std::string rules_json(const state::StoredTable& table) {
+  std::string all;
+  for (const state::StoredRule& rule : table.rules()) {
+    std::string kind = R"("check")";
+    if (rule.kind == state::RuleKind::reference) {
+      kind = fmt::format(R"("reference","target":{},"cascade":{})", encoding::json(rule.target), rule.cascades);
+    } else if (rule.kind == state::RuleKind::total) {
+      kind = fmt::format(R"("total","group":{},"sums":{})",
+                         rule.key_type.empty() ? "null" : encoding::json(rule.key_type), rule.sums);
+    }
+    all += fmt::format(R"({}{{"name":{},"kind":{},"ready":{}}})", all.empty() ? "" : ",", encoding::json(rule.name),
+                       kind, rule.phase == state::StoredRule::Phase::ready);
+  }
+  return all.empty() ? all : fmt::format(R"(,"rules":[{}])", all);
 }
 
 }  // namespace
@@ -70,7 +92,7 @@ std::string_view StoredRange::row_key(std::string_view key, std::string_view val
 RecordedTable::RecordedTable(std::shared_ptr<const Parts> parts) : parts_(std::move(parts)) {}
 
 Result<RecordedTable> RecordedTable::make(std::string name, std::string_view stored) {
-  auto table = state::decode_stored_table(stored);
+  auto table = state::decode_for_clients(stored);
   auto key = table ? state::TypeTree::parse(table->key_type) : std::nullopt;
   auto row = table ? state::TypeTree::parse(table->format.row_type) : std::nullopt;
   if (!table || !key || !row) {
@@ -104,7 +126,19 @@ const detail::TypeTree& RecordedTable::row_type() const {
 
 bool RecordedTable::has_index_table(std::string_view table) const {
   if (table == state::sorting_table) return true;
-  return table.starts_with(index_table(name(), "")) && parts_->stored.index(table.substr(name().size() + 1)) != nullptr;
+  if (!table.starts_with(index_table(name(), ""))) return false;
+  table.remove_prefix(name().size() + 1);
+  const state::StoredRule* const rule = parts_->stored.rule(table);
+  return parts_->stored.index(table) != nullptr || (rule != nullptr && rule->kind == state::RuleKind::total);
+}
+
+std::vector<RecordedTable::Reference> RecordedTable::references() const {
+  std::vector<Reference> all;
+  for (const state::StoredRule& rule : parts_->stored.rules()) {
+    if (rule.kind == state::RuleKind::reference)
+      all.push_back({rule.name, rule.target, parts_->stored.offers(rule.name)});
+  }
+  return all;
 }
 
 Bytes RecordedTable::tagged(Bytes row) const {
@@ -119,10 +153,10 @@ std::string RecordedTable::description() const {
                            encoding::json(index.name), encoding::json(index.key_type), index.is_unique,
                            index.phase == state::StoredIndex::Phase::ready);
   }
-  return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]}})",
+  return fmt::format(R"({{"name":{},"key":{},"row":{},"layout":{},"previous_row":{},"indexes":[{}]{}}})",
                      encoding::json(name()), encoding::json(stored.key_type), encoding::json(stored.format.row_type),
                      stored.format.layout.empty() ? "null" : encoding::json(stored.format.layout),
-                     stored.previous ? encoding::json(stored.previous->row_type) : "null", indexes);
+                     stored.previous ? encoding::json(stored.previous->row_type) : "null", indexes, rules_json(stored));
 }
 
 JsonRow RecordedTable::json(std::string_view key, std::optional<std::string_view> row) const {

@@ -17,6 +17,8 @@
 #include "state/schema/pace.hpp"
 #include "state/schema/pieces.hpp"
 #include "state/schema/plan.hpp"
+#include "state/schema/rule_marks.hpp"
+#include "state/schema/rule_steps.hpp"
 #include "state/schema/sequence.hpp"
 #include "state/schema/sorted_build.hpp"
 #include "state/txn/table_access.hpp"
@@ -36,7 +38,7 @@ bool writes_runs(const std::string& name, const StoredTable& table) {
 }
 
 bool only_removes(StepKind kind) {
-  return kind == StepKind::drop_index || kind == StepKind::drop_table;
+  return kind == StepKind::drop_index || kind == StepKind::drop_table || kind == StepKind::drop_rule;
 }
 
 void store_and_schedule(WriteTxn& txn, StoredTable table, Pace pace) {
@@ -113,6 +115,10 @@ Result<Bytes> run_newer_schema_command(WriteTxn& txn, const Args& args) {
 
 /// Adds what the program declares. Returns false if it lacks the step.
 bool describe_step(const detail::TableDeclaration& table, const StoredTable* stored, StepRequest& request) {
+  if (applies_rule(request.kind) || request.kind == StepKind::drop_rule) {
+    const detail::RuleDeclaration* const rule = find_rule(table, request.name);
+    return rule != nullptr && (rule->is_dropped || table.is_dropped) == (request.kind == StepKind::drop_rule);
+  }
   if (request.kind == StepKind::drop_table || table.is_dropped)
     return request.kind == StepKind::drop_table && table.is_dropped;
   if (request.kind == StepKind::rebuild) return find_index(table, request.name) != nullptr;
@@ -143,6 +149,7 @@ StepDetails details_of(const detail::Declarations& program, StepRequest& request
   const detail::TableDeclaration* table = request.only_continues ? nullptr : find_table(program, request.table);
   if (table == nullptr) return details;
   details.moves_to = table->moves_to;
+  if (request.kind == StepKind::rule) details.rule = stored_form(*find_rule(*table, request.name));
   if (request.kind == StepKind::move) {
     table = find_table(program, table->moves_to);
     request.key_type = table->key_type;
@@ -157,8 +164,15 @@ StepDetails details_of(const detail::Declarations& program, StepRequest& request
   return details;
 }
 
-/// A caller names an index to rebuild as "table.index", and either part may have dots.
+/// A caller names an index or a rule to rebuild as "table.index", and either part may have dots.
 Result<void> split_index_name(const Catalog& catalog, StepRequest& request) {
+  for (std::size_t dot = 0; catalog.schema && (dot = request.name.find('.', dot + 1)) != std::string::npos;) {
+    const std::string table = request.name.substr(0, dot), rule = request.name.substr(dot + 1);
+    const KnownTable* const known = catalog.schema->find(table);
+    if (known == nullptr || known->stored.rule(rule) == nullptr || known->stored.index(rule) != nullptr) continue;
+    request = {StepKind::recheck, table, rule, request.rows_per_second};
+    return {};
+  }
   const std::string* const owner = catalog.schema ? catalog.schema->owner_of(request.name) : nullptr;
   if (owner == nullptr || *owner == request.name) {
     return fail(

@@ -11,6 +11,7 @@
 #include "flotilla/model.hpp"
 #include "state/rows/rows.hpp"
 #include "state/schema/fit.hpp"
+#include "state/schema/rule_check.hpp"
 #include "state/txn/database.hpp"
 #include "state/txn/table_access.hpp"
 #include "state/txn/verification.hpp"
@@ -22,6 +23,7 @@ namespace {
 // A start reads so many rows at each end of a table. Indexes are most often edited together with a drop or a layout.
 constexpr std::size_t sample_rows = 32;
 constexpr std::size_t index_sample_rows = 1000;
+constexpr std::size_t rule_sample_rows = 10'000;
 constexpr std::size_t changing_sample_rows = 50'000;
 constexpr std::size_t all_rows = std::numeric_limits<std::size_t>::max();
 /// In a sample, a large row counts as one more for each so many bytes.
@@ -116,13 +118,17 @@ class IndexCheck {
   std::optional<Table> waiting_;  ///< see SortedBuild
 };
 
+/// The schema of the catalog may have another position for a running step.
+auto exact_schema(const ReadTxn& txn) {
+  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
+  return read_schema(Rows(state.pairs(), state.database().environment().reserved()));
+}
+
 /// Calls `compare` for each index that is in use, until it finds something.
 template <class Compare>
 Result<Difference> compare_indexes(const ReadTxn& txn, const detail::Declarations& program, const Compare& compare) {
-  // The schema of the catalog may have another position for a running step.
-  detail::ReadTxnState& state = detail::ReadTxnState::of(txn);
-  if (!state.catalog().schema) return Difference();
-  const auto schema = read_schema(Rows(state.pairs(), state.database().environment().reserved()));
+  if (schema_of(txn) == nullptr) return Difference();
+  const auto schema = exact_schema(txn);
   if (!schema) return fail(schema.error());
   if (auto fits = check_fit(program, schema->get()); !fits) return fail(fits.error());
   for (const auto& [name, known] : (*schema)->tables()) {
@@ -194,6 +200,31 @@ Difference sample_layouts(const ReadTxn& txn, const detail::Declarations& progra
   return std::nullopt;
 }
 
+/// No sample shows that a sum has changed, so this reads all rows where the program is likely to read them differently.
+Result<Sampled> check_rules(const ReadTxn& txn, const detail::Declarations& program, bool accepts_changes,
+                            Sampled sampled) {
+  if (schema_of(txn) == nullptr) return sampled;
+  const auto schema = exact_schema(txn);
+  if (!schema) return fail(schema.error());
+  for (const auto& [name, known] : (*schema)->tables()) {
+    if (!known->stored.rule_list) continue;
+    const detail::TableDeclaration& table = *find_table(program, name);
+    const bool is_changing = accepts_changes || !table.moves_to.empty() ||
+                             awaits_layout(table, &known->stored, [](const auto&) { return true; });
+    const auto problems = sample_rules(txn, known->stored, table, is_changing ? all_rows : rule_sample_rows);
+    if (txn.error()) return fail(*txn.error());
+    sampled.broken_rules.insert(sampled.broken_rules.end(), problems.begin(), problems.end());
+    if (problems.empty() || accepts_changes) continue;
+    if (const auto sound = verify_tables(txn, [] { return false; }); !sound) return fail(sound.error());
+    return fail(
+        misfit_error(problems[0] +
+                     ". To change a rule, give it a new name, and drop the old one with functions that give its old "
+                     "results. Or stop all members, start them with the option accept_changed_schema, and migrate, "
+                     "which applies the rule again"));
+  }
+  return sampled;
+}
+
 }  // namespace
 
 const StoredSchema* schema_of(const ReadTxn& txn) {
@@ -211,6 +242,10 @@ Result<void> verify_indexes(const ReadTxn& txn, const detail::Declarations& prog
       });
   if (!compared) return fail(compared.error());
   if (const Difference& difference = *compared) return fail(Errc::diverged, *difference);
+  if (schema_of(txn) == nullptr) return {};
+  const auto broken = exact_schema(txn).map([&](const auto& schema) { return verify_rules(txn, *schema, program); });
+  if (!broken || txn.error()) return fail(broken ? *txn.error() : broken.error());
+  if (const Difference& problem = *broken) return fail(Errc::diverged, *problem);
   return {};
 }
 
@@ -235,7 +270,7 @@ Result<Sampled> check_program(const ReadTxn& txn, const detail::Declarations& pr
   const auto compared = compare_indexes(txn, program, compare);
   if (!compared) return fail(compared.error());
   const Difference& difference = *compared;
-  if (!difference) return sampled;
+  if (!difference) return check_rules(txn, program, accepts_changes, std::move(sampled));
   if (const auto sound = verify_tables(txn, [] { return false; }); !sound) return fail(sound.error());
   return fail(misfit_error(*difference +
                            ". To change an index, give it a new name, and drop the old one. Or stop all members, start "

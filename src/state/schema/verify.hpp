@@ -20,6 +20,7 @@ struct Sampled {
   TableParts unmaintained;               ///< dropped indexes whose stored keys it cannot compute
   TableParts losing;                     ///< see ProgramNotes
   std::vector<std::string> differences;  ///< of other indexes, which are in doubt from now on
+  std::vector<std::string> broken_rules;
 };
 /// Checks a program before it starts: its types, and with some rows, that its layouts lose nothing and its indexes still
 /// have the same keys. Errors: version_unsupported; damaged, if that is why an index differs.

@@ -35,6 +35,10 @@
 #include "state/values/rights.hpp"
 #include "state/values/stored_schema.hpp"
 
+namespace flotilla::state {
+struct OpenReferences;  // state/schema/references.hpp
+}
+
 namespace flotilla::detail {
 
 class WriteTxnState final : public TxnState, private state::CommandObserver {
@@ -81,8 +85,10 @@ class WriteTxnState final : public TxnState, private state::CommandObserver {
     std::string refusal;
     std::string caveat;
     state::TableParts spoiled;
+    std::shared_ptr<state::OpenReferences> references;
   };
   const Findings& findings() const noexcept { return findings_; }
+  std::shared_ptr<state::OpenReferences>& references() noexcept { return findings_.references; }
   /// Notes that the command has met something which a migration or the end of an upgrade will change.
   void came_too_early() noexcept { findings_.is_early = true; }
   /// This program cannot give the entry the effect that it has on the voters, so the member treats it like an unknown command.

@@ -86,6 +86,18 @@ detail::Rejected not_ready_error(std::string_view table, std::string_view index,
   return with_fields_of("not_ready", {table, index}, sentence);
 }
 
+detail::Rejected violated_error(std::string_view table, std::string_view rule, std::string_view key) {
+  return with_fields_of("violated", {table, rule, key},
+                        fmt::format("the row {} of {} does not pass the check {}", key, table, rule));
+}
+
+detail::Rejected dangling_error(std::string_view table, std::string_view rule, std::string_view key,
+                                std::string_view target_table, std::string_view target) {
+  return with_fields_of("dangling", {table, rule, key, target},
+                        fmt::format("the row {} of {} needs the row {} of {}, because of the reference {}", key, table,
+                                    target, target_table, rule));
+}
+
 detail::Rejected long_entry_error(std::string_view table, std::string_view index, std::string_view key,
                                   std::size_t bytes) {
   return {Errc::invalid_argument,

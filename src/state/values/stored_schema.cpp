@@ -19,6 +19,27 @@ bool StoredTable::covers(const StoredIndex& index, std::string_view key) const {
   return step && key < step->next;
 }
 
+const StoredRule* StoredTable::rule(std::string_view name) const {
+  const auto at = std::ranges::find(rules(), name, &StoredRule::name);
+  return at == rules().end() ? nullptr : &*at;
+}
+
+void StoredTable::set_rule(StoredRule rule) {
+  if (!rule_list) rule_list.emplace();
+  const auto at = std::ranges::find(*rule_list, rule.name, &StoredRule::name);
+  (at == rule_list->end() ? rule_list->emplace_back() : *at) = std::move(rule);
+}
+
+void StoredTable::remove_rule(std::string_view name) {
+  if (const StoredRule* const found = rule(name)) rule_list->erase(rule_list->begin() + (found - rules().data()));
+  if (rules().empty()) rule_list.reset();
+}
+
+bool StoredTable::covers(const StoredRule& rule, std::string_view key) const {
+  if (rule.phase != StoredRule::Phase::building) return rule.phase == StoredRule::Phase::ready;
+  return step && key < step->next;
+}
+
 bool StoredTable::offers(std::string_view name) const {
   if (phase != Phase::recorded) return false;
   const StoredIndex* const found = index(name);
@@ -26,6 +47,10 @@ bool StoredTable::offers(std::string_view name) const {
 }
 
 bool StoredTable::retire(std::string_view name) {
+  if (const StoredRule* const total = rule(name); total != nullptr && total->kind == RuleKind::total) {
+    constexpr auto spoiled = StoredRule::Phase::spoiled;
+    return std::exchange((*rule_list)[total - rules().data()].phase, spoiled) != spoiled;
+  }
   const auto at = std::ranges::find(indexes, name, &StoredIndex::name);
   if (at == indexes.end() || at->phase == StoredIndex::Phase::removing) return false;
   at->phase = StoredIndex::Phase::removing;
@@ -49,6 +74,21 @@ std::optional<StoredTable> decode_stored_table(std::string_view bytes) {
   return table;
 }
 
+// The rules travel as a last layout that begins with a zero byte, which no name has.
+std::string encode_for_clients(StoredTable table) {
+  for (StoredIndex& index : table.indexes) index.is_log_structured.reset();
+  if (table.rule_list) table.layouts.push_back('\0' + encode_value(std::exchange(table.rule_list, std::nullopt)));
+  return encode(table);
+}
+
+std::optional<StoredTable> decode_for_clients(std::string_view bytes) {
+  auto table = decode_stored_table(bytes);
+  if (!table || table->layouts.empty() || !table->layouts.back().starts_with('\0')) return table;
+  if (!decode_value(std::string_view(table->layouts.back()).substr(1), table->rule_list)) return std::nullopt;
+  table->layouts.pop_back();
+  return table;
+}
+
 StoredTable SchemaNotes::as_row() const {
   return {.phase = StoredTable::Phase::dropped, .key_type = encode_value(*this)};
 }
@@ -57,6 +97,10 @@ KnownTable::KnownTable(std::string_view name, StoredTable table) : stored(table)
   for (const StoredIndex& index : stored.indexes) {
     index_tables.push_back(index_table(name, index.name));
     doubts.push_back(std::make_shared<std::atomic<bool>>(false));
+  }
+  for (const StoredRule& rule : stored.rules()) {
+    rule_tables.push_back(rule.kind == RuleKind::total ? index_table(name, rule.name) : "");
+    rule_doubts.push_back(std::make_shared<std::atomic<bool>>(false));
   }
   table.step.reset();
   hash = detail::hash_of_name(encode(table), detail::hash_of_name(name));
@@ -73,6 +117,11 @@ const std::string* StoredSchema::owner_of(std::string_view name) const {
   return at == owners_.end() ? nullptr : &at->second;
 }
 
+std::span<const StoredSchema::Referrer> StoredSchema::referrers(std::string_view target) const {
+  const auto at = referrers_.find(target);
+  return at == referrers_.end() ? std::span<const Referrer>() : at->second;
+}
+
 void StoredSchema::set(const std::string& name, StoredTable table) {
   auto known = std::make_shared<KnownTable>(name, std::move(table));
   const KnownTable* const before = find(name);
@@ -80,6 +129,10 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
   for (std::size_t at = 0; before != nullptr && at < known->doubts.size(); ++at) {
     const StoredIndex* const same = before->stored.index(known->stored.indexes[at].name);
     if (same != nullptr) known->doubts[at] = before->doubts[same - before->stored.indexes.data()];
+  }
+  for (std::size_t at = 0; before != nullptr && at < known->rule_doubts.size(); ++at) {
+    const StoredRule* const same = before->stored.rule(known->stored.rules()[at].name);
+    if (same != nullptr) known->rule_doubts[at] = before->rule_doubts[same - before->stored.rules().data()];
   }
   if (SchemaNotes notes; name == SchemaNotes::row_name && decode_value(known->stored.key_type, notes))
     notes_ = std::make_shared<const SchemaNotes>(std::move(notes));
@@ -91,12 +144,22 @@ void StoredSchema::set(const std::string& name, StoredTable table) {
   std::erase_if(owners_, [&](const auto& owned) { return owned.second == name; });
   if (known->stored.is_guarded()) owners_.emplace(name, name);
   for (const std::string& index : known->index_tables) owners_.emplace(index, name);
+  for (const std::string& total : known->rule_tables) {
+    if (!total.empty()) owners_.emplace(total, name);
+  }
   tables_.insert_or_assign(name, std::move(known));
+  referrers_.clear();
+  for (const auto& [referrer, one] : tables_) {
+    for (const StoredRule& rule : one->stored.rules()) {
+      if (rule.kind == RuleKind::reference) referrers_[rule.target].push_back({referrer, &rule});
+    }
+  }
 }
 
 bool StoredSchema::has_newer_step() const {
   if (notes_->sorted || !run_tables_.empty()) return true;
   return !notes_->comparisons.empty() || std::ranges::any_of(tables_, [](const auto& table) {
+    if (table.second->stored.rule_list) return true;
     return table.second->stored.step && table.second->stored.step->kind > StepKind::drop_table;
   });
 }
@@ -105,6 +168,7 @@ std::uint64_t StoredSchema::revision() const {
   std::uint64_t sum = 0;
   for (const auto& [name, known] : tables_) {
     sum += known->hash;
+    for (const auto& doubt : known->rule_doubts) sum += doubt->load() ? 1 : 0;
     for (const auto& doubt : known->doubts) sum += doubt->load() ? 1 : 0;
   }
   return sum;

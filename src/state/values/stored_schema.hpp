@@ -8,17 +8,20 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "flotilla/model/declaration.hpp"
 #include "flotilla/status.hpp"
 #include "flotilla/types.hpp"
 
 namespace flotilla::state {
 
 using StepKind = Status::Step::Kind;
+using RuleKind = detail::RuleKind;
 
 /// Holds the sorted runs of the index that is being built.
 inline constexpr std::string_view sorting_table = "flotilla:sorting";
@@ -36,6 +39,26 @@ struct StoredIndex {
   std::optional<bool> is_log_structured = {};  ///< true or absent, so that other indexes keep their bytes
 
   friend bool operator==(const StoredIndex&, const StoredIndex&) = default;
+};
+
+/// See RuleDeclaration.
+struct StoredRule {
+  enum class Phase : std::uint8_t {
+    building,
+    ready,
+    spoiled,  ///< a total that a write could not maintain
+  };
+
+  std::string name;
+  RuleKind kind = RuleKind::check;
+  Phase phase = Phase::building;
+  std::string key_type = {};
+  std::string target = {};
+  bool cascades = false;
+  detail::ReferencePlace place = detail::ReferencePlace::anywhere;
+  std::uint32_t sums = 0;
+
+  friend bool operator==(const StoredRule&, const StoredRule&) = default;
 };
 
 /// The step that runs. A table has at most one.
@@ -90,7 +113,16 @@ struct StoredTable {
   std::vector<StoredIndex> indexes = {};
   std::optional<RunningStep> step = {};
   std::optional<FailedStep> failure = {};  ///< of the last step
+  /// Never empty, so that a table without rules has the bytes of release 1.1.
+  std::optional<std::vector<StoredRule>> rule_list = {};
 
+  std::span<const StoredRule> rules() const { return rule_list ? *rule_list : std::span<const StoredRule>(); }
+  const StoredRule* rule(std::string_view name) const;
+  /// Adds a rule, or replaces the one of its name.
+  void set_rule(StoredRule rule);
+  void remove_rule(std::string_view name);
+  /// Whether the rule is known to hold for this row. While it is added, it holds for those that its step has visited.
+  bool covers(const StoredRule& rule, std::string_view key) const;
   bool is_guarded() const { return phase == Phase::recorded || phase == Phase::removing; }
   const StoredIndex* index(std::string_view name) const;
   /// Whether the index has the keys of this row. While it is built, it has those of the rows that its step has visited.
@@ -98,7 +130,7 @@ struct StoredTable {
   /// Whether a command that needs this index or layout may run.
   bool offers(std::string_view name) const;
   bool is_moving() const { return phase == Phase::recorded && step && step->kind == StepKind::move; }
-  /// Takes an index out of use. Its pairs stay until a step removes them. Returns whether it was in use.
+  /// Takes an index or a total out of use. Its pairs stay until a step removes them. Returns whether it was in use.
   bool retire(std::string_view name);
   /// Whether the two differ only in how far their step is.
   bool is_like(const StoredTable& other) const;
@@ -107,6 +139,9 @@ struct StoredTable {
 };
 std::string encode(const StoredTable& table);
 std::optional<StoredTable> decode_stored_table(std::string_view bytes);
+/// The same in a form that a client of release 1.1 can decode too.
+std::string encode_for_clients(StoredTable table);
+std::optional<StoredTable> decode_for_clients(std::string_view bytes);
 
 /// Texts of types with their notes.
 struct TableMeaning {
@@ -154,11 +189,15 @@ struct KnownTable {
 
   /// `index` is one of `stored`.
   std::atomic<bool>& doubt_about(const StoredIndex& index) const { return *doubts[&index - stored.indexes.data()]; }
+  std::atomic<bool>& doubt_about(const StoredRule& rule) const { return *rule_doubts[&rule - stored.rules().data()]; }
 
   const StoredTable stored;
   std::vector<std::string> index_tables;  ///< in the order of the indexes
   /// In the same order: whether this member has seen the index differ from its rows. Thread: any.
   std::vector<std::shared_ptr<std::atomic<bool>>> doubts;
+  // The same for the rules, of which only totals have such a table:
+  std::vector<std::string> rule_tables;
+  std::vector<std::shared_ptr<std::atomic<bool>>> rule_doubts;
   std::uint64_t hash = 0;  ///< of all but the step
   /// The fingerprint of the last declaration that was found to fit. Thread: any.
   mutable std::atomic<std::uint64_t> accepted = 0;
@@ -175,9 +214,16 @@ class StoredSchema {
   const std::string* owner_of(std::string_view name) const;
   /// Whether this is the table of a log-structured index.
   bool has_runs(std::string_view name) const { return run_tables_.contains(name); }
+  /// A reference, with the table that has it.
+  struct Referrer {
+    std::string table;
+    const StoredRule* rule;
+  };
+  /// Returns the references to a table, ordered by their tables.
+  std::span<const Referrer> referrers(std::string_view target) const;
   void set(const std::string& name, StoredTable table);
   const SchemaNotes& notes() const noexcept { return *notes_; }
-  /// Whether a step runs that release 1.1 would get wrong.
+  /// Whether a step runs or a rule exists that release 1.1 would get wrong.
   bool has_newer_step() const;
   /// Differs after each change that can give a query another result.
   std::uint64_t revision() const;
@@ -187,6 +233,7 @@ class StoredSchema {
   std::shared_ptr<const SchemaNotes> notes_ = std::make_shared<const SchemaNotes>();
   std::map<std::string, std::string, std::less<>> owners_;
   std::set<std::string, std::less<>> run_tables_;
+  std::map<std::string, std::vector<Referrer>, std::less<>> referrers_;
 };
 
 /// Whether the rows of a table with model::was() are in the new table. `schema` may be nullptr.

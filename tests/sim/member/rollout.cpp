@@ -244,6 +244,9 @@ void Rollout::count_begun(const Status::Step& step) {
     case Status::Step::Kind::drop_index: ++counts_.index_drops; break;
     case Status::Step::Kind::drop_table: ++counts_.table_drops; break;
     case Status::Step::Kind::rebuild:
+    case Status::Step::Kind::rule:
+    case Status::Step::Kind::drop_rule:
+    case Status::Step::Kind::recheck:
     case Status::Step::Kind::move: break;  // tests/lifecycle has these
   }
 }

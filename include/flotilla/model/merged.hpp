@@ -1,0 +1,57 @@
+// Several groups of an index as one range, for by_any(). Applications must not use this.
+#pragma once
+
+#include <cstddef>
+#include <iterator>
+#include <string_view>
+
+#include "flotilla/key_parts.hpp"
+#include "flotilla/txn.hpp"
+
+namespace flotilla::detail {
+
+struct MergeState;  // src/state/schema/merged.cpp
+void release(MergeState* state) noexcept;
+
+/// Its pairs are those of the index without the prefixes of their groups. Equal ones come once.
+class MergedRange {
+ public:
+  /// Has cursors of its own, so it may outlive its range.
+  class Iterator;
+  using KeepingIterator = Iterator;
+
+  MergedRange(const Table& index, std::string_view table, std::string_view name);
+
+  void add_group(std::string_view prefix);
+  Iterator begin() const;
+  static std::default_sentinel_t end() { return {}; }
+
+  // The functions of Ranges:
+  using Pairs = MergedRange;
+  static MergedRange copy(const MergedRange& range);
+  static void reverse(MergedRange& range);
+  static void from(MergedRange& range, const KeyStart& start);
+  static void above(MergedRange& range, const KeyStart& start);
+  static void below(MergedRange& range, const KeyStart& start);
+  static void through(MergedRange& range, const KeyStart& start);
+  static Bytes place_of(const MergedRange& range, const KeyValue& pair);
+  /// Throws Rejected for the place of another listing.
+  static void continue_at(MergedRange& range, std::string_view place);
+  static std::size_t count(const MergedRange& range);
+
+ private:
+  Owned<MergeState> state_;
+};
+
+class MergedRange::Iterator {
+ public:
+  explicit Iterator(MergedRange range);
+  KeyValue operator*() const;
+  Iterator& operator++();
+  bool operator==(std::default_sentinel_t) const;
+
+ private:
+  MergedRange range_;
+};
+
+}  // namespace flotilla::detail

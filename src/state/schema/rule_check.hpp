@@ -1,0 +1,82 @@
+// Finds out whether the rows still follow their rules.
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "state/schema/rule_marks.hpp"
+#include "state/values/programs.hpp"
+
+namespace flotilla::state {
+
+/// Checks one rule in constant memory. Pass it all rows, and for a total, also all groups of the same moment.
+class RuleCheck {
+ public:
+  /// `has` looks up a key in the target of a reference, or in the groups of a total.
+  RuleCheck(const RuleAt& at, const detail::RuleDeclaration& declared, std::function<bool(std::string_view)> has)
+      : at_(at), declared_(declared), has_(std::move(has)) {}
+  /// Names the table that `has` reads.
+  static std::string other_table(const RuleAt& at);
+
+  // These return whether nothing is wrong so far.
+  bool add_row(std::string_view key, std::string_view row);
+  bool add_group(std::string_view group, std::string_view value);
+  /// To be called if it has seen all rows and groups.
+  void finish();
+
+  const std::optional<std::string>& problem() const noexcept { return problem_; }
+  /// Set if the program cannot read some row. Nothing is then known about the sums of a total.
+  const std::optional<std::string>& unreadable() const noexcept { return unreadable_; }
+
+ private:
+  void report(std::string_view what);
+
+  const RuleAt at_;
+  const detail::RuleDeclaration& declared_;
+  const std::function<bool(std::string_view)> has_;
+  std::uint64_t balance_ = 0;  ///< a linear hash of the rows, minus that of the groups
+  std::optional<std::string> problem_;
+  std::optional<std::string> unreadable_;
+};
+
+// In these two, `schema` is the one that is stored in `txn`, and the program fits it.
+
+/// Returns the first problem of any rule.
+std::optional<std::string> verify_rules(const ReadTxn& txn, const StoredSchema& schema,
+                                        const detail::Declarations& program);
+/// Checks the rules of one table with about so many rows at each end. Puts those in doubt that have a problem, and returns these.
+std::vector<std::string> sample_rules(const ReadTxn& txn, const StoredTable& stored,
+                                      const detail::TableDeclaration& table, std::uint64_t rows);
+
+/// Checks all ready rules in short steps, and puts those in doubt that have a problem. Thread: one at a time.
+///
+/// A total can only be compared with the rows of one moment, so the check keeps a transaction for it. That pins space, so these
+/// steps follow each other without a pause: the last one reports the bytes of all.
+class PacedRuleCheck {
+ public:
+  struct Step {
+    std::uint64_t bytes = 0;
+    std::optional<std::string> problem = {};
+    bool is_last = false;
+  };
+  explicit PacedRuleCheck(const detail::Declarations& program);
+  /// Reads about so many bytes.
+  Step step(ReadTxn txn, std::uint64_t bytes);
+
+ private:
+  bool read_on(const RuleAt& at, std::uint64_t bytes);
+
+  const detail::Declarations& program_;
+  TableParts left_;  ///< the first one is being checked
+  std::optional<ReadTxn> txn_;
+  std::optional<RuleCheck> check_;
+  bool is_at_groups_ = false;
+  Bytes from_;
+  std::uint64_t bytes_ = 0;
+};
+
+}  // namespace flotilla::state

@@ -1,0 +1,116 @@
+#include "state/schema/rule_marks.hpp"
+
+#include <algorithm>
+
+#include <fmt/format.h>
+
+#include "state/values/row_errors.hpp"
+
+namespace flotilla::state {
+namespace {
+
+constexpr std::size_t amount_bytes = 9;
+
+Bytes encode_sums(const GroupSums& sums) {
+  std::vector<std::int64_t> halves;
+  halves.reserve(2 * sums.size());
+  for (const WideSum sum : sums) {
+    halves.push_back(static_cast<std::int64_t>(sum >> 64));
+    halves.push_back(static_cast<std::int64_t>(sum));
+  }
+  return encode_value(halves);
+}
+
+}  // namespace
+
+const detail::RuleDeclaration* find_rule(const detail::TableDeclaration& table, std::string_view name) {
+  const auto at = std::ranges::find(table.rules, name, &detail::RuleDeclaration::name);
+  return at == table.rules.end() ? nullptr : &*at;
+}
+
+StoredRule stored_form(const detail::RuleDeclaration& rule) {
+  return {.name = rule.name,
+          .kind = rule.kind,
+          .key_type = rule.key_type,
+          .target = rule.target,
+          .cascades = rule.cascades,
+          .place = rule.place,
+          .sums = static_cast<std::uint32_t>(rule.sums.size())};
+}
+
+std::vector<Bytes> marks_of(const detail::RuleDeclaration& rule, std::string_view key, std::string_view row) {
+  std::vector<Bytes> marks;
+  rule.add_marks(key, row, marks);
+  std::ranges::sort(marks);
+  marks.erase(std::unique(marks.begin(), marks.end()), marks.end());
+  return marks;
+}
+
+detail::Rejected RuleAt::error(std::string_view key, std::string_view mark) const {
+  const std::string row = key_text(table.key_type, key);
+  if (rule.kind == RuleKind::check) return violated_error(name, rule.name, row);
+  if (rule.kind == RuleKind::reference)
+    return dangling_error(name, rule.name, row, rule.target,
+                          mark.empty() ? R"("\x00")" : key_text(rule.key_type, mark));
+  return {Errc::invalid_argument,
+          fmt::format("the row {} of {} has a group of {} bytes in the total {}, but at most {} are allowed", row, name,
+                      group_of(rule, mark).size(), rule.name, key_bytes_max)};
+}
+
+bool RuleAt::allows(std::string_view mark) const {
+  return rule.kind == RuleKind::total ? group_of(rule, mark).size() <= key_bytes_max : rule.kind != RuleKind::check;
+}
+
+std::optional<detail::Rejected> RuleAt::judge(std::string_view key, std::span<const Bytes> marks,
+                                              const std::function<bool(std::string_view)>& has_target) const {
+  for (const Bytes& mark : marks) {
+    if (!allows(mark) || (rule.kind == RuleKind::reference && !has_target(mark))) return error(key, mark);
+  }
+  return std::nullopt;
+}
+
+std::string_view group_of(const StoredRule& total, std::string_view mark) {
+  return mark.substr(0, mark.size() - total.sums * amount_bytes);
+}
+
+void add_mark(GroupSums& sums, std::string_view mark, int sign) {
+  KeyReader in(mark.substr(mark.size() - (sums.size() - 1) * amount_bytes));
+  sums[0] += sign;
+  std::uint64_t is_negative = 0, bits = 0;
+  for (std::size_t at = 1; in.number(is_negative, 1) && in.number(bits, 8); ++at)
+    sums[at] += sign * (WideSum{bits} - (WideSum{is_negative} << 64));
+}
+
+bool decode_sums(std::string_view value, GroupSums& sums) {
+  ValueReader in(value);
+  if (std::size_t size = 0; !in.list(size) || size != 2 * sums.size()) return false;
+  for (WideSum& sum : sums) {
+    std::int64_t high = 0, low = 0;
+    if (!in.integer(high) || !in.integer(low)) return false;
+    sum = WideSum{high} << 64 | static_cast<std::uint64_t>(low);
+  }
+  return true;
+}
+
+bool change_total(WriteTable groups, const StoredRule& total, std::span<const Bytes> before,
+                  std::span<const Bytes> after) {
+  while (!before.empty() || !after.empty()) {
+    const bool begins_before = after.empty() || (!before.empty() && before[0] < after[0]);
+    const std::string_view group = group_of(total, (begins_before ? before : after)[0]);
+    const auto take = [&](std::span<const Bytes>& marks) {
+      if (marks.empty() || group_of(total, marks[0]) != group) return std::string_view();
+      return std::string_view(std::exchange(marks, marks.subspan(1))[0]);
+    };
+    const std::string_view old = take(before), added = take(after);
+    if (old == added) continue;
+    GroupSums sums(1 + total.sums);
+    if (const auto value = groups.get(group); value && !decode_sums(*value, sums)) return false;
+    if (!old.empty()) add_mark(sums, old, -1);
+    if (sums[0] <= 0 && std::ranges::any_of(sums, [](WideSum sum) { return sum != 0; })) return false;
+    if (!added.empty()) add_mark(sums, added, 1);
+    sums[0] == 0 ? void(groups.remove(group)) : void(groups.put(group, encode_sums(sums)));
+  }
+  return true;
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,49 @@
+// What the marks of a row mean for its rules (FORMAT.md#rules).
+#pragma once
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <span>
+#include <string_view>
+#include <vector>
+
+#include "flotilla/selection.hpp"
+#include "state/values/stored_schema.hpp"
+
+namespace flotilla::state {
+
+const detail::RuleDeclaration* find_rule(const detail::TableDeclaration& table, std::string_view name);
+StoredRule stored_form(const detail::RuleDeclaration& rule);
+/// Returns them sorted and distinct. Throws what the program's functions throw.
+std::vector<Bytes> marks_of(const detail::RuleDeclaration& rule, std::string_view key, std::string_view row);
+
+/// A rule of the stored schema, with its table.
+struct RuleAt {
+  std::string_view name;  ///< of the table
+  const StoredTable& table;
+  const StoredRule& rule;
+
+  /// The error for a row with this mark, if the rule does not allow it.
+  detail::Rejected error(std::string_view key, std::string_view mark) const;
+  /// Whether it does, provided that the target of a reference exists.
+  bool allows(std::string_view mark) const;
+  /// Returns the error for the first mark that is not allowed, or whose target is missing.
+  std::optional<detail::Rejected> judge(std::string_view key, std::span<const Bytes> marks,
+                                        const std::function<bool(std::string_view)>& has_target) const;
+};
+
+__extension__ using WideSum = __int128;
+/// The count of a group, and then its sums. No number of rows can make them overflow.
+using GroupSums = std::vector<WideSum>;
+
+std::string_view group_of(const StoredRule& total, std::string_view mark);
+/// `sign` is 1 or -1.
+void add_mark(GroupSums& sums, std::string_view mark, int sign);
+/// Returns false unless the value has as many numbers as `sums`.
+bool decode_sums(std::string_view value, GroupSums& sums);
+/// Replaces the sorted marks of one row by others. Returns false if that shows that the total never had them.
+bool change_total(WriteTable groups, const StoredRule& total, std::span<const Bytes> before,
+                  std::span<const Bytes> after);
+
+}  // namespace flotilla::state

@@ -1,0 +1,66 @@
+#include "state/schema/rule_steps.hpp"
+
+#include <set>
+
+#include "base/declarations.hpp"
+#include "state/schema/fit.hpp"
+#include "state/schema/pieces.hpp"
+#include "state/schema/rule_marks.hpp"
+
+namespace flotilla::state {
+
+std::optional<std::string> apply_rules(WriteTxn& txn, const std::string& name, const StoredTable& table,
+                                       std::string_view key, std::string_view row) {
+  const RunningStep& step = table.step.value();
+  for (const StoredRule& rule : table.rules()) {
+    const bool is_total = rule.kind == RuleKind::total;
+    if (applies_rule(step.kind) ? rule.name != step.name : is_total) continue;
+    const std::vector<Bytes> marks = marks_of(*find_rule(*find_table(running_program(), name), rule.name), key, row);
+    const auto has_target = [&](std::string_view mark) { return txn.table(rule.target).contains(mark); };
+    if (const auto error = RuleAt{name, table, rule}.judge(key, marks, has_target)) return error->what();
+    if (is_total) change_total(table_for_step(txn, index_table(name, rule.name)), rule, {}, marks);
+  }
+  return std::nullopt;
+}
+
+void end_rule_step(WriteTxn& txn, const std::string& name, StoredTable& table) {
+  RunningStep& step = table.step.value();
+  StoredRule rule = *table.rule(step.name);
+  if (rule.phase == StoredRule::Phase::building)
+    rule.phase = table.failure ? StoredRule::Phase::spoiled : StoredRule::Phase::ready;
+  table.set_rule(rule);
+  if (table.failure) {
+    if (step.kind == StepKind::rule) drop_rule(txn, name, table, rule.name);
+    return table.step.reset();
+  }
+  step.phase = RunningStep::Phase::complete;
+  // A new doubt takes the place of the old one, which the readers of earlier transactions keep.
+  StoredTable without = table;
+  without.remove_rule(rule.name);
+  if (step.kind == StepKind::recheck) store_table(name, std::move(without));
+}
+
+void drop_rule(WriteTxn& txn, const std::string& name, StoredTable& table, const std::string& rule) {
+  if (table.rule(rule)->kind == RuleKind::total) {
+    table_for_step(txn, index_table(name, rule)).clear();
+    store_table(index_table(name, rule), {.phase = StoredTable::Phase::dropped});
+  }
+  table.remove_rule(rule);
+}
+
+void hand_over_rules(const std::string& name, const StoredTable& table, const std::string& copy) {
+  std::set<std::string> changed;
+  for (const StoredSchema::Referrer& referrer : running_schema()->referrers(name)) changed.insert(referrer.table);
+  changed.erase(name);
+  if (table.rule_list) changed.insert(copy);
+  for (const std::string& other : changed) {
+    StoredTable stored = stored_table(other);
+    if (other == copy) stored.rule_list = table.rule_list;
+    for (StoredRule& rule : stored.rule_list.value()) {
+      if (rule.target == name) rule.target = copy;
+    }
+    store_table(other, std::move(stored));
+  }
+}
+
+}  // namespace flotilla::state

@@ -1,0 +1,184 @@
+#include "state/schema/rule_writes.hpp"
+
+#include <algorithm>
+#include <deque>
+#include <iterator>
+#include <set>
+
+#include "state/schema/fit.hpp"
+#include "state/schema/pieces.hpp"
+#include "state/schema/references.hpp"
+#include "state/schema/rule_marks.hpp"
+#include "state/txn/table_access.hpp"
+
+namespace flotilla::state {
+namespace {
+
+/// Finds all rows that go with some others before it removes one, so that a refusal changes nothing. It uses a queue, because a
+/// chain of rows can be deeper than the stack.
+class Cascade {
+ public:
+  /// With `is_cleared`, the caller removes all rows of the table.
+  Cascade(const detail::OpenTable& table, bool is_cleared)
+      : cleared_(is_cleared ? table.name() : ""), first_(reach(table)) {}
+
+  bool has_referrers() const { return !first_.referrers.empty(); }
+  /// Follows the references to a row that the caller removes.
+  void add(std::string_view key) {
+    for (follow(first_, key); !waiting_.empty(); waiting_.pop_front())
+      follow(*waiting_.front().first, waiting_.front().second);
+    first_.keys.erase(Bytes(key));
+  }
+  void remove_rows() const try {
+    for (const auto& [name, reached] : tables_) {
+      const RuledWrites writes(reached.table);
+      for (const Bytes& key : reached.keys) writes.remove_alone(key);
+    }
+  } catch (...) {
+    OpenReferences::of_command().interruption = std::current_exception();
+    throw;
+  }
+
+ private:
+  struct Reached {
+    detail::OpenTable table;
+    std::vector<Referrers> referrers = {};
+    std::set<Bytes> keys = {};
+  };
+
+  Reached& reach(const detail::OpenTable& table) {
+    if (const auto known = tables_.find(table.name()); known != tables_.end()) return known->second;
+    Reached reached{table};
+    for (const auto& [name, rule] : running_schema()->referrers(table.name())) {
+      if (name != cleared_) reached.referrers.emplace_back(table.rows(), name, *rule);
+    }
+    return tables_.emplace(table.name(), std::move(reached)).first->second;
+  }
+
+  void follow(const Reached& target, std::string_view key) {
+    for (const Referrers& referrers : target.referrers) {
+      const StoredRule& rule = referrers.rule();
+      // The step of a reference may still fail, and could not bring the rows back.
+      if (rule.cascades && rule.phase == StoredRule::Phase::ready) {
+        for (Bytes& found : referrers.seek(key, SIZE_MAX)) {
+          Reached& reached = reach(referrers.table());
+          const auto [at, is_new] = reached.keys.insert(std::move(found));
+          if (is_new && !reached.referrers.empty()) waiting_.emplace_back(&reached, *at);
+        }
+      } else if (!referrers.can_seek() || !referrers.seek(key, 1).empty()) {
+        OpenReferences::of_command().add(referrers.table().name(), rule, key, {});
+      }
+    }
+  }
+
+  const std::string_view cleared_;
+  std::map<std::string_view, Reached> tables_;
+  Reached& first_;
+  std::deque<std::pair<const Reached*, std::string_view>> waiting_;
+};
+
+/// Moves the marks out of the keys, at whose end they are.
+detail::IndexKeys take_marks(detail::IndexKeys& keys) {
+  const auto first =
+      std::ranges::find_if(keys, [](const auto& key) { return key.first >= detail::first_rule_position; });
+  detail::IndexKeys marks;
+  if (first == keys.begin()) {
+    marks.swap(keys);
+  } else {
+    marks.assign(std::make_move_iterator(first), std::make_move_iterator(keys.end()));
+    keys.erase(first, keys.end());
+  }
+  if (!std::ranges::is_sorted(marks)) std::ranges::sort(marks);
+  marks.erase(std::unique(marks.begin(), marks.end()), marks.end());
+  return marks;
+}
+
+std::vector<Bytes> marks_at(detail::IndexKeys& marks, std::size_t rule) {
+  std::vector<Bytes> taken;
+  for (auto& [position, mark] : marks) {
+    if (position == detail::first_rule_position + rule) taken.push_back(std::move(mark));
+  }
+  return taken;
+}
+
+}  // namespace
+
+RuledWrites::RuledWrites(const detail::OpenTable& table) : plain_(table), known_(table.known()) {
+  plain_.has_rules_ = false;
+}
+
+bool RuledWrites::write(std::string_view key, std::optional<std::string_view> row, detail::IndexKeys&& before,
+                        detail::IndexKeys&& after) const {
+  if (row || running_schema()->referrers(plain_.name()).empty() || !plain_.rows().contains(key))
+    return store(key, row, std::move(before), std::move(after));
+  Cascade cascade(plain_, false);
+  cascade.add(key);
+  store(key, std::nullopt, std::move(before), {});
+  cascade.remove_rows();
+  return true;
+}
+
+void RuledWrites::clear() const {
+  Cascade cascade(plain_, true);
+  if (cascade.has_referrers()) {
+    for (const KeyValue pair : plain_.rows().all()) cascade.add(pair.first);
+  }
+  plain_.clear();
+  for (std::size_t at = 0; at < known_.rule_tables.size(); ++at) {
+    if (!known_.rule_tables[at].empty()) groups_at(at).clear();
+  }
+  cascade.remove_rows();
+}
+
+void RuledWrites::remove_alone(std::string_view key) const {
+  const detail::TableDeclaration& declared = *find_table(running_program(), plain_.name());
+  const auto row = plain_.rows().get(key);
+  if (!row) return;  // only a wrong index has it
+  detail::IndexKeys keys;
+  const auto add = [&](std::optional<std::size_t> position, const auto& compute) {
+    if (!position) return;
+    std::vector<Bytes> computed;
+    compute(key, *row, computed);
+    for (Bytes& one : computed) keys.emplace_back(*position, std::move(one));
+  };
+  try {
+    for (const auto& index : declared.indexes) add(plain_.maintained(index.name, key), index.add_keys);
+    for (const auto& rule : declared.rules) {
+      if (rule.kind == RuleKind::total) add(plain_.enforced(rule.name, key), rule.add_marks);
+    }
+  } catch (...) {  // such a row can still be removed
+    keys = plain_.search_keys(key);
+  }
+  store(key, std::nullopt, std::move(keys), {});
+}
+
+bool RuledWrites::store(std::string_view key, std::optional<std::string_view> row, detail::IndexKeys&& before,
+                        detail::IndexKeys&& after) const {
+  const std::span<const StoredRule> rules = known_.stored.rules();
+  detail::IndexKeys old_marks = take_marks(before), marks = take_marks(after);
+  for (const auto& [position, mark] : marks) {
+    const RuleAt rule{plain_.name(), known_.stored, rules[position - detail::first_rule_position]};
+    if (!rule.allows(mark)) throw rule.error(key, mark);
+  }
+  const bool existed = plain_.write(key, row, std::move(before), std::move(after));
+  if (old_marks == marks) return existed;
+  for (const auto& mark : marks) {
+    const StoredRule& rule = rules[mark.first - detail::first_rule_position];
+    if (rule.kind != RuleKind::reference || std::ranges::binary_search(old_marks, mark)) continue;
+    if (!detail::TableAccess::beside(plain_.rows(), rule.target).contains(mark.second))
+      OpenReferences::of_command().add(plain_.name(), rule, mark.second, key);
+  }
+  const bool was_unreadable = !old_marks.empty() && old_marks.back().first == detail::unknown_marks_position;
+  for (std::size_t at = 0; at < rules.size(); ++at) {
+    if (rules[at].kind != RuleKind::total || !known_.stored.covers(rules[at], key)) continue;
+    if (was_unreadable || !change_total(groups_at(at), rules[at], marks_at(old_marks, at), marks_at(marks, at)))
+      detail::running_command.state->retire_later(plain_.name(), rules[at].name);
+  }
+  return existed;
+}
+
+WriteTable RuledWrites::groups_at(std::size_t rule) const {
+  return detail::TableAccess::unguarded(detail::TableAccess::beside(plain_.rows(), known_.rule_tables[rule]));
+}
+
+}  // namespace flotilla::state
