@@ -5,26 +5,32 @@ import dataclasses
 import math
 import mmap
 import os
+import select
 import socket
 import subprocess
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 
 @dataclasses.dataclass(frozen=True)
 class Work:
     name: str
+    count: int = 0
     in_flight: int = 1
-    seconds: float = 1
-    warm_up: float = 0.3
+
+    def only_reads(self) -> bool:
+        return self.name in ('get', 'scan', 'long_scan')
 
 
 @dataclasses.dataclass(frozen=True)
 class Figures:
     rate: float
+    seconds: float
     processor_us: float
     disk_bytes: float
+    anonymous_kib: int
+    resident_kib: int
 
 
 def free_ports(count: int) -> list[int]:
@@ -56,6 +62,14 @@ def memory_limit(name: str, limit: int) -> Iterator[list[str]]:
         group.rmdir()
 
 
+def sync_and_evict(directory: Path) -> None:
+    """Takes the files out of the page cache, as a reboot does."""
+    for path in filter(Path.is_file, directory.rglob('*')):
+        with path.open('rb') as file:
+            os.fdatasync(file)
+            os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_DONTNEED)
+
+
 def lock_in_memory(directory: Path) -> list[mmap.mmap]:
     """Keeps the data files in the page cache while the result lives, if that is allowed.
 
@@ -75,31 +89,51 @@ class Worker:
 
     def __init__(self, command: list[str], directory: Path, stays_cached: bool = False) -> None:
         self.command, self.directory, self.stays_cached = command, directory, stays_cached
+        self.turns = 0
+        self.peak_kib = {'RssAnon': 0, 'VmRSS': 0}
         self.start()
 
-    def start(self) -> None:
+    def start(self, prefix: Sequence[str] = ()) -> None:
         with (self.directory / 'errors').open('a') as errors:
-            self.process = subprocess.Popen(self.command, cwd=self.directory, text=True,
+            self.process = subprocess.Popen([*prefix, *self.command], cwd=self.directory, text=True,
                                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=errors)
 
     def failure(self) -> SystemExit:
-        return SystemExit(f'{self.command} does not answer:\n' + (self.directory / 'errors').read_text())
+        return SystemExit(f'{self.command} has failed:\n' + (self.directory / 'errors').read_text())
 
-    def close(self) -> None:
+    def stop(self) -> None:
+        if self.process.returncode is None:
+            self.process.communicate()
+        if self.process.returncode:
+            raise self.failure()
+
+    def kill(self) -> None:
         self.process.kill()
-        self.process.communicate()
+        self.process.wait()
 
-    def run(self, work: Work) -> tuple[float, float]:
-        """Returns the rate and the count."""
+    def sample_memory(self) -> None:
+        """The kernel keeps no peak of the anonymous memory."""
+        for line in Path(f'/proc/{self.process.pid}/status').read_text().splitlines():
+            name, _, value = line.partition(':')
+            if name in self.peak_kib:
+                self.peak_kib[name] = max(self.peak_kib[name], int(value.split()[0]))
+
+    def run(self, work: Work) -> int:
+        """Returns the number of operations."""
         assert self.process.stdin and self.process.stdout
-        print(work.name, work.in_flight, work.warm_up, work.seconds, file=self.process.stdin, flush=True)
-        answer = self.process.stdout.readline().split()
+        self.turns += 1
+        print(work.name, work.count, work.in_flight, self.turns, file=self.process.stdin, flush=True)
+        while not select.select([self.process.stdout], [], [], 0.05)[0]:
+            self.sample_memory()
+        answer = self.process.stdout.readline()
         if not answer:
             raise self.failure()
-        return float(answer[0]), float(answer[1])
+        return int(answer)
 
     def settle(self) -> None:
-        self.run(Work('settle', 1, 0, 0))
+        self.run(Work('settle'))
+
+    def keep_cached(self) -> None:
         self.locked = lock_in_memory(self.directory) if self.stays_cached else []
 
     def processor_seconds(self) -> float:
@@ -107,19 +141,37 @@ class Worker:
         return (int(fields[11]) + int(fields[12])) / os.sysconf('SC_CLK_TCK')
 
     def measure(self, work: Work) -> Figures:
-        """Processor time and disk bytes include what the work leaves pending."""
-        processor, disk = self.processor_seconds(), written_bytes(self.directory)
-        rate, count = self.run(work)
+        """All figures include what the work leaves pending."""
+        self.peak_kib = dict.fromkeys(self.peak_kib, 0)
+        processor, disk, begin = self.processor_seconds(), written_bytes(self.directory), time.monotonic()
+        count = self.run(work)
+        if not work.only_reads():
+            self.settle()
+        seconds = time.monotonic() - begin
+        self.sample_memory()
+        figures = Figures(count / seconds, seconds, 1e6 * (self.processor_seconds() - processor) / count,
+                          (written_bytes(self.directory) - disk) / count, *self.peak_kib.values())
+        self.settle()  # earlier writes must not disturb the next contender
+        self.keep_cached()
+        return figures
+
+    def measure_cold(self, work: Work, prefix: Sequence[str]) -> Figures:
+        """Measures a new process, which begins with an empty page cache and leaves one."""
+        self.stop()
+        sync_and_evict(self.directory)
+        self.start(prefix)
         self.settle()
-        return Figures(rate, 1e6 * (self.processor_seconds() - processor) / count,
-                       (written_bytes(self.directory) - disk) / count)
+        figures = self.measure(work)
+        self.stop()
+        sync_and_evict(self.directory)
+        return figures
 
     def restart_seconds(self) -> float:
         """Kills the process, and returns the time until a new one has run a command."""
-        self.close()
+        self.kill()
         begin = time.monotonic()
         self.start()
-        self.run(Work('nothing', 1, 0, 0))
+        self.run(Work('put', 1))
         return time.monotonic() - begin
 
 
@@ -131,7 +183,6 @@ class RedisServer(Worker):
     def __init__(self, command: list[str], directory: Path, port: int) -> None:
         super().__init__(command, directory)
         self.address = ['-h', '127.0.0.1', '-p', str(port)]
-        self.rate = 100_000.0
 
     def settle(self) -> None:
         for _ in range(200):
@@ -140,9 +191,8 @@ class RedisServer(Worker):
             time.sleep(0.05)
         raise self.failure()
 
-    def run(self, work: Work) -> tuple[float, float]:
-        count = int(self.rate * (work.warm_up + work.seconds))
-        command = ['redis-benchmark', *self.address, '-c', str(work.in_flight), '-r', '100000', '-n', str(count),
+    def run(self, work: Work) -> int:
+        command = ['redis-benchmark', *self.address, '-c', str(work.in_flight), '-r', '100000', '-n', str(work.count),
                    '--csv', *self.REQUESTS[work.name]]
-        self.rate = float(subprocess.check_output(command, text=True, timeout=300).splitlines()[-1].split('","')[1])
-        return self.rate, count
+        subprocess.check_output(command, timeout=300)
+        return work.count

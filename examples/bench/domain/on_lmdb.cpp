@@ -1,6 +1,4 @@
 // The worker of rows.py that scans with LMDB's cursor. Each scan renews one transaction and one cursor, which is LMDB's fastest way.
-//
-//   on_lmdb DIRECTORY KEYS
 #include <string>
 
 #include <lmdb.h>
@@ -37,17 +35,16 @@ void scan(MDB_txn* txn, MDB_cursor* cursor, Key from) {
   check(mdb_cursor_renew(txn, cursor));
   MDB_val key{sizeof from, &from};
   MDB_val value{};
-  for (std::uint64_t bytes = 0; bytes != scanned_rows * (sizeof(Key) + sizeof(Value));
-       bytes += key.mv_size + value.mv_size)
+  for (std::uint64_t bytes = 0; bytes != scanned_rows * pair_bytes; bytes += key.mv_size + value.mv_size)
     check(mdb_cursor_get(cursor, &key, &value, bytes == 0 ? MDB_SET_RANGE : MDB_NEXT));
 }
 
-void work(const char* directory, std::uint64_t keys) {
+void work(std::uint64_t keys) {
   MDB_env* env = nullptr;
   check(mdb_env_create(&env));
   check(mdb_env_set_mapsize(env, std::size_t{64} << 30));
   check(mdb_env_set_maxdbs(env, 1));
-  check(mdb_env_open(env, directory, MDB_NOTLS, 0600));
+  check(mdb_env_open(env, ".", MDB_NOTLS, 0600));
   const MDB_dbi dbi = fill(env, keys);
   MDB_txn* txn = nullptr;
   MDB_cursor* cursor = nullptr;
@@ -65,6 +62,5 @@ void work(const char* directory, std::uint64_t keys) {
 }  // namespace flotilla::bench
 
 int main(int count, char** words) {
-  flotilla::bench::expect(count == 3, "usage: on_lmdb DIRECTORY KEYS");
-  flotilla::bench::work(words[1], std::stoull(words[2]));
+  flotilla::bench::work(flotilla::bench::Setup(count, words).keys);
 }

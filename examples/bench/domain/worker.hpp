@@ -1,21 +1,21 @@
-// What the workers of rows.py share. A worker fills its database, and then answers each line of its input with one line:
+// What the workers of rows.py share. Their arguments are KEYS [NAME=VALUE...]. A worker fills a database in its working directory,
+// unless that has one, and then answers each line of its input when the work is done:
 //
-//   WORK IN_FLIGHT WARM_UP SECONDS   ->   RATE COUNT
+//   WORK COUNT IN_FLIGHT SEED   ->   COUNT
 //
-// The rate is that of the seconds after the warm-up, and the count includes the warm-up. The work `settle` writes out what is pending.
+// The work `settle` writes out what is pending, and `check` verifies the data. An exception ends the process with its message.
 #pragma once
 
 #include <array>
 #include <atomic>
-#include <chrono>
 #include <cstdint>
 #include <cstring>
 #include <functional>
 #include <iostream>
+#include <map>
 #include <stdexcept>
 #include <string>
 #include <string_view>
-#include <thread>
 
 #include "random.hpp"
 
@@ -46,45 +46,55 @@ struct Value {
   std::array<char, 100> bytes;
 };
 
+inline constexpr std::size_t pair_bytes = sizeof(Key) + sizeof(Value);
+
 inline void expect(bool holds, const char* otherwise) {
   if (!holds) throw std::runtime_error(otherwise);
 }
 
+struct Setup {
+  Setup(int count, char** words) {
+    expect(count >= 2, "the arguments are KEYS [NAME=VALUE...]");
+    keys = std::stoull(words[1]);
+    for (int i = 2; i < count; ++i) {
+      const std::string word = words[i];
+      settings[word.substr(0, word.find('='))] = word.substr(word.find('=') + 1);
+    }
+  }
+  bool is_on_sqlite() const { return settings.contains("on") && settings.at("on") == "sqlite"; }
+  std::size_t write_buffer_bytes() const {
+    return settings.contains("write_buffer_bytes") ? std::stoull(settings.at("write_buffer_bytes")) : 0;
+  }
+
+  std::uint64_t keys = 0;
+  std::map<std::string, std::string> settings;
+};
+
 struct Turn {
   std::string work;
-  unsigned in_flight = 0;
-  std::uint64_t seed = 0;
-  std::atomic<bool> is_over = false;
-  std::atomic<std::uint64_t> done = 0;
+  std::atomic<std::uint64_t> count;
+  unsigned in_flight;
+  std::uint64_t seed;
+  std::atomic<std::uint64_t> begun = 0;
 
-  /// Calls step(random) on this thread until the turn is over.
+  /// Returns whether another operation may begin. Thread: any.
+  bool take() { return begun++ < count; }
+  /// Calls step(random) on this thread for all operations.
   template <class Step>
   void repeat(Step step) {
-    constexpr unsigned counted_together = 64;
-    for (Random random(seed); !is_over; done += counted_together) {
-      for (unsigned i = 0; i < counted_together; ++i) step(random);
-    }
+    Random random(seed);
+    for (std::uint64_t left = count; left > 0; --left) step(random);
   }
 };
 
 inline void serve(const std::function<void(Turn&)>& run) {
-  using Seconds = std::chrono::duration<double>;
-  for (Random seeds(std::chrono::steady_clock::now().time_since_epoch().count());;) {
-    Turn turn;
-    turn.seed = seeds.next();
-    double warm_up = 0;
-    double seconds = 0;
-    if (!(std::cin >> turn.work >> turn.in_flight >> warm_up >> seconds)) return;
-    std::thread runner([&] { run(turn); });  // an exception ends the process with its message
-    std::this_thread::sleep_for(Seconds(warm_up));
-    const auto begin = std::chrono::steady_clock::now();
-    const std::uint64_t before = turn.done;
-    seconds < 0 ? runner.join() : std::this_thread::sleep_for(Seconds(seconds));  // such a work ends by itself
-    const double rate =
-        static_cast<double>(turn.done - before) / Seconds(std::chrono::steady_clock::now() - begin).count();
-    turn.is_over = true;
-    if (runner.joinable()) runner.join();
-    std::cout << rate << " " << turn.done << std::endl;
+  std::string work;
+  std::uint64_t count = 0;
+  std::uint64_t seed = 0;
+  for (unsigned in_flight = 0; std::cin >> work >> count >> in_flight >> seed;) {
+    Turn turn{work, count, in_flight, Random(seed).next()};
+    run(turn);
+    std::cout << turn.count << std::endl;
   }
 }
 
