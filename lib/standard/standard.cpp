@@ -205,6 +205,14 @@ Result<Bytes> noop(WriteTxn&, const Args& args) {
   return Bytes();
 }
 
+void name_one_key(Commands::Keys& keys, const Args& args) {
+  if (args.size() >= 2) keys.add(args[0], args[1]);
+}
+
+void name_batch_keys(Commands::Keys& keys, const Args& args) {
+  for (const Step& step : parse_steps(args).value_or(std::vector<Step>())) keys.add(step.table, step.key);
+}
+
 tl::unexpected<Error> foreign_result() {
   return fail(Errc::command_failed,
               "the result is not that of a standard command; check whether the application replaced the command");
@@ -223,8 +231,10 @@ Commands standard_commands() {
       .add("batch", batch)
       .add_removing("remove_batch", remove_batch)
       .add_removing("noop", noop);
-  for (const auto& [name, versions] : commands.all())
+  for (const auto& [name, versions] : commands.all()) {
     detail::Declarations::to_change(commands).table_commands.insert(name);
+    commands.prefetch(name, name.ends_with("batch") ? name_batch_keys : name_one_key);
+  }
   return commands;
 }
 
@@ -234,7 +244,7 @@ Commands detail::standard_commands_of_0_1() {
   for (const auto& [name, versions] : standard.all()) {
     Commands::Version first = versions.at(1);
     if (!name.ends_with("batch")) first.run = Api0::command(std::move(first.run));  // 0.1.0 had no batches
-    commands.insert(name, 1, std::move(first));
+    commands.insert(name, 1, std::move(first)).prefetch(name, standard.hints().at(name));
   }
   return commands;
 }

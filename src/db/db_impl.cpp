@@ -137,6 +137,7 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
                                   options, commands);
     });
   };
+  auto preload = db::Preload::start(options, db::available_memory_bytes);  // the replay needs the pages too
   auto member = open_member();
   // Damage at the end of a log can look like a torn write. The others then refuse the directory as an older copy.
   if (!member && (member.error() == Errc::damaged || member.error() == Errc::rolled_back) && options.rejoin_if_damaged)
@@ -144,6 +145,7 @@ Result<std::shared_ptr<DbImpl>> DbImpl::open(Options options, const Commands& co
   probes.reset();
   if (!member) return fail(cancellation->has_happened() ? db::Cancellation::error() : member.error());
   std::shared_ptr<DbImpl> impl(new DbImpl(std::move(pinned), std::move(*member), commands));
+  impl->preload_ = std::move(preload);
   const auto running = impl->run(std::move(secrets)).and_then([&] { return impl->wait_until_applied(*cancellation); });
   cancellation->end();
   if (!running) {
@@ -386,6 +388,7 @@ Result<void> DbImpl::close() {
   if (is_own_thread()) return fail(Error(Errc::would_deadlock));
   const std::lock_guard closing(close_mutex_);
   if (std::exchange(closed_, true)) return {};
+  preload_.reset();
   transfer_leadership();
   const Error why(Errc::shutting_down, "the database was closed");
   finish_calls(why);
@@ -456,6 +459,7 @@ void DbImpl::fail_stop(const Error& error) {
 /// A forked child has no threads to join, and the files belong to the parent. So nothing is destroyed here.
 void DbImpl::release_forked() {
   static_cast<void>(member_.release());
+  static_cast<void>(preload_.release());
   static_cast<void>(threads_.release());
   static_cast<void>(jobs_.release());
   static_cast<void>(journal_jobs_.release());

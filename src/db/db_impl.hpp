@@ -13,6 +13,7 @@
 #include <string_view>
 
 #include "base/fork.hpp"
+#include "db/open/preload.hpp"
 #include "db/queries/queries.hpp"
 #include "db/threads/job_queue.hpp"
 #include "db/threads/thread_executor.hpp"
@@ -128,6 +129,7 @@ class DbImpl {
   const Declarations declarations_;
   const std::unique_ptr<files::FileSystem> files_;
   std::unique_ptr<member::Member> member_;
+  std::unique_ptr<db::Preload> preload_;
   std::shared_ptr<net::Port> port_;
   std::weak_ptr<net::SecretFile> secrets_;
   std::unique_ptr<Threads> threads_;

@@ -279,7 +279,7 @@ void Store::redo_effects() {
 }
 
 bool inside_command() noexcept {
-  return detail::running_command.state != nullptr;
+  return detail::running_command.state != nullptr || Hints::is_running();
 }
 
 // --- The write buffer

@@ -9,6 +9,7 @@ test('views', executable('test_views', 'txn/views_test.cpp', 'lmdb/writes_test.c
 test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
   dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
 test('buffer', executable('test_buffer', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
+  'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'threads'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')
 test('state_typed', executable('test_state_typed', 'values/shape_test.cpp', 'txn/typed_test.cpp', dependencies: [state_dep, msgpack_dep, test_dep]),

@@ -1,5 +1,6 @@
 #include "db/open/memory_limit.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <cstdint>
 #include <filesystem>
@@ -87,6 +88,15 @@ MemoryLimit cgroup_memory_limit() {
 }
 
 }  // namespace
+
+std::uint64_t available_memory_bytes() {
+  std::ifstream words("/proc/meminfo");
+  std::uint64_t kibibytes = 0;
+  for (std::string word; words >> word;) {
+    if (word == "MemAvailable:") words >> kibibytes;
+  }
+  return std::min(kibibytes << 10, cgroup_memory_limit().bytes);
+}
 
 void warn_of_memory_limit(const Options& options) {
   const auto mebibytes = [](std::uint64_t bytes) { return (bytes + (1U << 20) - 1) >> 20; };

@@ -2,9 +2,14 @@
 // kills the process. So the member cannot wait for memory, as it does under other limits.
 #pragma once
 
+#include <cstdint>
+
 #include "flotilla/options.hpp"
 
 namespace flotilla::db {
+
+/// What the system could give to this process and its page cache, within that limit; 0 if that is not known.
+std::uint64_t available_memory_bytes();
 
 /// Logs a warning if the options allow more memory than the cgroup of this process, or one of its ancestors.
 /// Requires: check_options() has accepted them.

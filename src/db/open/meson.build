@@ -1,1 +1,1 @@
-db_sources += files('memory_limit.cpp', 'opening.cpp', 'option_checks.cpp', 'option_names.cpp', 'rejoin.cpp')
+db_sources += files('memory_limit.cpp', 'opening.cpp', 'option_checks.cpp', 'option_names.cpp', 'preload.cpp', 'rejoin.cpp')

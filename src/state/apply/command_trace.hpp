@@ -53,6 +53,8 @@ class CommandTrace {
     if (earlier.index.load(std::memory_order_relaxed) == index) earlier.index.store(0, std::memory_order_relaxed);
     slots_.running.index.store(0, std::memory_order_release);
   }
+  /// Like end(), but the command itself has yet to run.
+  void end_hint() noexcept { slots_.running.index.store(0, std::memory_order_release); }
 
  private:
   struct Slot {

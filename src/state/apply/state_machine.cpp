@@ -76,7 +76,9 @@ Result<std::vector<Outcome>> StateMachine::apply(Database& database, std::span<c
   // If an exception leaves this function, this fault stays, because the sessions in memory may then differ from their
   // rows.
   fault_.emplace(Errc::stopped, "applying was interrupted");
+  if (!redoes_) hints_.before_batch(database, entries);
   const auto done = apply_without_exceptions(database, entries, outcomes);
+  if (!redoes_) hints_.after_batch();
   if (!done && !can_run_again(done.error())) {
     fault_ = done.error();
     return fail(*fault_);

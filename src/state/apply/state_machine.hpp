@@ -16,6 +16,7 @@
 #include "raft/entry.hpp"
 #include "state/apply/batch.hpp"
 #include "state/apply/feed.hpp"
+#include "state/apply/hints.hpp"
 #include "state/apply/replay_check.hpp"
 #include "state/rows/requests.hpp"
 #include "state/rows/sessions.hpp"
@@ -103,6 +104,7 @@ class StateMachine {
   std::optional<Error> fault_;
   ReplayCheck replay_check_;
   Safeguards safeguards_;
+  Hints hints_{commands_, safeguards_};
   Setbacks setbacks_;
   std::vector<DigestAt> milestones_;  ///< of the last apply()
   // Only used while a batch runs:

@@ -1,9 +1,12 @@
 #include "state/buffer/flush.hpp"
 
 #include <algorithm>
+#include <array>
 #include <cstdint>
 #include <new>
 
+#include "state/lmdb/cold_pages.hpp"
+#include "state/pairs/committed_trees.hpp"
 #include "state/pairs/direct_txn.hpp"
 
 namespace flotilla::state::buffer {
@@ -13,6 +16,39 @@ namespace {
 /// large values, whose pages it does not count.
 constexpr std::size_t changed_bytes_max = std::size_t{8} << 20;
 constexpr std::uint64_t writes_between_looks = 64;
+
+bool awaits_flush(const ViewCursor::Seen& seen) {
+  return seen.version != nullptr && seen.version->commit > seen.layer->stored();
+}
+
+/// Announces the leaves of the next writes to one table, while the flush needs the disk.
+class FlushAhead {
+ public:
+  FlushAhead(MDB_env* env, MDB_dbi dbi) noexcept : env_(env), dbi_(dbi) {}
+
+  void before_write(const ViewCursor& at) noexcept {
+    if (++written_ % writes_between_looks != 0 || announced_ > written_ + keys_max / 2 || !disk_.has_read()) return;
+    CommittedTrees trees(env_);
+    std::array<WantedKey, keys_max> keys;
+    std::size_t count = 0;
+    std::uint64_t number = written_;
+    for (ViewCursor next = at; next.node() != nullptr && count < keys_max; next.step()) {
+      if (awaits_flush(next.seen()) && number++ >= announced_)
+        keys[count++] = {trees.of(dbi_), next.node()->place().first};
+    }
+    announced_ = number;
+    announce_leaves({keys.data(), count});
+  }
+
+ private:
+  static constexpr std::size_t keys_max = 512;
+
+  MDB_env* const env_;
+  const MDB_dbi dbi_;
+  std::uint64_t written_ = 0;
+  std::uint64_t announced_ = 0;  ///< the first write that is not
+  DiskWatch disk_;
+};
 
 int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) {
   MDB_txn* raw = nullptr;
@@ -25,9 +61,12 @@ int write_view(DirectTxn& txn, const View& view, std::atomic<double>& progress) 
   const Place beginning;
   for (MDB_dbi dbi = 0; dbi < handles_max; ++dbi) {
     ViewCursor at(view, dbi);
+    FlushAhead ahead(mdb_txn_env(raw), dbi);
     for (at.seek(&beginning, true); at.node() != nullptr; at.step()) {
-      const auto [version, layer] = at.seen();
-      if (version == nullptr || version->commit <= layer->stored()) continue;
+      const ViewCursor::Seen seen = at.seen();
+      if (!awaits_flush(seen)) continue;
+      ahead.before_write(at);
+      const Version* const version = seen.version;
       const Node& node = *at.node();
       const KeyValue pair = node.pair(*version);
       int code = txn.write(dbi, node.kind(), PairWrite::of(node.kind(), version->is_removed, pair), nullptr);

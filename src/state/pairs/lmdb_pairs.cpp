@@ -5,7 +5,9 @@
 #include <new>
 #include <utility>
 
+#include "state/lmdb/page.hpp"
 #include "state/lmdb/splits.hpp"
+#include "state/pairs/committed_trees.hpp"
 #include "state/pairs/page_cursor.hpp"
 
 namespace flotilla::state {
@@ -23,6 +25,7 @@ class LmdbCursor final : public PairCursor {
     // This operation does not set the key, which would still point to the caller's bytes.
     if (code == 0 && op == MDB_GET_BOTH_RANGE) code = mdb_cursor_get(cursor_.get(), &key, &value, MDB_GET_CURRENT);
     if (code == 0) pair = {lmdb::to_view(key), lmdb::to_view(value)};
+    if (code == 0) stay_ahead(op, pair);
     return code;
   }
   /// Each run is twice as long as the one before, so a short range reads little in vain.
@@ -35,6 +38,24 @@ class LmdbCursor final : public PairCursor {
   }
 
  private:
+  /// LMDB does not tell where a leaf ends, so this estimates it.
+  void stay_ahead(MDB_cursor_op op, const KeyValue& pair) noexcept {
+    constexpr std::size_t leaf_bytes = 3000;
+    if (op != MDB_NEXT && op != MDB_PREV) ahead_ = {};
+    passed_bytes_ += node_header_bytes + pair.first.size() + (pair.second.size() < 2048 ? pair.second.size() : 0);
+    if (passed_bytes_ < leaf_bytes) return;
+    passed_bytes_ -= leaf_bytes;
+    if (ahead_.passes_leaf()) announce(pair.first, op == MDB_NEXT);
+  }
+  [[gnu::noinline]] void announce(std::string_view key, bool forward) noexcept {
+    MDB_txn* const txn = mdb_cursor_txn(cursor_.get());
+    const MDB_dbi dbi = mdb_cursor_dbi(cursor_.get());
+    if (LmdbPairs(txn).kind(dbi) == TableKind::plain)
+      ahead_.announce(CommittedTrees(mdb_txn_env(txn)).of(dbi), key, forward);
+  }
+
+  ScanAhead ahead_;
+  std::size_t passed_bytes_ = 0;
   lmdb::CursorOwner cursor_;
   int after_run_ = 0;  ///< the code that has ended the last run early
   std::size_t run_size_ = 1;

@@ -48,13 +48,20 @@ int PageCursor::step(bool forward) noexcept {
     if (level == 0) return MDB_NOTFOUND;
   }
   forward ? ++path_[level].position : --path_[level].position;
-  return level == leaf_ ? 0 : descend(level + 1, forward);
+  if (level == leaf_) return 0;
+  if (PageNode passed; ahead_.passes_leaf() && read_node(page_of(path_[leaf_]), 0, passed))
+    ahead_.announce(tree_, passed.key, forward);
+  return descend(level + 1, forward);
 }
 
 [[gnu::flatten]] int PageCursor::move(MDB_cursor_op op, KeyValue& pair) {
   const std::string_view key = pair.first;
   int code = MDB_INCOMPATIBLE;
-  if (op == MDB_NEXT || op == MDB_NEXT_NODUP || op == MDB_PREV) code = step(op != MDB_PREV);
+  if (op == MDB_NEXT || op == MDB_NEXT_NODUP || op == MDB_PREV) {
+    code = step(op != MDB_PREV);
+  } else {
+    ahead_ = {};
+  }
   if (op == MDB_FIRST || op == MDB_LAST) code = descend(0, op == MDB_FIRST);
   if (op == MDB_SET_KEY || op == MDB_SET_RANGE) code = seek(key);
   if (code != 0) return code;

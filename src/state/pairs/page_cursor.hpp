@@ -6,6 +6,7 @@
 #include <span>
 #include <string_view>
 
+#include "state/lmdb/cold_pages.hpp"
 #include "state/lmdb/tree_search.hpp"
 #include "state/pairs/pairs.hpp"
 
@@ -41,6 +42,7 @@ class PageCursor final : public PairCursor {
   const MappedTree tree_;
   const unsigned leaf_;
   const char* looked_past_ = nullptr;  ///< the leaf whose neighbors the processor was asked for
+  ScanAhead ahead_;
   std::array<Level, depth_max> path_;
   std::array<KeyValue, run_max> run_;
 };

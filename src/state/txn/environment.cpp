@@ -228,6 +228,7 @@ void Environment::set_reserved(MDB_dbi dbi) noexcept {
   reserved_ = dbi;
   const auto reader = pin();
   map_ = reader ? map_around(reader->txn_, dbi, applied_key) : std::string_view();
+  mdb_env_set_userctx(handle(), &map_);  // for CommittedTrees
 }
 
 Environment::Pin::~Pin() {
