@@ -60,7 +60,7 @@ class ArgumentEncoder {
   bool add_field(const TypeTree& type, const TypesAround* around, const Json& value) {
     return add(type, around, value) || misfit_within("." + type.field);
   }
-  Bytes& written() { return bytes_ += std::exchange(out_, {}).take(); }
+  Bytes& written() { return bytes_ += out_.take(); }
 
   bool add(const TypeTree& type, const TypesAround* around, const Json& value) {
     const std::string_view kind = type.kind;
