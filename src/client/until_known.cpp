@@ -24,9 +24,11 @@ bool is_result(const Error& error) {
          error == Errc::too_many_tables || error == Errc::already_applied;
 }
 
-std::string random_request_id() {
+/// Ids are stored in order. These begin with the time, so that a batch of them changes few pages.
+std::string new_request_id() {
   thread_local std::random_device device;
-  return fmt::format("{:08x}{:08x}{:08x}{:08x}", device(), device(), device(), device());
+  const auto now = std::chrono::floor<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch());
+  return fmt::format("{:012x}{:08x}{:08x}{:08x}", now.count(), device(), device(), device());
 }
 
 }  // namespace
@@ -41,7 +43,7 @@ Result<Bytes> until_known(const Repeating& database, CallOptions call, std::chro
   // The database must remember the request for longer than any attempt can be on its way.
   const milliseconds wanted = call.request_memory.value_or(call.request_id.empty() ? 0ms : database.request_memory);
   call.request_memory = std::max<milliseconds>(wanted, limited(patience) + timeout + 1min);
-  if (call.request_id.empty()) call.request_id = random_request_id();
+  if (call.request_id.empty()) call.request_id = new_request_id();
   call.timeout = timeout;
   bool may_take_effect = false;
   for (milliseconds pause = 5ms;; pause = std::min(2 * pause, 500ms)) {

@@ -125,6 +125,16 @@ TEST_CASE("a call whose attempts time out takes effect once") {
   CHECK(served.db.call(slow) == 2);
 }
 
+TEST_CASE("the request ids that call_until_known() makes differ, and sort by time") {
+  std::vector<std::string> ids;
+  const auto attempt = [&](const CallOptions& call) -> Result<Bytes> { return ids.emplace_back(call.request_id); };
+  for (int i = 0; i < 10; ++i) {
+    std::this_thread::sleep_for(2ms);
+    for (int twin = 0; twin < 2; ++twin) REQUIRE(client::until_known({attempt, 1s, 1s}, {}, 1s));
+  }
+  for (std::size_t i = 2; i < ids.size(); ++i) CHECK((ids[i - 2] < ids[i] && ids[i - 1] != ids[i]));
+}
+
 TEST_CASE("a refusal does not hide that an earlier attempt may take effect") {
   const auto run = [](std::vector<Errc> errors, std::chrono::milliseconds patience = 1h) {
     std::set<std::string> ids;

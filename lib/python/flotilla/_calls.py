@@ -1,4 +1,6 @@
 """The functions of both remote clients. flotilla.remote runs them to their end, and flotilla.aio awaits them."""
+import secrets
+import time
 import uuid
 from typing import Any, Literal
 
@@ -110,8 +112,14 @@ class Calls:
         return True
 
 
+def _new_id() -> str:
+    """Returns a UUID of version 7. It begins with the time, so that the cluster stores a batch of ids in few pages."""
+    high = time.time_ns() // 1_000_000 << 16 | 7 << 12 | secrets.randbits(12)
+    return str(uuid.UUID(int=high << 64 | 1 << 63 | secrets.randbits(62)))
+
+
 def _id(request_id: str | None) -> str:
-    return str(uuid.uuid4()) if request_id is None else header_value("a request id", request_id)
+    return _new_id() if request_id is None else header_value("a request id", request_id)
 
 
 def _prefix(prefix: Text | None) -> Parameters:

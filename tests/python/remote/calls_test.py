@@ -98,6 +98,7 @@ class Blocking(RemoteCase):
         refusing = self.relay(member, lambda *_: (b'HTTP/1.1 400 Bad\r\n\r\n{"error":"too new"}', False))
         lost = self.raised(OutcomeUnknown, self.client(proxy, refusing).call, 'open_lot', ('lamp', 1))
         lost = pickle.loads(pickle.dumps(lost))
+        self.assertRegex(lost.request_id, r'^0[1-9]\w{6}-\w{4}-7\w{3}-[89ab]\w{3}-\w{12}$')  # it begins with the time
         self.assertEqual(self.client(member).call('open_lot', ('lamp', 1), request_id=lost.request_id), 2)
         revoking = self.relay(member, lambda *_: (member.run('token', 'revoke', 'alice')[:0].encode(), False))
         client = self.client(revoking, member, token=token)
