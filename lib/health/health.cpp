@@ -230,6 +230,16 @@ Finding find_outage(const Assessment& facts) {
   return std::nullopt;
 }
 
+Problem fragmented_file(const Address& address, const Status& status) {
+  return {
+      fmt::format("{} stores large values slowly, because the free pages of its file are scattered.", address),
+      status.compacting
+          ? "It is compacting the file, which ends that."
+          : fmt::format("Compact the file with `flotilla compact -c {}`. If this keeps coming back, restart the member "
+                        "with --write-buffer 64MiB; see docs/tuning.md#large-values.",
+                        address)};
+}
+
 Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& best) {
   Assessment facts(answers, best);
   Finding outage = find_outage(facts);
@@ -249,6 +259,8 @@ Health assess_cluster(const std::vector<MemberAnswer>& answers, const Status& be
   judge_commands(health.members, problems, health.notes);
   judge_journals(health.members, problems, health.notes);
   for (const MemberHealth& member : health.members) {
+    if (member.status && member.status->fragmented)
+      health.notes.push_back(fragmented_file(member.info.address, *member.status));
     if (!member.status || !member.status->write_buffer_would_help) continue;
     health.notes.push_back({fmt::format("{} rewrites many pages for small changes.", member.info.address),
                             "A write buffer would make it faster. Restart it with --write-buffer 64MiB "

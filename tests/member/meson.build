@@ -1,7 +1,7 @@
 member_tests = executable('test_member', 'apply/applier_test.cpp', 'apply/calls_test.cpp', 'leader/change_test.cpp', 'requests/changes_test.cpp',
   'storage/checkpoints_test.cpp', 'storage/compaction_test.cpp', 'storage/disk_forecast_test.cpp', 'leader/log_clock_test.cpp',
   'driver/log_writer_test.cpp', 'leader/membership_test.cpp', 'requests/proposals_test.cpp', 'requests/reads_test.cpp', 'report/recently_test.cpp', 'apply/slow_command_test.cpp',
-  'cluster/runs_test.cpp', 'storage/snapshot_test.cpp', 'report/status_board_test.cpp',
+  'cluster/runs_test.cpp', 'storage/fragmentation_test.cpp', 'storage/snapshot_test.cpp', 'report/status_board_test.cpp',
   override_options: 'unity_size=9',
   link_args: ['-Wl,--wrap=mdb_cursor_put', '-Wl,--wrap=mdb_txn_commit'],  # applier_test.cpp
   dependencies: [db_dep, files_testing_dep, test_dep], include_directories: include_directories('.'))

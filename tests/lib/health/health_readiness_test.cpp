@@ -83,6 +83,17 @@ TEST_CASE("the advice to use a write buffer is a note, and the cluster stays hea
   CHECK(health.notes[0].what.starts_with("b rewrites"));
 }
 
+TEST_CASE("a fragmented file is a note with its cure, unless that is running") {
+  Cluster cluster;
+  cluster[1].fragmented = cluster[2].fragmented = cluster[2].compacting = true;
+  const Health health = assess(cluster.answers);
+  CHECK(health.condition == Condition::healthy);
+  REQUIRE(health.notes.size() == 2);
+  CHECK(health.notes[0].what.starts_with("b stores large values slowly"));
+  CHECK(health.notes[0].next.starts_with("Compact the file with `flotilla compact -c b`"));
+  CHECK(health.notes[1].next.starts_with("It is compacting"));
+}
+
 TEST_CASE("a follower that is connected to its leader shows that the cluster works") {
   Cluster cluster;
   cluster.stop(2);
