@@ -5,10 +5,10 @@ state_tests = executable('test_state', 'values/payload_test.cpp', 'rows/requests
 test('state', beside, args: [state_tests, sanitized ? '1' : '3'],
   suite: ['unit', 'threads'], timeout: 120)
 # Apart from the others, because it tolerates one leak of LMDB's.
-test('views', executable('test_views', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
+test('views', executable('test_views', 'txn/read_ahead_test.cpp', 'txn/views_test.cpp', 'lmdb/writes_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
 test('shapes', executable('test_shapes', 'lmdb/lopsided_test.cpp', 'lmdb/model_test.cpp',
   dependencies: [state_dep, test_dep]), suite: 'unit', timeout: 120)
-test('buffer', executable('test_buffer', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
+test('buffer', executable('test_buffer', 'buffer/gaps_test.cpp', 'buffer/twin_test.cpp', 'buffer/write_buffer_test.cpp',
   'lmdb/cold_pages_test.cpp', link_args: '-Wl,--wrap=madvise',
   dependencies: [state_dep, test_dep]), suite: ['unit', 'threads'], timeout: 120)
 test('content', executable('test_content', 'copies/content_test.cpp', dependencies: [state_dep, test_dep]), suite: 'unit')

@@ -165,6 +165,26 @@ LogTime applied_time(const ReadTxn& txn) {
 
 // --- CursorState
 
+namespace {
+
+/// If a key needs no copy, its page does not change. So keep() need not look at anything else on that page.
+void keep_pairs(TxnState& txn, unsigned handle, std::span<KeyValue> pairs) {
+  constexpr std::uintptr_t page_bytes_min = 4096;
+  const auto page_of = [](std::string_view bytes) {
+    return reinterpret_cast<std::uintptr_t>(bytes.data()) / page_bytes_min;
+  };
+  std::uintptr_t lasting_page = 0;
+  for (auto& [key, value] : pairs) {
+    if (const std::string_view found = key; page_of(found) != lasting_page) {
+      key = txn.keep(handle, found, found);
+      if (key.data() == found.data()) lasting_page = page_of(found);
+    }
+    if (page_of(value) != lasting_page) value = txn.keep(handle, key, value);
+  }
+}
+
+}  // namespace
+
 CursorState::CursorState(TxnState* txn, unsigned handle, TableKind kind) : txn_(txn), handle_(handle), kind_(kind) {
   FLOTILLA_ASSERT(txn_ != nullptr);
   if (txn_->writable()) command_ = running_command.number;
@@ -243,10 +263,7 @@ std::span<const KeyValue> CursorState::run_on(bool backward) {
   if (txn_->query() != nullptr) txn_->query()->count_reads(run.size());
   if (copies) {
     kept_run_.assign(run.begin(), run.end());
-    for (auto& [key, value] : kept_run_) {
-      key = txn_->keep(handle_, key, key);
-      value = txn_->keep(handle_, key, value);
-    }
+    keep_pairs(*txn_, handle_, kept_run_);
     run = kept_run_;
   }
   std::tie(key_, value_) = run.back();
