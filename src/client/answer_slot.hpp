@@ -21,12 +21,19 @@ class AnswerSlot {
  public:
   explicit AnswerSlot(detail::AnswerHandler<Bytes> handler) : handler_(std::move(handler)) {}
 
-  /// Calls the handler, unless it already has this result, or the slot is closed.
-  void tell(const Result<detail::AnswerOf<Bytes>>& answer, const LogSink& log_sink) {
+  using Hash = std::pair<std::uint64_t, std::uint64_t>;
+  static Hash hash_of(const Result<detail::AnswerOf<Bytes>>& answer) {
     const std::string& bytes = answer ? answer->value : answer.error().message();
     const XXH128_hash_t hash =
         XXH3_128bits_withSeed(bytes.data(), bytes.size(), answer ? 0 : answer.error().code().value());
-    const std::pair<std::uint64_t, std::uint64_t> told(hash.high64, hash.low64);
+    return {hash.high64, hash.low64};
+  }
+
+  /// These call the handler, unless it already has this result, or the slot is closed.
+  void tell(const Result<detail::AnswerOf<Bytes>>& answer, const LogSink& log_sink) {
+    tell(answer, hash_of(answer), log_sink);
+  }
+  void tell(const Result<detail::AnswerOf<Bytes>>& answer, const Hash& told, const LogSink& log_sink) {
     const std::lock_guard running(running_);
     if (is_closed_ || std::exchange(last_, told) == told) return;
     caller_ = std::this_thread::get_id();
@@ -47,7 +54,7 @@ class AnswerSlot {
  private:
   std::mutex running_;  ///< guards the next two
   detail::AnswerHandler<Bytes> handler_;
-  std::optional<std::pair<std::uint64_t, std::uint64_t>> last_;  ///< a hash, because a result may have 4 MiB
+  std::optional<Hash> last_;  ///< a hash, because a result may have 4 MiB
   std::atomic<std::thread::id> caller_;
   std::atomic<bool> is_closed_ = false;
 };

@@ -7,6 +7,6 @@ model_tests = {
 foreach name, sources : model_tests
   test(name, executable('test_' + name, sources, dependencies: [flotilla_testing_dep, member_dep, test_dep]), suite: 'unit', timeout: 120)
 endforeach
-test('model_calls', executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'tokens_test.cpp',
+test('model_calls', executable('test_model_calls', 'calls_test.cpp', 'queries_test.cpp', 'shared_runs_test.cpp', 'tokens_test.cpp',
   dependencies: [servers_dep, test_dep]),
   suite: ['unit', 'threads'], timeout: 120)

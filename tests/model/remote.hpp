@@ -64,6 +64,9 @@ class Heard {
   Answers until(const R& value) {
     return until_that([&](const auto& answer) { return answer && answer->value == value; });
   }
+  Result<model::Answer<R>> first() {
+    return until_that([](const auto&) { return true; }).front();
+  }
   Error until_error() {
     return until_that([](const auto& answer) { return !answer; }).back().error();
   }

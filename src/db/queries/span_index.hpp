@@ -1,79 +1,108 @@
-// Finds the owners of the spans that contain a key. The time for that does not grow with the number of spans elsewhere.
+// Finds the owners of the spans that contain a key. Adding, removing and finding a span take logarithmic time, however spans overlap.
 #pragma once
 
-#include <algorithm>
-#include <cstddef>
+#include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
-#include <unordered_map>
+#include <utility>
 
+#include "base/random.hpp"
 #include "state/values/read_set.hpp"
 
 namespace flotilla::db {
 
-/// Files each span under the bytes with which all of its keys begin. A span must stay where it is until it is removed.
+/// An interval tree for each table, balanced as a treap. A span must stay where it is until it is removed.
 template <class Owner>
 class SpanIndex {
  public:
   void add(const state::KeySpan& span, Owner& owner) {
-    Table& table = tables_[span.table];
-    const std::string_view prefix = prefix_of(span);
-    table.spans.emplace(prefix, Entry{&span, &owner});
-    ++table.prefix_sizes[prefix.size()];
+    insert(tables_[span.table], std::make_unique<Node>(Node{&span, &owner, random_.next(), &span.high}));
   }
   void remove(const state::KeySpan& span) {
     const auto at = tables_.find(span.table);
-    Table& table = at->second;
-    const std::string_view prefix = prefix_of(span);
-    const auto [first, last] = table.spans.equal_range(prefix);
-    table.spans.erase(std::find_if(first, last, [&span](const auto& one) { return one.second.span == &span; }));
-    if (--table.prefix_sizes[prefix.size()] == 0) table.prefix_sizes.erase(prefix.size());
-    if (table.spans.empty()) tables_.erase(at);
+    erase(at->second, span);
+    if (!at->second) tables_.erase(at);
   }
 
-  /// These call `found` with the owner of each span that contains the key, or any key of the table.
+  /// These call `found` with the owner of each span that contains the key, or any key of the table. It must not change the index.
   template <class F>
-  void find(std::string_view table, std::string_view key, F found) const {
-    const auto at = tables_.find(table);
-    if (at == tables_.end()) return;
-    for (const auto& [size, count] : at->second.prefix_sizes) {
-      if (size > key.size()) return;
-      for (auto [one, last] = at->second.spans.equal_range(key.substr(0, size)); one != last; ++one) {
-        if (one->second.span->contains(key)) found(*one->second.owner);
-      }
-    }
+  void find(std::string_view table, std::optional<std::string_view> key, F found) const {
+    if (const auto at = tables_.find(table); at != tables_.end()) visit(at->second.get(), key, found);
   }
   template <class F>
   void find_all(std::string_view table, F found) const {
-    const auto at = tables_.find(table);
-    if (at == tables_.end()) return;
-    for (const auto& [prefix, entry] : at->second.spans) found(*entry.owner);
+    find(table, std::nullopt, found);
   }
 
  private:
-  struct Entry {
+  struct Node;
+  using Tree = std::unique_ptr<Node>;
+  using End = std::optional<Bytes>;
+  struct Node {
     const state::KeySpan* span;
     Owner* owner;
-  };
-  struct Table {
-    std::unordered_multimap<std::string_view, Entry> spans;
-    std::map<std::size_t, std::size_t> prefix_sizes;  ///< with the number of their spans
+    std::uint64_t priority;  ///< no node below has a higher one
+    const End* highest;      ///< of the spans here and below
+    Tree left = {};
+    Tree right = {};
+
+    Tree& side_of(const state::KeySpan& other) {
+      const int order = other.low.compare(span->low);
+      return order < 0 || (order == 0 && std::less<>()(&other, span)) ? left : right;
+    }
+    void include(const End* end) {
+      if (*highest && (!*end || **highest < **end)) highest = end;
+    }
+    void update() {
+      highest = &span->high;
+      if (left) include(left->highest);
+      if (right) include(right->highest);
+    }
   };
 
-  static std::string_view prefix_of(const state::KeySpan& span) {
-    if (!span.high) return {};
-    const std::string_view low = span.low;
-    const std::string_view high = *span.high;
-    const auto same =
-        static_cast<std::size_t>(std::mismatch(low.begin(), low.end(), high.begin(), high.end()).first - low.begin());
-    // All keys from "ab" up to "ac" begin with "ab".
-    const bool is_next = same < low.size() && high.size() == same + 1 && high[same] == static_cast<char>(low[same] + 1);
-    return low.substr(0, same + (is_next ? 1 : 0));
+  /// Makes a child the root of `tree`. Returns where the old root is now.
+  static Tree& rotate(Tree& tree, Tree& child) {
+    Tree raised = std::exchange(child, nullptr);
+    Tree& inner = &child == &tree->left ? raised->right : raised->left;
+    child.swap(inner);
+    inner = std::exchange(tree, std::move(raised));
+    inner->update();
+    tree->update();
+    return inner;
+  }
+  static void insert(Tree& tree, Tree node) {
+    if (!tree) return tree.swap(node);
+    tree->include(node->highest);
+    Tree& side = tree->side_of(*node->span);
+    insert(side, std::move(node));
+    if (side->priority > tree->priority) rotate(tree, side);
+  }
+  static void erase(Tree& tree, const state::KeySpan& span) {
+    if (tree->span != &span) {
+      erase(tree->side_of(span), span);
+    } else if (tree->left && tree->right) {
+      erase(rotate(tree, tree->left->priority > tree->right->priority ? tree->left : tree->right), span);
+    } else {
+      tree = std::exchange(tree->left ? tree->left : tree->right, nullptr);
+    }
+    if (tree && tree->highest == &span.high) tree->update();
+  }
+  template <class F>
+  static void visit(const Node* node, const std::optional<std::string_view>& key, F& found) {
+    const auto is_below = [&key](const End& end) { return !key || !end || *key < *end; };
+    for (; node != nullptr && is_below(*node->highest); node = node->right.get()) {
+      visit(node->left.get(), key, found);
+      if (key && *key < node->span->low) return;
+      if (is_below(node->span->high)) found(*node->owner);
+    }
   }
 
-  std::map<std::string, Table, std::less<>> tables_;
+  std::map<std::string, Tree, std::less<>> tables_;
+  Random random_{1};
 };
 
 }  // namespace flotilla::db

@@ -5,6 +5,7 @@
 #include <span>
 #include <string>
 #include <string_view>
+#include <tuple>
 
 #include "flotilla/caller.hpp"
 #include "flotilla/model/declaration.hpp"
@@ -14,6 +15,11 @@ namespace flotilla::detail {
 
 struct Callers {
   static Caller make(std::string_view name, std::uint64_t id, std::uint64_t secret);
+  /// Callers with the same identity have the same name and rights in every transaction.
+  static std::tuple<std::string_view, std::uint64_t, std::uint64_t> identity_of(const Caller& caller) {
+    if (!caller.token_) return {};
+    return {caller.token_->name, caller.token_->id, caller.token_->secret};
+  }
   /// Returns the caller's token, if it is valid. Requires: the caller has a name.
   static Result<state::StoredToken> token_of(const Caller& caller, const ReadTxn& txn);
 
